@@ -46,6 +46,18 @@ import Testing
         again.close()
     }
 
+    @Test(arguments: [(0, 9000), (2500, 7000), (5000, 9999)])
+    func removesRangesOfManyPages(first: Int, end: Int) throws {
+        defer { try? FileManager.default.removeItem(atPath: folder) }
+        let storage = try open()
+        let (keys, value) = (1000..<9000, String(repeating: "v", count: 100))
+        try storage.write(changes(keys.map { ("\($0)", value) }))
+        try storage.remove(from: Array("\(first)".utf8), to: Array("\(end)".utf8))
+        #expect(
+            try all(storage) == keys.filter { $0 < first || $0 >= end }.map { "\($0)=\(value)" })
+        storage.close()
+    }
+
     /// A page without space on the disk would end the process when it is written.
     @Test func theFileHasItsSpaceAndKeepsItsSize() throws {
         defer { try? FileManager.default.removeItem(atPath: folder) }

@@ -142,14 +142,14 @@ final class LMDBStorage: StateStorage {
 
     func remove(from first: [UInt8], to end: [UInt8]) throws {
         try withWritingCursor { cursor in
-            try first.span.extracting(first: Self.longestKey).withValue { first in
-                while true {
-                    var (key, value) = (first, MDB_val())
-                    guard mdb_cursor_get(cursor, &key, &value, MDB_SET_RANGE) == 0,
-                        key.bytes.lexicographicallyPrecedes(end)
-                    else { return }
+            try first.span.extracting(first: Self.longestKey).withValue { key in
+                var value = MDB_val()
+                var code = mdb_cursor_get(cursor, &key, &value, MDB_SET_RANGE)
+                while code == 0, key.bytes.lexicographicallyPrecedes(end) {
                     try check(mdb_cursor_del(cursor, 0), "written")
+                    code = mdb_cursor_get(cursor, &key, &value, MDB_NEXT)
                 }
+                if code != MDB_NOTFOUND { try check(code, "written") }
             }
         }
     }

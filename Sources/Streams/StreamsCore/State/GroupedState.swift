@@ -44,10 +44,10 @@
         return members.sorted { $0.0.lexicographicallyPrecedes($1.0) }
     }
 
-    @usableFromInline func flush(_ log: ([UInt8], [UInt8]?, Int64) -> Void) throws {
+    @usableFromInline func flush(_ log: ([UInt8], [UInt8]?, Int64) throws -> Void) throws {
         for place in changed {
             guard let kept = groups[place.group]?[place.member] else { continue }
-            log(place.key, kept.value, kept.timestamp)
+            try log(place.key, kept.value, kept.timestamp)
             if kept.value == nil { forget(place) }
         }
         changed = []
@@ -68,9 +68,7 @@
         groups[place.group, default: [:]][place.member] = Kept(value: value, timestamp: timestamp)
     }
 
-    @usableFromInline var held: HeldMemory {
-        HeldMemory(recent: changed.count * RecentlyUsed<Place, GroupedState>.overhead)
-    }
+    @usableFromInline var memory: Int { changed.count * objectOverhead }
 
     @usableFromInline func trim() { if shelf != nil { groups = [:] } }
     @usableFromInline func forget() { trim() }

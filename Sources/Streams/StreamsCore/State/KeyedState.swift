@@ -3,7 +3,7 @@
 /// All rows are in memory, or those in use where the state has a shelf.
 @usableFromInline final class KeyedState<Key: Hashable, Value>: KeptState {
     /// A key's place, for as long as it is in use.
-    @usableFromInline final class Row {
+    @usableFromInline final class Row: KeyedObject {
         @usableFromInline let key: Key
         /// `nil` for a key that is gone, or was never there.
         @usableFromInline var value: Value?
@@ -18,9 +18,17 @@
 
     @usableFromInline let keys: Format<Key>
     @usableFromInline let values: Format<Value>
-    @usableFromInline var rows = RecentlyUsed<Key, Row>()
+    @usableFromInline var rows = RecentlyUsed<Row>()
     @usableFromInline var changed: [Row] = []
-    @usableFromInline var shelf: StateShelf? { didSet { rows.isWhole = shelf?.isEmpty == true } }
+    /// Deletions since the rows without a value were let go.
+    @usableFromInline var deletions = 0
+    @usableFromInline var filter = KeyFilter(isEmpty: true)
+    @usableFromInline var shelf: StateShelf? {
+        didSet {
+            rows.isWhole = shelf?.isEmpty ?? true
+            filter = KeyFilter(isEmpty: rows.isWhole)
+        }
+    }
 
     @inlinable init(_ keys: Format<Key>, _ values: Format<Value>) {
         self.keys = keys
@@ -29,23 +37,26 @@
 
     /// The row of a key, if it has a value.
     @inlinable func row(_ key: Key) -> Row? {
-        guard let row = shelf == nil ? rows.recent[key] : place(key) else { return nil }
-        return row.value == nil ? nil : row
+        let hash = RecentlyUsed<Row>.hash(key)
+        let row = rows.use(key, hash) ?? load(key).map { rows.add($0, hash) }
+        return row?.value == nil ? nil : row
     }
 
     /// The row of a key; one without a value is made when there is none.
     @inlinable func place(_ key: Key) -> Row {
-        if let row = rows.recent[key] { return row }
-        let row = shelf.map { load(key, $0) } ?? Row(key)
-        rows.recent[key] = row
-        return row
+        let hash = RecentlyUsed<Row>.hash(key)
+        if let row = rows.use(key, hash) { return row }
+        let row = load(key) ?? Row(key)
+        return rows.add(row, hash)
     }
 
-    @inlinable func load(_ key: Key, _ shelf: StateShelf) -> Row {
-        if let row = rows.takeOlder(key) { return row }
-        let row = Row(key)
+    /// The row of a key as the shelf has it; `nil` where it need not be asked.
+    @inlinable func load(_ key: Key) -> Row? {
         // A key that cannot be written has no row, and fails when it gets one.
-        guard !rows.isWhole, let bytes = try? keys.bytes(key) else { return row }
+        guard !rows.isWhole, let shelf, let bytes = try? keys.bytes(key),
+            filter.mayHave(KeyFilter.Mark(bytes.span))
+        else { return nil }
+        let row = Row(key)
         shelf.read(bytes) { timestamp, value in
             row.value = try values.read(value)
             row.timestamp = timestamp
@@ -65,9 +76,7 @@
 
     /// Calls `body` with all rows that have a value, in no order. It may change them.
     @inlinable func forEach(_ body: (Row) throws -> Void) rethrows {
-        for row in Array(rows.recent.values) + Array(rows.older.values) where row.value != nil {
-            try body(row)
-        }
+        for row in rows.all where row.value != nil { try body(row) }
         guard let shelf else { return }
         try shelf.forEach([]) { entry in
             guard let key = shelf.decoded({ try keys.value(entry.key) }), !rows.contains(key),
@@ -82,31 +91,50 @@
 
     // MARK: The changelog
 
-    @inlinable func flush(_ log: ([UInt8], [UInt8]?, Int64) -> Void) throws {
+    @inlinable func flush(_ log: ([UInt8], [UInt8]?, Int64) throws -> Void) throws {
         for row in changed {
             row.isChanged = false
             let (key, value) = (try keys.bytes(row.key), try values.bytes(of: row.value))
-            log(key, value, row.timestamp)
+            try log(key, value, row.timestamp)
             if shelf != nil { rows.note(key.count, value?.count ?? 0) }
-            if row.value == nil { rows.recent[row.key] = nil }
+            if row.value == nil { deletions += 1 }
         }
         changed.removeAll(keepingCapacity: true)
+        // Until a shelf has a deletion, the row stands in front of what it still has.
+        if shelf == nil { sweep() }
+    }
+
+    /// Lets go of rows without a value, once they may be half of all. None has changed.
+    @inlinable func sweep() {
+        guard 2 * deletions > rows.count else { return }
+        rows.removeAll { $0.value == nil }
+        deletions = 0
     }
 
     @inlinable func restore(key: [UInt8], value: [UInt8]?, timestamp: Int64) throws {
-        let key = try keys.value(key)
-        guard let value else {
-            rows.recent[key] = nil
-            return
-        }
-        let row = place(key)
-        row.value = try values.value(value)
+        let row = place(try keys.value(key))
+        row.value = try value.map(values.value)
         row.timestamp = timestamp
+        guard value == nil else { return }
+        deletions += 1
+        sweep()
     }
 
-    @inlinable var held: HeldMemory { rows.held }
+    @inlinable func keep(
+        _ key: [UInt8], _ value: [UInt8]?, _ timestamp: Int64, on shelf: StateShelf
+    ) {
+        filter.insert(key.span, memory: shelf.filterMemory)
+        shelf.set(key, value, timestamp)
+    }
 
-    @inlinable func trim() { if let shelf { rows.trim(to: shelf.memory) } }
+    @inlinable var memory: Int { rows.memory + filter.size }
 
-    @inlinable func forget() { if shelf != nil { rows = RecentlyUsed() } }
+    @inlinable func trim() {
+        guard let shelf else { return }
+        sweep()
+        filter.trim(to: shelf.filterMemory)
+        rows.trim(to: shelf.memory - filter.size)
+    }
+
+    @inlinable func forget() { if shelf != nil { rows = RecentlyUsed(isWhole: false) } }
 }

@@ -111,7 +111,7 @@ extension VersionedState: AnsweringState {
 extension TimedState: AnsweringState {
     func answer(_ query: StateQuery) throws -> StateAnswer? {
         guard case .windows(let key) = query, let span else { return nil }
-        let entries = existing(try keys.value(key))?.entries ?? []
+        let entries = existing(try keys.value(key))?.entries ?? ShortArray()
         return StateAnswer(
             entries: try entries.map {
                 .init(window: span($0.at), value: try values.bytes($0.value))

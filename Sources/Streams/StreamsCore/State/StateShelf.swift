@@ -15,8 +15,16 @@
     /// Bytes that the state may keep in memory, about.
     @usableFromInline var memory: Int { storage.memoryOfEach }
 
+    /// Bytes of those that its `KeyFilter`s may take.
+    @usableFromInline var filterMemory: Int { memory / 4 }
+
     /// Whether the storage has nothing of the state.
     @usableFromInline var isEmpty: Bool { firstKey(after: nil) == nil }
+
+    /// Milliseconds that the state's segments cover; what is given the first time stays.
+    @usableFromInline func segmentLength(ifNew length: Int64) -> Int64 {
+        storage.constant("s", of: state) { length }
+    }
 
     /// Calls `body` with the timestamp and the value of a key, if it has one.
     @usableFromInline func read(_ key: [UInt8], _ body: (Int64, Span<UInt8>) throws -> Void) {
@@ -82,12 +90,12 @@
 
     private func entries(_ start: [UInt8], from first: [UInt8], _ limit: Int) -> [Entry] {
         var entries: [Entry] = []
-        let (start, size) = (prefix + start, prefix.count)
+        let start = prefix + start
         storage.scan(from: prefix + first) { key, value in
             guard key.begins(with: start), entries.count < limit else { return false }
             entries.append(
                 Entry(
-                    key: key.copy(from: size), timestamp: value.integer(at: 0),
+                    key: key.copy(from: prefix.count), timestamp: value.integer(at: 0),
                     value: value.copy(from: 8)))
             return true
         }

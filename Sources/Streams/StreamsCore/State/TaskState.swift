@@ -6,14 +6,14 @@ import ClientCore
     /// Where the state is kept besides; `nil` when all of it is in memory.
     var shelf: StateShelf? { get set }
     /// Gives what has changed since the last time to `log`.
-    func flush(_ log: (_ key: [UInt8], _ value: [UInt8]?, _ timestamp: Int64) -> Void) throws
+    func flush(_ log: (_ key: [UInt8], _ value: [UInt8]?, _ timestamp: Int64) throws -> Void) throws
     /// Takes up a record of the changelog, in memory.
     func restore(key: [UInt8], value: [UInt8]?, timestamp: Int64) throws
     /// Puts a record of the changelog on the shelf.
     func keep(
         _ key: [UInt8], _ value: [UInt8]?, _ timestamp: Int64, on shelf: StateShelf) throws
-    /// What it has in memory; known where it has a shelf.
-    var held: HeldMemory { get }
+    /// Bytes that it has in memory, about; known where it has a shelf.
+    var memory: Int { get }
     /// Lets go of what can be read again, now that all changes are on the shelf.
     func trim()
     /// Lets go of all that the shelf has, for it has changed; nothing is uncommitted.
@@ -32,39 +32,37 @@ extension KeptState {
     @usableFromInline let object: AnyObject
     @usableFromInline let state: any KeptState
 
-    /// Of the state: through the protocol it would be the one for all types, which is slower.
+    /// Of the state: through the protocol these would be the ones for all types, which are slower.
     @usableFromInline let flushState: (Log) throws -> Void
-    @usableFromInline typealias Log = ([UInt8], [UInt8]?, Int64) -> Void
+    @usableFromInline let keep: Log
+    @usableFromInline let trim: () -> Void
+    @usableFromInline typealias Log = ([UInt8], [UInt8]?, Int64) throws -> Void
 
     @inlinable init<State: KeptState>(_ state: State, changelog: String) {
         self.changelog = changelog
         self.state = state
         object = state
         flushState = { try state.flush($0) }
+        keep = { if let shelf = state.shelf { try state.keep($0, $1, $2, on: shelf) } }
+        trim = { state.trim() }
     }
 
     /// Sends on what has changed.
     func flush(_ context: TaskContext) throws {
-        var failure: (any Error)?
-        let shelf = state.shelf
         try flushState { key, value, timestamp in
             context.send(
                 ProducerRecord(
                     topic: changelog, partition: context.partition, key: key, value: value,
                     timestamp: timestamp))
-            guard let shelf else { return }
-            do { try state.keep(key, value, timestamp, on: shelf) } catch { failure = error }
+            try keep(key, value, timestamp)
         }
-        if let failure { throw failure }
     }
 
     /// Takes up a record of the changelog.
     func restore(_ record: ConsumerRecord) throws {
         guard let key = record.key else { return }
-        guard let shelf = state.shelf else {
-            return try state.restore(key: key, value: record.value, timestamp: record.timestamp)
-        }
-        try state.keep(key, record.value, record.timestamp, on: shelf)
+        guard state.shelf == nil else { return try keep(key, record.value, record.timestamp) }
+        try state.restore(key: key, value: record.value, timestamp: record.timestamp)
     }
 }
 

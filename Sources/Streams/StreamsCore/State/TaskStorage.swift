@@ -13,15 +13,14 @@ import KafkaWire
     var memory: Int
 
     /// A key that begins with two zeros is the storage's own: `n` and a state's name has the number
-    /// that its keys begin with, `p` and a changelog's name how far that was taken up.
-    private static func ownKey(_ kind: UInt8, _ name: String) -> [UInt8] {
-        [0, 0, kind] + Array(name.utf8)
+    /// that its keys begin with, `s` and that name the length of its segments, `p` and a
+    /// changelog's name how far that was taken up.
+    private static func ownKey(_ kind: Unicode.Scalar, _ name: String) -> [UInt8] {
+        [0, 0, UInt8(ascii: kind)] + Array(name.utf8)
     }
 
     /// Whether a key has how far a changelog was taken up.
-    static func isPosition(_ key: [UInt8]) -> Bool {
-        key.starts(with: ownKey(UInt8(ascii: "p"), ""))
-    }
+    static func isPosition(_ key: [UInt8]) -> Bool { key.starts(with: ownKey("p", "")) }
 
     init(_ storage: any StateStorage, memory: Int) {
         self.storage = storage
@@ -31,18 +30,25 @@ import KafkaWire
     /// The part of a state.
     func shelf(of state: String) -> StateShelf {
         if let known = shelves[state] { return known }
-        let key = Self.ownKey(UInt8(ascii: "n"), state)
-        var number: UInt16?
-        attempt { try storage.read(key) { number = $0.integer(at: 0) } }
-        let known = number ?? newNumber()
-        if number == nil {
-            var change = StateChanges()
-            change.set(key, known.bigEndianBytes)
-            attempt { try storage.write(change) }
-        }
-        let shelf = StateShelf(state, self, prefix: known.bigEndianBytes)
+        let shelf = StateShelf(
+            state, self, prefix: constant("n", of: state, newNumber).bigEndianBytes)
         shelves[state] = shelf
         return shelf
+    }
+
+    /// A number of a state, which `make` gives the first time.
+    func constant<Number: FixedWidthInteger & BitwiseCopyable>(
+        _ kind: Unicode.Scalar, of state: String, _ make: () -> Number
+    ) -> Number {
+        let key = Self.ownKey(kind, state)
+        var known: Number?
+        read(key) { known = $0.integer(at: 0) }
+        if let known { return known }
+        let number = make()
+        var change = StateChanges()
+        change.set(key, number.bigEndianBytes)
+        attempt { try storage.write(change) }
+        return number
     }
 
     private func newNumber() -> UInt16 {
@@ -101,12 +107,12 @@ import KafkaWire
     /// How far a changelog was taken up; `nil` when never.
     func position(in changelog: String) -> Offset? {
         var position: Offset?
-        read(Self.ownKey(UInt8(ascii: "p"), changelog)) { position = Offset($0.integer(at: 0)) }
+        read(Self.ownKey("p", changelog)) { position = Offset($0.integer(at: 0)) }
         return position
     }
 
     func set(position: Offset, in changelog: String) {
-        changes.set(Self.ownKey(UInt8(ascii: "p"), changelog), position.rawValue.bigEndianBytes)
+        changes.set(Self.ownKey("p", changelog), position.rawValue.bigEndianBytes)
     }
 
     func close() { storage.close() }

@@ -3,19 +3,28 @@ import KafkaWire
 /// The part of a `TimedState` that is not in memory: the values of a key lie in several segments of
 /// time, as int64 segment, int32 length of the key, and what the changelog has for a key.
 extension TimedState {
-    /// Milliseconds, as Kafka Streams cuts its window stores.
-    @inlinable var segmentLength: Int64 { max(retention / 2, 60_000) }
+    @usableFromInline struct Segment {
+        /// Its first time, divided by its length.
+        @usableFromInline let number: Int64
+        @usableFromInline var filter: KeyFilter
+
+        @inlinable init(_ number: Int64, isEmpty: Bool) {
+            self.number = number
+            filter = KeyFilter(isEmpty: isEmpty)
+        }
+    }
 
     @inlinable func keep(
         _ key: [UInt8], _ value: [UInt8]?, _ timestamp: Int64, on shelf: StateShelf
     ) throws {
         let segment = max(0, try suffix.moment(of: key.span).time) / segmentLength
-        if segment > segments.last ?? -1 {
-            segments.append(segment)
-        } else if !segments.contains(segment) {
-            segments.append(segment)
-            segments.sort()
+        let index = segments.firstIndex { $0.number >= segment } ?? segments.count
+        if index == segments.count || segments[index].number > segment {
+            segments.insert(Segment(segment, isEmpty: true), at: index)
         }
+        let count = segments.count
+        segments[index].filter.insert(
+            key.span.extracting(droppingLast: suffix.size), memory: shelf.filterMemory / count)
         shelf.set(value, timestamp) { bytes in
             Self.begin(&bytes, in: segment, keyCount: key.count - suffix.size)
             bytes += key
@@ -31,35 +40,46 @@ extension TimedState {
     /// Finds out which segments there are.
     @usableFromInline func findSegments() {
         guard let shelf else { return }
+        // As Kafka Streams cuts its window stores. Keys go by it, so it outlives the retention.
+        segmentLength = shelf.segmentLength(ifNew: max(retention / 2, 60_000))
         segments = []
         var last: [UInt8]?
         while let key = shelf.firstKey(after: last) {
             let segment: Int64 = key.span.integer(at: 0)
-            segments.append(segment)
+            segments.append(Segment(segment, isEmpty: false))
             last = segment.bigEndianBytes + [UInt8](repeating: .max, count: 4)
         }
     }
 
-    /// The values of a key, as the shelf has them.
-    @inlinable func load(_ key: Key, _ shelf: StateShelf) -> Series {
-        if let known = series.takeOlder(key) { return known }
-        let new = Series(key)
+    /// The values of a key as the shelf has them; `nil` where it need not be asked.
+    @inlinable func load(_ key: Key) -> Series? {
         // A key that cannot be written has no values, and fails when it gets one.
-        guard !series.isWhole, let bytes = try? keys.bytes(key) else { return new }
+        guard !series.isWhole, let shelf, let bytes = try? keys.bytes(key) else { return nil }
+        let mark = KeyFilter.Mark(bytes.span)
+        guard segments.contains(where: { $0.filter.mayHave(mark) }) else { return nil }
+        let new = Series(key)
+        var size = 0
         let first = lastSweep == .min ? Moment(time: .min) : firstKept(lastSweep)
-        for segment in segments {
+        for segment in segments where segment.filter.mayHave(mark) {
             shelf.read { start in
-                Self.begin(&start, in: segment, keyCount: bytes.count)
+                Self.begin(&start, in: segment.number, keyCount: bytes.count)
                 start += bytes
             } _: { key, timestamp, value in
                 let moment = try suffix.moment(of: key)
                 guard moment >= first else { return }
-                new.entries.append(
-                    Entry(at: moment, value: try values.read(value), timestamp: timestamp))
+                let entry = Entry(at: moment, value: try values.read(value), timestamp: timestamp)
+                new.entries.insert(entry, at: new.entries.count)
+                size = value.count
             }
         }
-        series.note(bytes.count, new.entries.count * (MemoryLayout<Entry>.stride + 16))
+        note(new, bytes.count, size)
         return new
+    }
+
+    /// Notes the size of a series, about, by the bytes of its key and of one of its values.
+    @inlinable func note(_ values: Series, _ key: Int, _ value: Int) {
+        let array = MemoryLayout<Entry>.stride * values.entries.many.count
+        series.note(key, value * values.entries.count + array)
     }
 
     /// What is not in memory.
@@ -78,27 +98,30 @@ extension TimedState {
         return all
     }
 
-    @inlinable var held: HeldMemory { series.held }
+    @inlinable var filterSize: Int { segments.reduce(0) { $0 + $1.filter.size } }
+    @inlinable var memory: Int { series.memory + filterSize }
 
     /// Removes segments that are too old, and lets go of keys that can be read again.
     @inlinable func trim() {
         guard let shelf else { return }
         removeOldSegments(shelf)
-        series.trim(to: shelf.memory)
+        let share = shelf.filterMemory / max(1, segments.count)
+        for index in segments.indices { segments[index].filter.trim(to: share) }
+        series.trim(to: shelf.memory - filterSize)
     }
 
     @inlinable func forget() {
         guard let shelf else { return }
-        series = RecentlyUsed()
+        series = RecentlyUsed(isWhole: false)
         removeOldSegments(shelf)
     }
 
     @inlinable func removeOldSegments(_ shelf: StateShelf) {
-        guard let last = segments.last else { return }
+        guard let last = segments.last?.number else { return }
         // A copy has no time of its own, but the last segment has begun.
         let time = max(lastSweep, last * segmentLength)
         let oldest = max(0, firstKept(time).time) / segmentLength
-        while let segment = segments.first, segment < oldest {
+        while let segment = segments.first?.number, segment < oldest {
             shelf.removeAll(segment.bigEndianBytes)
             segments.removeFirst()
         }

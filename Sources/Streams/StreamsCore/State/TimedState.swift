@@ -20,19 +20,22 @@ import KafkaWire
     }
 
     /// The values of a key, in their order.
-    @usableFromInline final class Series {
+    @usableFromInline final class Series: KeyedObject {
         @usableFromInline let key: Key
-        @usableFromInline var entries: [Entry] = []
+        @usableFromInline var entries = ShortArray<Entry>()
         @inlinable init(_ key: Key) { self.key = key }
+
+        /// Copies no value, which would wait for that value's memory.
+        @inlinable func moment(_ index: Int) -> Moment { entries.one?.at ?? entries.many[index].at }
 
         /// The first entry that is not before `moment`.
         @inlinable func index(from moment: Moment) -> Int {
             // Most of what is looked for is at the end.
-            guard let last = entries.last, last.at >= moment else { return entries.count }
+            if entries.isEmpty || self.moment(entries.count - 1) < moment { return entries.count }
             var (low, high) = (0, entries.count - 1)
             while low < high {
                 let middle = (low + high) / 2
-                if entries[middle].at < moment { low = middle + 1 } else { high = middle }
+                if self.moment(middle) < moment { low = middle + 1 } else { high = middle }
             }
             return low
         }
@@ -40,7 +43,7 @@ import KafkaWire
         /// The place of an entry; `nil` when there is none for the moment.
         @inlinable func index(of moment: Moment) -> Int? {
             let index = index(from: moment)
-            return index < entries.count && entries[index].at == moment ? index : nil
+            return index < entries.count && self.moment(index) == moment ? index : nil
         }
     }
 
@@ -49,7 +52,7 @@ import KafkaWire
     @usableFromInline let suffix: MomentSuffix
     /// Milliseconds of event time.
     @usableFromInline let retention: Int64
-    @usableFromInline var series = RecentlyUsed<Key, Series>()
+    @usableFromInline var series = RecentlyUsed<Series>()
     @usableFromInline var changed: [(series: Series, at: Moment)] = []
     @usableFromInline var removed: [(key: Key, at: Moment, timestamp: Int64)] = []
     @usableFromInline var lastSweep = Int64.min
@@ -58,7 +61,9 @@ import KafkaWire
     /// The window of an entry, where the state has windows.
     @usableFromInline let span: (@Sendable (Moment) -> Window)?
     /// Segments that the shelf has, the oldest first.
-    @usableFromInline var segments: [Int64] = []
+    @usableFromInline var segments: [Segment] = []
+    /// Milliseconds that each of them covers.
+    @usableFromInline var segmentLength: Int64 = 1
     @usableFromInline var shelf: StateShelf? {
         didSet {
             findSegments()
@@ -79,15 +84,16 @@ import KafkaWire
 
     /// The values of a key, if it has had any.
     @inlinable func existing(_ key: Key) -> Series? {
-        shelf == nil ? series.recent[key] : place(key)
+        let hash = RecentlyUsed<Series>.hash(key)
+        return series.use(key, hash) ?? load(key).map { series.add($0, hash) }
     }
 
     /// The values of a key, none where it is new.
     @inlinable func place(_ key: Key) -> Series {
-        if let known = series.recent[key] { return known }
-        let new = shelf.map { load(key, $0) } ?? Series(key)
-        series.recent[key] = new
-        return new
+        let hash = RecentlyUsed<Series>.hash(key)
+        if let known = series.use(key, hash) { return known }
+        let new = load(key) ?? Series(key)
+        return series.add(new, hash)
     }
 
     /// Sets a value.
@@ -103,12 +109,7 @@ import KafkaWire
     @inlinable func insert(_ entry: Entry, _ series: Series, _ index: Int) {
         changed.append((series, entry.at))
         added += 1
-        // Most come last, and `insert` costs more.
-        if index == series.entries.count {
-            series.entries.append(entry)
-        } else {
-            series.entries.insert(entry, at: index)
-        }
+        series.entries.insert(entry, at: index)
     }
 
     /// Sets the value of an entry.
@@ -135,7 +136,8 @@ import KafkaWire
 
     /// Removes an entry for good.
     @inlinable func remove(_ series: Series, _ index: Int) {
-        let entry = series.entries.remove(at: index)
+        let entry = series.entries[index]
+        series.entries.removeSubrange(index..<index + 1)
         removed.append((series.key, entry.at, entry.timestamp))
     }
 
@@ -145,32 +147,26 @@ import KafkaWire
     }
 
     /// Forgets what is older than the retention, a quarter of it at a time, and looks at no more
-    /// keys than entries have come.
+    /// than two keys for each entry that has come.
     @inlinable func expire(_ streamTime: Int64) {
         if lastSweep > .min {
-            guard streamTime - lastSweep > retention / 4, added >= series.recent.count else {
-                return
-            }
+            guard streamTime - lastSweep > retention / 4, 2 * added >= series.count else { return }
         }
         (lastSweep, added) = (streamTime, 0)
         let first = firstKept(streamTime)
-        var empty: [Key] = []
-        for values in series.recent.values {
+        // Until a shelf has a removal, the series stands in front of what it still has.
+        let removals = Set(shelf == nil ? [] : removed.map(\.key))
+        series.removeAll { values in
             let count = values.index(from: first)
-            if count > 0 { values.entries.removeFirst(count) }
-            if values.entries.isEmpty { empty.append(values.key) }
-        }
-        for key in empty { series.recent[key] = nil }
-        for values in series.older.values {
-            let count = values.index(from: first)
-            if count > 0 { values.entries.removeFirst(count) }
+            if count > 0 { values.entries.removeSubrange(0..<count) }
+            return values.entries.isEmpty && !removals.contains(values.key)
         }
     }
 
     /// All there is, in the order of the times.
     @inlinable func entries() -> [(key: Key, entry: Entry)] {
         var all: [(key: Key, bytes: [UInt8], entry: Entry)] = []
-        for series in Array(series.recent.values) + Array(series.older.values) {
+        for series in series.all {
             // Keys that were written before can be written.
             let bytes = (try? keys.bytes(series.key)) ?? []
             for entry in series.entries { all.append((series.key, bytes, entry)) }
@@ -185,9 +181,9 @@ import KafkaWire
 
     // MARK: The changelog
 
-    @inlinable func flush(_ log: ([UInt8], [UInt8]?, Int64) -> Void) throws {
+    @inlinable func flush(_ log: ([UInt8], [UInt8]?, Int64) throws -> Void) throws {
         for (key, moment, timestamp) in removed {
-            log(try bytes(key, moment), nil, timestamp)
+            try log(bytes(key, moment), nil, timestamp)
         }
         removed.removeAll(keepingCapacity: true)
         for (series, moment) in changed {
@@ -198,10 +194,9 @@ import KafkaWire
             series.entries[index].isChanged = false
             let entry = series.entries[index]
             let (key, value) = (try bytes(series.key, moment), try values.bytes(entry.value))
-            log(key, value, entry.timestamp)
+            try log(key, value, entry.timestamp)
             guard shelf != nil else { continue }
-            let size = MemoryLayout<Entry>.stride + value.count
-            self.series.note(key.count, size * series.entries.count)
+            note(series, key.count, value.count)
         }
         changed.removeAll(keepingCapacity: true)
     }
@@ -219,7 +214,7 @@ import KafkaWire
         let series = place(try keys.read(key.span.extracting(0..<key.count - suffix.size)))
         let index = series.index(from: moment)
         let isKnown = index < series.entries.count && series.entries[index].at == moment
-        if isKnown { series.entries.remove(at: index) }
+        if isKnown { series.entries.removeSubrange(index..<index + 1) }
         guard let value else { return }
         series.entries.insert(
             Entry(at: moment, value: try values.value(value), timestamp: timestamp), at: index)

@@ -25,12 +25,11 @@ extension VersionedState {
         streamTime = ~first.span.integer(at: 1)
     }
 
-    /// The versions of a key, as the shelf has them.
-    @inlinable func load(_ key: Key, _ shelf: StateShelf) -> Versions {
-        if let known = rows.takeOlder(key) { return known }
-        let new = Versions(key)
+    /// The versions of a key as the shelf has them; `nil` where it need not be asked.
+    @inlinable func load(_ key: Key) -> Versions? {
         // A key that cannot be written has no versions, and fails when it gets one.
-        guard let bytes = try? keys.bytes(key) else { return new }
+        guard !rows.isWhole, let shelf, let bytes = try? keys.bytes(key) else { return nil }
+        let new = Versions(key)
         var size = 0
         shelf.forEach(start(of: bytes)) { entry in
             guard let version = version(entry, shelf) else { return }
@@ -59,7 +58,7 @@ extension VersionedState {
 
     /// Calls `body` with the latest value of each key that has one, in no order.
     @inlinable func forEach(_ body: (Key, Value) throws -> Void) rethrows {
-        for versions in Array(rows.recent.values) + Array(rows.older.values) {
+        for versions in rows.all {
             if let value = versions.all.last?.value { try body(versions.key, value) }
         }
         guard let shelf else { return }
@@ -80,7 +79,7 @@ extension VersionedState {
         try finish()
     }
 
-    @inlinable var held: HeldMemory { rows.held }
+    @inlinable var memory: Int { rows.memory }
 
     /// Removes what ended before the history begins, and lets go of keys that can be read again.
     @inlinable func trim() {
@@ -91,7 +90,7 @@ extension VersionedState {
 
     @inlinable func forget() {
         guard let shelf else { return }
-        rows = RecentlyUsed()
+        rows = RecentlyUsed(isWhole: false)
         sweep(shelf)
     }
 

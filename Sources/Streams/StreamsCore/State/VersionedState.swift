@@ -19,7 +19,7 @@ import KafkaWire
     }
 
     /// The versions of a key, the oldest first.
-    @usableFromInline final class Versions {
+    @usableFromInline final class Versions: KeyedObject {
         @usableFromInline let key: Key
         @usableFromInline var all: [Version] = []
 
@@ -42,12 +42,17 @@ import KafkaWire
     @usableFromInline let values: Format<Value>
     /// Milliseconds of event time.
     @usableFromInline let history: Int64
-    @usableFromInline var rows = RecentlyUsed<Key, Versions>()
+    @usableFromInline var rows = RecentlyUsed<Versions>()
     @usableFromInline var changed: [(versions: Versions, from: Int64)] = []
     /// The largest time that a value has had.
     @usableFromInline var streamTime = Int64.min
     @usableFromInline var lastSweep = Int64.min
-    @usableFromInline var shelf: StateShelf? { didSet { findStreamTime() } }
+    @usableFromInline var shelf: StateShelf? {
+        didSet {
+            findStreamTime()
+            rows.isWhole = shelf?.isEmpty ?? true
+        }
+    }
 
     @inlinable init(_ keys: Format<Key>, _ values: Format<Value>, history: Int64) {
         self.keys = keys
@@ -64,15 +69,13 @@ import KafkaWire
 
     /// The versions of a key, if it has had any.
     @inlinable func existing(_ key: Key) -> Versions? {
-        shelf == nil ? rows.recent[key] : place(key)
+        let hash = RecentlyUsed<Versions>.hash(key)
+        return rows.use(key, hash) ?? load(key).map { rows.add($0, hash) }
     }
 
     /// The versions of a key, none where it is new.
     @inlinable func place(_ key: Key) -> Versions {
-        if let known = rows.recent[key] { return known }
-        let new = shelf.map { load(key, $0) } ?? Versions(key)
-        rows.recent[key] = new
-        return new
+        existing(key) ?? rows.add(Versions(key), RecentlyUsed<Versions>.hash(key))
     }
 
     /// The latest value of a key; `nil` when it has none.
@@ -123,14 +126,8 @@ import KafkaWire
         } else {
             versions.all.insert(Version(from: time, value: value), at: count)
         }
-        forget(versions)
-        return (versions, isLatest)
-    }
-
-    /// Forgets the versions of a key that ended before the history begins.
-    @inlinable func forget(_ versions: Versions) {
         versions.all.removeFirst(outdated(versions))
-        if versions.all.isEmpty { rows.recent[versions.key] = nil }
+        return (versions, isLatest)
     }
 
     /// How many versions of a key ended before the history begins, and a deletion before it.
@@ -145,14 +142,14 @@ import KafkaWire
 
     // MARK: The changelog
 
-    @inlinable func flush(_ log: ([UInt8], [UInt8]?, Int64) -> Void) throws {
+    @inlinable func flush(_ log: ([UInt8], [UInt8]?, Int64) throws -> Void) throws {
         for (versions, time) in changed {
             let count = versions.count(upTo: time)
             // It may be forgotten already.
             guard count > 0, versions.all[count - 1].from == time else { continue }
             let key = try keys.bytes(versions.key)
             let value = try values.bytes(of: versions.all[count - 1].value)
-            log(key, value, time)
+            try log(key, value, time)
             if shelf != nil { note(key, value, versions) }
         }
         changed.removeAll(keepingCapacity: true)
@@ -160,7 +157,8 @@ import KafkaWire
             return
         }
         lastSweep = streamTime
-        for versions in Array(rows.recent.values) { forget(versions) }
+        for versions in rows.all { versions.all.removeFirst(outdated(versions)) }
+        rows.removeAll { $0.all.isEmpty }
     }
 
     @inlinable func restore(key: [UInt8], value: [UInt8]?, timestamp: Int64) throws {

@@ -50,8 +50,8 @@ import KafkaWire
 
     @inlinable func partners(
         _ key: Key, _ timestamp: Int64
-    ) -> ArraySlice<TimedState<Key, Other>.Entry> {
-        guard let series = others.existing(key) else { return [] }
+    ) -> Slice<ShortArray<TimedState<Key, Other>.Entry>> {
+        guard let series = others.existing(key) else { return ShortArray()[...] }
         let first = series.index(from: .init(time: timestamp.saturatingSum(-window.before)))
         let last = timestamp.saturatingSum(window.after)
         let end = series.index(from: .init(time: last, rank: .max))

@@ -11,7 +11,9 @@
     private static let first: UInt64 = 0x87c3_7b91_1142_53d5
     private static let second: UInt64 = 0x4cf5_ad43_2745_937f
 
-    @usableFromInline init(of bytes: [UInt8]) {
+    @usableFromInline init(of bytes: [UInt8]) { self.init(of: bytes.span) }
+
+    init(of bytes: Span<UInt8>) {
         var (one, two): (UInt64, UInt64) = (104_729, 104_729)
         let whole = bytes.count / 16 * 16
         for start in stride(from: 0, to: whole, by: 16) {
@@ -41,8 +43,10 @@
     }
 
     /// Little-endian, of up to 8 bytes.
-    private static func word(_ bytes: [UInt8], _ start: Int, _ count: Int) -> UInt64 {
-        (0..<count).reduce(0) { $0 | UInt64(bytes[start + $1]) << UInt64(8 * $1) }
+    private static func word(_ bytes: Span<UInt8>, _ start: Int, _ count: Int) -> UInt64 {
+        var word: UInt64 = 0
+        for index in 0..<count { word |= UInt64(bytes[start + index]) &<< UInt64(8 * index) }
+        return word
     }
 
     private static func mix(

@@ -121,7 +121,7 @@ public final class StreamTask {
     public func committed() throws {
         guard let storage = context.storage else { return }
         try storage.write()
-        for state in byChangelog.values { state.state.trim() }
+        for state in byChangelog.values { state.trim() }
     }
 
     /// A state that cannot be read seems to have nothing; this is due before anybody is told what
@@ -139,14 +139,14 @@ public final class StreamTask {
     /// Bytes of states that a task with a storage has in memory now, about.
     public var memory: Int {
         guard context.storage != nil else { return 0 }
-        return byChangelog.values.map(\.state.held).reduce(0) { $0 + $1.recent + $1.older }
+        return byChangelog.values.reduce(0) { $0 + $1.state.memory }
     }
 
     /// Whether its states stay within their memory only if there is a commit now: what has changed
     /// goes to the storage then, and not before.
     public var needsCommit: Bool {
         guard let memory = context.storage?.memoryOfEach else { return false }
-        return byChangelog.values.contains { $0.state.held.isFull(of: memory) }
+        return byChangelog.values.contains { $0.state.memory > memory }
     }
 
     var storage: TaskStorage? { context.storage }

@@ -80,8 +80,10 @@ public enum SkipCause: String, Sendable, CaseIterable {
     }
 
     @usableFromInline func takeOutputs() -> [ProducerRecord] {
-        defer { outputs.removeAll(keepingCapacity: true) }
-        return outputs
+        let taken = outputs
+        outputs = []
+        outputs.reserveCapacity(taken.count)
+        return taken
     }
 
     // MARK: State and time
