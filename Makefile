@@ -7,11 +7,13 @@ export PATH := $(PATH):/opt/swift/usr/bin:/opt/swift/bin
 PREFIX ?= /usr/local
 BINARY := .build/release/martlet
 VENV := .build/venv
+# What a backtrace needs. To describe variables too, for a debugger, takes a tenth of a build.
+LINES_ONLY := -Xswiftc -gline-tables-only -Xcc -gline-tables-only
 # One set of flags for all debug builds of `test` and `verify`, so that nothing is built twice.
-STRICT := -Xswiftc -warnings-as-errors --explicit-target-dependency-import-check error
+STRICT := -Xswiftc -warnings-as-errors --explicit-target-dependency-import-check error $(LINES_ONLY)
 # With Swift's libraries inside: the binary runs where there is no Swift, starts in half the time and needs less memory.
 # Debug builds and fuzzing look for overlapping accesses, releases do not (ADR 17).
-RELEASE := -c release --static-swift-stdlib -Xswiftc -enforce-exclusivity=unchecked
+RELEASE := -c release --static-swift-stdlib -Xswiftc -enforce-exclusivity=unchecked $(LINES_ONLY)
 SWIFT_SOURCES = $(shell git ls-files 'Package.swift' 'Sources/*.swift' 'Tests/*.swift' \
     'Examples/*.swift' | grep -v /Generated/)
 MINUTES ?= 3
@@ -41,22 +43,29 @@ start: build
 cluster: build
 	exec scripts/cluster
 
-## test: unit tests, then real clients against a release server
-test: test-swift test-clients
+## test: real clients against a release server, then unit tests
+test: all-libraries test-clients test-swift
+# Clients mostly wait, and the cores that they leave build the unit tests. `test-swift` tells what fails.
+test: MEANWHILE = chrt --idle 0 swift build --build-tests $(STRICT) >.build/tests.log 2>&1 &
 
 test-swift: all-libraries
 	@test -d .build/debug || echo "Building the tests. A first build takes several minutes."
 	swift build --build-tests $(STRICT)
+ifdef FILTER
+	swift test --skip-build $(STRICT) --filter '$(FILTER)'
+else
 	swift test --skip-build $(STRICT) --skip '$(WITH_NODES)'
 	swift test --skip-build $(STRICT) --filter '$(WITH_NODES)'
+endif
 
 test-clients: build clients
 	for example in exactly-once-copy record-pipe word-count; do \
 	    swift build $(RELEASE) --product $$example || exit 1; done
-	$(VENV)/bin/python -m pytest tests-clients $(CLIENT_TESTS)
+	$(MEANWHILE) $(VENV)/bin/python -m pytest tests-clients $(CLIENT_TESTS); \
+	    status=$$?; wait; exit $$status
 
 ## verify: everything that must hold before a change lands
-verify: lint test-swift check-generated check-docs simulate-seeds test-clients check-released
+verify: lint test check-generated check-docs simulate-seeds check-released
 
 ## format: rewrite the sources as `swift format` wants them
 format:
