@@ -42,6 +42,14 @@ import Testing
         #expect(try task.windows(of: "k4999", in: windows)?.count == 1)
     }
 
+    @Test func keysThatCameTooLateAreForgotten() throws {
+        let task = try task(nil) { _ = $0.stream(input).windows(.tumbling(.seconds(1))).count("n") }
+        try process((0..<5000).map { ("k\($0)", "v", $0 % 10 == 0 ? 5000 + $0 * 10 : 0) }, task)
+        let state = try #require(task.states["n"] as? TimedState<String, Int64>)
+        #expect(task.skipped == [.late: 4500])
+        #expect(state.series.count <= 100)
+    }
+
     @Test(arguments: [true, false]) func deletedRowsAreLetGo(hasStorage: Bool) throws {
         let task = try task(hasStorage ? MemoryStorage() : nil) { _ = $0.table(input, store: "t") }
         try process([("stays", "v", 0)], task)

@@ -56,8 +56,10 @@ import KafkaWire
     @usableFromInline var changed: [(series: Series, at: Moment)] = []
     @usableFromInline var removed: [(key: Key, at: Moment, timestamp: Int64)] = []
     @usableFromInline var lastSweep = Int64.min
-    /// Entries that have come since.
+    /// Entries that have come since the last sweep.
     @usableFromInline var added = 0
+    /// Keys that the last sweep has left.
+    @usableFromInline var survivors = 0
     /// The window of an entry, where the state has windows.
     @usableFromInline let span: (@Sendable (Moment) -> Window)?
     /// Segments that the shelf has, the oldest first.
@@ -146,11 +148,13 @@ import KafkaWire
         Moment(time: streamTime.saturatingSum(-retention), rank: .min)
     }
 
-    /// Forgets what is older than the retention, a quarter of it at a time, and looks at no more
-    /// than two keys for each entry that has come.
+    /// Forgets what is older than the retention, a quarter of it at a time. It looks at all keys,
+    /// and so waits for as many new entries or keys as it has left.
     @inlinable func expire(_ streamTime: Int64) {
         if lastSweep > .min {
-            guard streamTime - lastSweep > retention / 4, 2 * added >= series.count else { return }
+            guard streamTime - lastSweep > retention / 4,
+                max(added, series.count - survivors) >= survivors
+            else { return }
         }
         (lastSweep, added) = (streamTime, 0)
         let first = firstKept(streamTime)
@@ -161,6 +165,7 @@ import KafkaWire
             if count > 0 { values.entries.removeSubrange(0..<count) }
             return values.entries.isEmpty && !removals.contains(values.key)
         }
+        survivors = series.count
     }
 
     /// All there is, in the order of the times.
