@@ -29,6 +29,7 @@ package final class SharedFetch: Sendable {
         var tails: [TopicPartition: Tail] = [:]
         /// The batches of all tails, the oldest first.
         var kept: [(id: TopicPartition, bytes: Int)] = []
+        var keptBytes = 0
     }
 
     /// How soon it finds out that nobody reads a partition any more.
@@ -138,11 +139,11 @@ package final class SharedFetch: Sendable {
             state.tails[id]?.batches.append(batch)
             state.tails[id]?.end = batch.nextOffset
             state.kept.append((id, bytes))
+            state.keptBytes += bytes
             let waiting = state.tails[id]?.readers.values.map(\.reader) ?? []
-            var total = state.kept.reduce(0) { $0 + $1.bytes }
-            while state.kept.count > (total > Self.mostBytes ? 1 : Self.mostBatches) {
+            while state.kept.count > (state.keptBytes > Self.mostBytes ? 1 : Self.mostBatches) {
                 let oldest = state.kept.removeFirst()
-                total -= oldest.bytes
+                state.keptBytes -= oldest.bytes
                 guard var tail = state.tails.removeValue(forKey: oldest.id) else { continue }
                 let start = tail.batches.removeFirst().nextOffset
                 // They were woken for it, and learn that it is gone when they ask.
@@ -166,6 +167,7 @@ package final class SharedFetch: Sendable {
             if used.count < state.tails.count { try consumer.assign(Array(used.keys)) }
             state.tails = used
             state.kept.removeAll { used[$0.id] == nil }
+            state.keptBytes = state.kept.reduce(0) { $0 + $1.bytes }
             for id in used.keys { state.tails[id]?.isWanted = false }
             return true
         }

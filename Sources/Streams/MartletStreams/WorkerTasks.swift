@@ -60,9 +60,14 @@ extension StreamsWorker {
             for (sink, found) in try await admin.describeConfigs(
                 sinks, names: ["max.message.bytes"])
             {
-                // It may be made by its first record, or its configs are not for this user.
-                guard case .success(let entries) = found else { continue }
-                topics[sink.name] = entries.first?.value.flatMap { Int($0) }
+                switch found {
+                case .success(let entries):
+                    topics[sink.name] = entries.first?.value.flatMap { Int($0) }
+                case .failure(let error):
+                    // It may be made by its first record, or its configs are not for this user.
+                    log.info(
+                        "results that are too large for \(sink.name) will stop all work: \(error)")
+                }
             }
         } catch {
             log.notice("results that are too large for their topics will stop all work: \(error)")

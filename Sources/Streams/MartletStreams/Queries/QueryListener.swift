@@ -79,7 +79,7 @@ struct QueryResponder: HTTPResponder {
                 ?? "task \(id)"
             return Self.refusal(.misdirectedRequest, "\(wanted) is not here")
         }
-        return Self.response(try task.use { try $0.answer(query, in: state) }.bytes)
+        return Self.response(try task.ask { try $0.answer(query, in: state) }.bytes)
     }
 
     private func checkpointPage(of id: TaskID, from key: [UInt8]) throws -> Response {

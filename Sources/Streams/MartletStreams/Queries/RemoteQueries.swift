@@ -55,7 +55,7 @@ extension StreamsApplication {
         }
         let id = TaskID(part: part.number, partition: try peers.partition(of: key, in: part))
         if let task = registry.task(id), task.isFresh(enough: source.staleness) {
-            return try task.use { try $0.answer(query, in: state) }
+            return try task.ask { try $0.answer(query, in: state) }
         }
         var failure = QueryError.unassigned(id)
         for address in peers.addresses(of: id, part, copies: source.staleness != nil) {

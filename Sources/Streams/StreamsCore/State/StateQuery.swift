@@ -131,7 +131,6 @@ extension StreamTask {
                 "task \(part.number)_\(partition) has no state \(state) that answers this: ask "
                     + "for windows and earlier values where a state has some")
         }
-        try checkStates()
         return answer
     }
 }
