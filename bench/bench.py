@@ -431,7 +431,12 @@ def consumer_groups(folder):
 
 
 def streams(_):
-    for line in streams_load.in_the_driver(ROUNDS):
+    for line in streams_load.in_the_driver(ROUNDS, 2_000_000, 100_000):
+        row(*line)
+
+
+def streams_on_disk(folder):
+    for line in streams_load.in_the_driver(ROUNDS, 2 * RESTORED, RESTORED, folder / "states-of-jobs"):
         row(*line)
 
 
@@ -595,7 +600,8 @@ def swift_client(folder):
 
 PARTS = (cold_start, idle, round_trips, requests, cold_reader, compaction, gateway, tls, access_rules, idle_connections,
          strangers, transactions, offset_commits, heartbeats, many_partitions, scrapes, consumer_groups, swift_client,
-         streams, streams_on_a_node, restore, connectors, image_scale, replication, many_replicas, throughput)
+         streams, streams_on_disk, streams_on_a_node, restore, connectors, image_scale, replication, many_replicas,
+         throughput)
 
 
 def chosen():

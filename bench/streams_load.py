@@ -2,6 +2,7 @@
 
 import os
 import pathlib
+import shutil
 import subprocess
 import time
 from collections.abc import Iterator
@@ -20,15 +21,17 @@ def run(*arguments: object) -> str:
     return subprocess.run(command, env=environment, check=True, capture_output=True, text=True).stdout
 
 
-def in_the_driver(rounds: int) -> Iterator[tuple]:
-    """Records a second of CPU time that tasks of stream processing take, without a broker."""
+def in_the_driver(rounds: int, records: int, keys: int, folder: pathlib.Path | None = None) -> Iterator[tuple]:
+    """Records a second of CPU time that tasks take, without a broker. With a folder, states are on disk."""
     found = {}
     for _ in range(rounds):
-        for line in run().splitlines():
+        for line in run(records, keys, *([folder] if folder else [])).splitlines():
             job, rate = line.split(": ")
             found.setdefault(job, []).append(int(rate.split()[0]))
+        if folder:
+            shutil.rmtree(folder)
     for job, rates in found.items():
-        yield f"stream processing, {job}", "records/s", "", rates
+        yield f"stream processing, {keys} keys {'on disk' if folder else 'in memory'}, {job}", "records/s", "", rates
 
 
 def on_a_node(folder: pathlib.Path, rounds: int, count: int) -> Iterator[tuple]:

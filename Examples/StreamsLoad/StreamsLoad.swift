@@ -1,7 +1,4 @@
-import ClientCore
-import DiskStates
 import Foundation
-import KafkaWire
 import StreamsCore
 
 /// How many records a second of CPU time tasks process, without a broker: records go in as bytes
@@ -29,33 +26,36 @@ import StreamsCore
     private static let perMinute = Topic(
         "out", key: .windowed(.utf8, size: .seconds(60)), value: .int64)
 
-    private static func jobs() throws -> [(name: String, topology: Topology)] {
+    private static func jobs() throws -> [(name: String, input: Load.Input, topology: Topology)] {
         [
-            ("pass through", try Topology("a") { $0.stream(input).to(texts) }),
+            ("pass through", .records, try Topology("a") { $0.stream(input).to(texts) }),
             (
-                "word count",
+                "word count", .words,
                 try Topology("w") { flow in
                     flow.stream(lines)
                         .flatMapValues { $0.split(separator: " ").map(String.init) }
                         .rekey("word", as: .utf8) { $0.value }.count("n").to(counts)
                 }
             ),
-            ("count by key", try Topology("b") { $0.stream(input).count("n").to(counts) }),
             (
-                "count by minute",
+                "count by key", .records,
+                try Topology("b") { $0.stream(input).count("n").to(counts) }
+            ),
+            (
+                "count by minute", .records,
                 try Topology("c") { flow in
                     flow.stream(input).windows(.tumbling(.seconds(60), grace: .seconds(30)))
                         .count("n").to(perMinute)
                 }
             ),
             (
-                "join with a table",
+                "join with a table", .lookups,
                 try Topology("d") { flow in
                     flow.stream(input).join(flow.table(other, store: "t")) { a, _ in a }.to(texts)
                 }
             ),
             (
-                "join of streams",
+                "join of streams", .records,
                 try Topology("e") { flow in
                     flow.stream(input).join("j", flow.stream(other), .within(.seconds(10))) {
                         a, _ in a
@@ -76,8 +76,8 @@ import StreamsCore
         let keys = arguments.dropFirst().first ?? 100_000
         let folder = words.dropFirst(2).first
         let only = ProcessInfo.processInfo.environment["ONLY"] ?? ""
-        for (name, topology) in try jobs() where only.isEmpty || name.contains(only) {
-            let load = try Load(topology, keys: keys, folder: folder)
+        for (name, input, topology) in try jobs() where only.isEmpty || name.contains(only) {
+            let load = try Load(topology, input, keys: keys, folder: folder)
             try load.run(records)
             let rate = Int(Double(records) / load.seconds)
             print(
@@ -97,94 +97,5 @@ extension StreamsLoad {
             exit(64)
         }
         try Restore(keys: keys, memory: size << 20, folder: arguments[4]).run()
-    }
-}
-
-/// A topology at work on made-up records.
-private final class Load {
-    private let tasks: [StreamTask]
-    private let keys: Int
-    /// Whether ten records are the words of one.
-    private let hasWords: Bool
-    /// How many records each task has been given.
-    private var given: [Int]
-    private(set) var seconds = 0.0
-    private(set) var results = 0
-    /// The sum of FNV-1a over key and value of each result, to compare with another library's.
-    private(set) var digest: UInt64 = 0
-
-    init(_ topology: Topology, keys: Int, folder: String?) throws {
-        self.keys = keys
-        tasks = try topology.parts.map { part in
-            let id = TaskID(part: part.number, partition: 0)
-            return StreamTask(
-                topology, part, partition: 0,
-                storage: try folder.map { try DiskStates($0).open(id, of: topology.name) },
-                memory: 256 << 20)
-        }
-        given = tasks.map { _ in 0 }
-        hasWords = tasks[0].partitions.first?.topic == "lines"
-    }
-
-    func run(_ records: Int) throws {
-        let (size, commit) = (10_000, 100_000)
-        for first in stride(from: 0, to: records, by: size) {
-            let isCommitting = (first + size) % commit == 0
-            var input = hasWords ? lines(first, size) : self.records(first, size)
-            for (number, task) in tasks.enumerated() {
-                let batches = task.partitions.map { partition in
-                    let own = input.filter { $0.topic == partition.topic }
-                    return ConsumerBatch(own, of: partition, from: Offset(Int64(given[number])))
-                }
-                given[number] += input.count
-                let begun = clock()
-                input = try work(task, batches, isCommitting)
-                seconds += Double(clock() - begun) / Double(CLOCKS_PER_SEC)
-            }
-            for result in input where result.topic == "out" {
-                results += 1
-                digest &+= ((result.key ?? []) + (result.value ?? []))
-                    .reduce(0xCBF2_9CE4_8422_2325) { ($0 ^ UInt64($1)) &* 0x100_0000_01B3 }
-            }
-        }
-        for task in tasks { task.close() }
-    }
-
-    /// What is measured; a profiler finds it by its name.
-    @inline(never) private func work(
-        _ task: StreamTask, _ batches: [ConsumerBatch], _ isCommitting: Bool
-    ) throws -> [ProducerRecord] {
-        for batch in batches { try task.add(batch) }
-        _ = try task.process(upTo: .max)
-        if isCommitting { _ = try task.prepareCommit() }
-        let outputs = task.takeOutputs()
-        if isCommitting { try task.committed() }
-        return outputs
-    }
-
-    /// A tenth comes up to a minute late.
-    private func time(_ number: Int) -> Int64 {
-        Int64(1_000_000 + number / 10 - (number % 10 == 0 ? 20_000 : 0))
-    }
-
-    /// Records for the topics of the first task in turn.
-    private func records(_ first: Int, _ count: Int) -> [ProducerRecord] {
-        let topics = tasks[0].partitions.map(\.topic)
-        let value = [UInt8](repeating: 120, count: 90)
-        return (first..<first + count).map { number in
-            ProducerRecord(
-                topic: topics[number % topics.count],
-                key: Array("key-\(number / topics.count &* 7919 % keys)".utf8), value: value,
-                timestamp: time(number))
-        }
-    }
-
-    private func lines(_ first: Int, _ count: Int) -> [ProducerRecord] {
-        stride(from: first, to: first + count, by: 10).map { number in
-            let words = (number..<number + 10).map { "word\($0 &* 7919 % keys)" }
-            return ProducerRecord(
-                topic: "lines", value: Array(words.joined(separator: " ").utf8),
-                timestamp: time(number))
-        }
     }
 }
