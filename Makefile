@@ -32,7 +32,7 @@ CLIENT_TESTS ?= -m "not slow" -n 3 --dist worksteal
 ## build: the release binary at .build/release/martlet
 build: libraries
 	@test -x $(BINARY) || echo "Building Martlet for release. A first build also builds its" \
-	    "libraries: about ten minutes on two cores. Later ones take seconds."
+	    "libraries: about twenty minutes on two cores. Later ones take seconds."
 	swift build $(RELEASE) --product martlet
 
 ## start: a node on localhost:9092 with its data under ./data

@@ -11,7 +11,14 @@
 
     @inlinable subscript(index: Int) -> Element {
         get { (index == 0 ? one : nil) ?? many[index] }
-        _modify { if one != nil, index == 0 { yield &one! } else { yield &many[index] } }
+        _modify {
+            if index == 0, var element = one.take() {
+                defer { one = element }
+                yield &element
+            } else {
+                yield &many[index]
+            }
+        }
     }
 
     @inlinable mutating func insert(_ element: Element, at index: Int) {
