@@ -21,8 +21,9 @@ sys.path.insert(0, str(ROOT / "tests-clients"))
 
 from confluent_kafka import Producer  # noqa: E402
 from confluent_kafka.admin import (  # noqa: E402
-    AclBinding, AclOperation, AclPermissionType, AdminClient, NewTopic, ResourcePatternType, ResourceType)
+    AclBinding, AclOperation, AclPermissionType, AdminClient, ResourcePatternType, ResourceType)
 
+import clusters  # noqa: E402
 import connect_load  # noqa: E402
 import consumer_group  # noqa: E402
 import floors  # noqa: E402
@@ -32,8 +33,7 @@ import quiet  # noqa: E402
 import streams_load  # noqa: E402
 import wire  # noqa: E402
 from certificates import Authority  # noqa: E402
-from cluster import Cluster  # noqa: E402
-from martlet_server import Server, free_port, wait_for  # noqa: E402
+from martlet_server import Server, free_port  # noqa: E402
 from prometheus import get  # noqa: E402
 from topics import acknowledged, create  # noqa: E402
 
@@ -474,92 +474,14 @@ def image_scale(folder):
         row(f"{what}: write a snapshot", "ms", "", writing)
 
 
-@contextlib.contextmanager
-def started(folder, **settings):
-    """Three nodes, ended and removed at the end."""
-    with contextlib.closing(Cluster(folder, **settings)) as cluster:
-        cluster.start()
-        yield cluster
-    shutil.rmtree(folder)
-
-
-def led_by_first(cluster, topic, partitions, factor):
-    """A topic whose partitions are all led by the first node."""
-    others = [node.number for node in cluster.nodes[1:]][:factor - 1]
-    admin = AdminClient({"bootstrap.servers": cluster.bootstrap})
-    wanted = NewTopic(topic, partitions, replica_assignment=[[1, *others]] * partitions)
-    admin.create_topics([wanted])[topic].result(60)
-    cluster.healed()
-
-
 def replication(folder):
-    """What followers cost a leader, and what three nodes sustain on the disk that they share."""
-    leaders, alone, three = {1: [], 3: []}, [], []
-    for number in range(ROUNDS):
-        with started(folder / f"replicated-{number}", martlet_durability="replicated") as cluster:
-            for factor in leaders:
-                led_by_first(cluster, f"led-{factor}", 4, factor)
-                before = cluster.nodes[0].cpu_seconds()
-                load("produce", cluster.bootstrap, f"led-{factor}", 4, COUNT, SIZE, 1)
-                cluster.healed()
-                leaders[factor].append((cluster.nodes[0].cpu_seconds() - before) / GB)
-        with started(folder / f"flushed-{number}") as cluster:
-            for factor, rates in ((1, alone), (3, three)):
-                topic = f"led-{factor}"
-                led_by_first(cluster, topic, 4, factor)
-                seconds, = load("produce", cluster.bootstrap, topic, 4, COUNT, SIZE, "all")
-                rates.append(factor * GB * 1000 / seconds)
-    row("leader's CPU for each follower, replicated", "s/GB", "< 0.4",
-        [(three - one) / 2 for one, three in zip(leaders[1], leaders[3])])
-    row("one replica, flushed, acks=all", "MB/s", "", alone)
-    row("three replicas on one disk, flushed, acks=all: written in all", "MB/s",
-        f">= {0.7 * statistics.median(alone):.0f} (70 % of one)", three)
+    for line in clusters.replication(folder, load, ROUNDS, GB):
+        row(*line)
 
 
 def many_replicas(folder):
-    """Three nodes that hold PARTITIONS * 2 partitions of replication factor 3."""
-    count, per_topic = 2 * PARTITIONS, min(1000, 2 * PARTITIONS)
-    with started(folder / "replicas") as cluster:
-        measure_replicas(cluster, count, per_topic)
-
-
-def measure_replicas(cluster, count, per_topic):
-    admin = AdminClient({"bootstrap.servers": cluster.bootstrap})
-    begun = time.monotonic()
-    for number in range(count // per_topic):
-        name = f"many-{number}"
-        admin.create_topics([NewTopic(name, per_topic, 3)], request_timeout=120)[name].result(120)
-    wait_for(lambda: all(known(node) == count for node in cluster.nodes),
-             "all partitions known everywhere", 300)
-    cluster.healed(300)
-    row(f"{count} partitions on 3 nodes: created and in sync", "s", "", [time.monotonic() - begun])
-    row(f"{count} partitions on 3 nodes: resident memory of a node", "MB", "",
-        [node.resident_bytes() / 1e6 for node in cluster.nodes])
-    time.sleep(2)
-    before = [node.cpu_seconds() for node in cluster.nodes]
-    time.sleep(SECONDS)
-    row(f"{count} idle partitions on 3 nodes: a node's CPU", "% of a core", "",
-        [100 * (node.cpu_seconds() - old) / SECONDS for node, old in zip(cluster.nodes, before)])
-    begun = time.monotonic()
-    cluster.nodes[0].kill()
-    wait_for(lambda: leads_nothing(cluster.nodes[1].port, 1), "other leaders", 120)
-    row(f"{count} partitions on 3 nodes: all led by others after kill -9 of one", "s", "",
-        [time.monotonic() - begun])
-    begun = time.monotonic()
-    cluster.nodes[0].spawn_again()
-    cluster.healed(300)
-    row(f"{count} partitions on 3 nodes: the killed one back in sync", "s", "",
-        [time.monotonic() - begun])
-
-
-def known(node):
-    """How many partitions the node knows of."""
-    return len(wire.metadata(node.port, 30)[1])
-
-
-def leads_nothing(port, broker):
-    """Whether the node at `port` knows of no partition that `broker` leads."""
-    return all(leader not in (broker, -1) for leader, _, _ in wire.metadata(port)[1].values())
+    for line in clusters.many_replicas(folder, 2 * PARTITIONS, SECONDS):
+        row(*line)
 
 
 def swift_client(folder):
