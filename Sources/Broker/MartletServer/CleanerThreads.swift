@@ -27,7 +27,7 @@ final class CleanerThreads: @unchecked Sendable {
     /// How many threads there are.
     var count: Int { threads.count }
 
-    /// Starts a round of each cleaner that has none under way; on the event loop.
+    /// Starts a round of each cleaner that has none under way and is due; on the event loop.
     func startRounds() {
         let view = shell.view
         let wanted = Int(view.controller.brokerConfigs.number("log.cleaner.threads"))
@@ -38,7 +38,9 @@ final class CleanerThreads: @unchecked Sendable {
             cleaners = (0..<wanted).map { makeCleaner(CleanerShare(index: $0, of: wanted)) }
             shell.fold.cleanersChanged()
         }
-        for (index, cleaner) in cleaners.enumerated() where busy.insert(index).inserted {
+        for (index, cleaner) in cleaners.enumerated() where !busy.contains(index) {
+            guard cleaner.isDue(view, now: clock.wallMs) else { continue }
+            busy.insert(index)
             threads.submit { [self] state in
                 guard case .active = state else { return }
                 shell.carryOut(cleaner.round(view, now: clock.wallMs))

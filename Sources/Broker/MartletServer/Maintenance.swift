@@ -22,8 +22,8 @@ public struct MaintenanceIntervals: Sendable {
     public var closedSegments = TimeAmount.seconds(1)
     /// How often moves of replicas between log directories are carried on.
     public var moves = TimeAmount.milliseconds(50)
-    /// How much longer a node without such moves waits before it looks for new ones.
-    var newMoves = TimeAmount.milliseconds(950)
+    /// How often a node without such moves looks for new ones.
+    var newMoves = TimeAmount.seconds(1)
     /// How often files that are due are removed.
     public var deletions = TimeAmount.seconds(1)
     /// How often files with keys and certificates are looked at.
@@ -32,6 +32,7 @@ public struct MaintenanceIntervals: Sendable {
 }
 
 /// Starts the node's maintenance by the clock, on the I/O pool; one round of a kind at a time.
+/// No thread is woken for what the node has no use for.
 final class Maintenance: Sendable {
     private let tasks: [RepeatedTask]
     private let cleaners: CleanerThreads
@@ -39,7 +40,7 @@ final class Maintenance: Sendable {
     init(
         shell: NodeShell, surroundings: NodeSurroundings, pool: IOThreads,
         eventLoop: any EventLoop, intervals: MaintenanceIntervals,
-        renewCertificates: @escaping @Sendable () -> Void
+        certificates: NodeCertificates, log: EventLog
     ) {
         let clock = Clock()
         let cleaners = CleanerThreads(
@@ -48,37 +49,45 @@ final class Maintenance: Sendable {
         let mover = ReplicaMover(surroundings: surroundings)
         func every(
             _ interval: TimeAmount,
+            if isNeeded: @escaping @Sendable (NodeMaintenance) -> Bool = { _ in true },
             _ work: @escaping @Sendable (NodeMaintenance) -> NodeMaintenance.Outcome
         ) -> RepeatedTask {
-            eventLoop.scheduleRepeatedAsyncTask(initialDelay: interval, delay: interval) { _ in
-                pool.runIfActive(eventLoop: eventLoop) {
-                    let outcome = work(
-                        NodeMaintenance(view: shell.view, surroundings: surroundings))
-                    shell.carryOut(outcome)
-                }
+            @Sendable func current() -> NodeMaintenance {
+                NodeMaintenance(view: shell.view, surroundings: surroundings)
+            }
+            return eventLoop.scheduleRepeatedAsyncTask(initialDelay: interval, delay: interval) {
+                _ in
+                guard isNeeded(current()) else { return eventLoop.makeSucceededVoidFuture() }
+                return pool.runIfActive(eventLoop: eventLoop) { shell.carryOut(work(current())) }
             }
         }
         tasks = [
             every(intervals.highWatermarks) { $0.checkpoint(.highWatermark) },
             every(intervals.recoveryPoints) { $0.checkpoint(.recoveryPoint) },
             every(intervals.logStartOffsets) { $0.checkpoint(.logStartOffset) },
-            every(intervals.closedSegments) { $0.flushClosedSegments() },
+            every(intervals.closedSegments, if: { $0.leavesSegmentsUnsynced }) {
+                $0.flushClosedSegments()
+            },
             every(intervals.retention) { $0.applyRetention(now: clock.wallMs) },
-            every(intervals.followers) { $0.checkFollowers(now: clock.now) },
+            every(intervals.followers, if: { $0.hasFollowers }) {
+                $0.checkFollowers(now: clock.now)
+            },
+            every(intervals.certificates, if: { _ in !certificates.isEmpty }) { _ in
+                certificates.refresh(log)
+                return .init()
+            },
             eventLoop.scheduleRepeatedTask(
                 initialDelay: intervals.cleaning, delay: min(intervals.cleaning, .seconds(1))
             ) { _ in
                 cleaners.startRounds()
             },
-            eventLoop.scheduleRepeatedAsyncTask(
-                initialDelay: intervals.moves, delay: intervals.moves
-            ) { _ in
+            eventLoop.scheduleRepeatedAsyncTask(initialDelay: .zero, delay: .zero) { _ in
                 guard mover.hasWork(shell.view) else {
                     return eventLoop.scheduleTask(in: intervals.newMoves) {}.futureResult
                 }
                 return pool.runIfActive(eventLoop: eventLoop) {
                     shell.carryOut(mover.round(shell.view, now: clock.now))
-                }
+                }.flatMap { eventLoop.scheduleTask(in: intervals.moves) {}.futureResult }
             },
             eventLoop.scheduleRepeatedTask(
                 initialDelay: intervals.deletions, delay: intervals.deletions
@@ -87,11 +96,6 @@ final class Maintenance: Sendable {
             },
             eventLoop.scheduleRepeatedTask(initialDelay: .seconds(1), delay: .seconds(1)) { _ in
                 shell.sweep()
-            },
-            eventLoop.scheduleRepeatedAsyncTask(
-                initialDelay: intervals.certificates, delay: intervals.certificates
-            ) { _ in
-                pool.runIfActive(eventLoop: eventLoop, renewCertificates)
             },
         ]
     }

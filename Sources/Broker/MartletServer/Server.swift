@@ -143,7 +143,7 @@ public final class Server: Sendable {
         }
         let maintenance = Maintenance(
             shell: shell, surroundings: surroundings, pool: pool, eventLoop: group.next(),
-            intervals: configuration.intervals, renewCertificates: { certificates.refresh(log) })
+            intervals: configuration.intervals, certificates: certificates, log: log)
         let server = Server(
             group: group, acceptGroup: acceptGroup, pool: pool, shell: shell, channels: channels,
             clients: clients,

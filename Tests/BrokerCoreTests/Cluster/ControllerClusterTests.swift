@@ -303,6 +303,18 @@ import Testing
         }
     }
 
+    @Test(arguments: [(nodes: Int32(1), records: 0...0), (nodes: 2, records: 8...10)])
+    func theOnlyVoterWritesByTheClockForOthersAlone(nodes: Int32, records: ClosedRange<Int>) throws
+    {
+        let cluster = try TestCluster(nodes: nodes, voters: 1)
+        try cluster.runUntilServing()
+        let quorum = cluster[1].controller.quorum
+        let end = quorum.endOffset
+        let begun = cluster.clock.now.monotonicMs
+        try cluster.run { cluster.clock.now.monotonicMs >= begun + 4900 }
+        #expect(records.contains(Int(quorum.highWatermark.rawValue - end.rawValue)))
+    }
+
     @Test func aLogThatHardlyGrowsHasSnapshotsByTheClock() throws {
         let cluster = try TestCluster { _, options in options.snapshotMs = 3000 }
         try cluster.runUntilServing()

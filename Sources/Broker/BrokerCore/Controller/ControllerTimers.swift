@@ -20,7 +20,9 @@ struct ControllerTimers {
     private var nextTokenCheck: Int64
     private var nextRebalance: Int64
     private var nextUnclean: Int64
-    private var nextNoOp: Int64
+    /// When the log has stood still for so long that members cannot tell it from one that does not
+    /// get on.
+    private(set) var nextNoOp = Int64.max
     /// Brokers whose connection broke.
     private var suspects: [Int32: Suspect] = [:]
 
@@ -44,26 +46,21 @@ struct ControllerTimers {
         nextUnclean = now + uncleanMs
         let idle = configs.number("metadata.max.idle.interval.ms")
         idleMs = idle > 0 ? idle : nil
-        nextNoOp = now + idle
         tokenCheckMs = controller.settings.delegationTokens?.checkMs
         nextTokenCheck = now
+        noteWritten(now)
     }
 
-    /// When something is due, in monotonic ms.
+    /// When something other than a no-op record is due, in monotonic ms.
     var next: Int64 {
         let brokers = suspects.values.map { min($0.due, $0.nextProbe) }.min() ?? .max
         return min(
             brokers, nextUnclean, rebalanceMs == nil ? .max : nextRebalance,
-            tokenCheckMs == nil ? .max : nextTokenCheck,
-            idleMs == nil ? .max : nextNoOp)
+            tokenCheckMs == nil ? .max : nextTokenCheck)
     }
 
     /// Records were written.
-    mutating func noteWritten(_ now: Int64) { nextNoOp = now + (idleMs ?? 0) }
-
-    /// Whether nothing was written for so long that members cannot tell an idle log from one that
-    /// does not get on.
-    func isIdle(_ now: Int64) -> Bool { idleMs != nil && now >= nextNoOp }
+    mutating func noteWritten(_ now: Int64) { nextNoOp = idleMs.map { now + $0 } ?? .max }
 
     mutating func takesRebalance(_ now: Int64) -> Bool {
         guard let rebalanceMs, now >= nextRebalance else { return false }
@@ -118,7 +115,16 @@ struct ControllerTimers {
 
 extension ActiveController {
     /// When `timersDue` is to be called, in monotonic ms.
-    var nextDeadline: Int64 { min(timers.next, sessions.nextExpiry ?? .max) }
+    var nextDeadline: Int64 { min(timers.next, nextNoOp, sessions.nextExpiry ?? .max) }
+
+    /// No-op records are for other nodes: one that is alone lets its disk rest.
+    private var nextNoOp: Int64 {
+        let own = quorum.nodeID.rawValue
+        let isAlone =
+            quorum.voters.count == 1 && image.brokers.keys.allSatisfy { $0 == own }
+            && image.controllers.keys.allSatisfy { $0 == own }
+        return isAlone ? .max : timers.nextNoOp
+    }
 
     /// Fences who was not heard of, gives leadership back to preferred leaders, and elects leaders
     /// where that is allowed at the cost of records.
@@ -136,7 +142,7 @@ extension ActiveController {
         if timers.takesTokenCheck(now) {
             write(decider.removeExpiredTokens(now: clock().wallMs))
         }
-        if timers.isIdle(now) {
+        if now >= nextNoOp {
             // Also when the log does not take it: not again before its time.
             timers.noteWritten(now)
             _ = write([.noOpRecord(NoOpRecord())])

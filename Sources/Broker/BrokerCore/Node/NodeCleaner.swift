@@ -81,14 +81,18 @@ public final class NodeCleaner: @unchecked Sendable {
         return outcome
     }
 
+    /// Whether `log.cleaner.backoff.ms` have passed since the last round began.
+    public func isDue(_ view: BrokerView, now: Int64) -> Bool {
+        guard let lastRound, now >= lastRound else { return true }
+        return now - lastRound >= view.controller.brokerConfigs.number("log.cleaner.backoff.ms")
+    }
+
     /// Begins a round; false when none is due yet, or one is under way.
     ///
     /// The `log.cleaner.*` keys that may change at run time are read anew for each round.
     public func begin(_ view: BrokerView, now: Int64) -> Bool {
+        guard current == nil, isDue(view, now: now) else { return false }
         let configs = view.controller.brokerConfigs
-        let backoff = configs.number("log.cleaner.backoff.ms")
-        if let lastRound, now >= lastRound, now - lastRound < backoff { return false }
-        guard current == nil else { return false }
         lastRound = now
         guard configs.flag("log.cleaner.enable") else { return false }
         settings = CleanerSettings(configs, cleaners: share.count)

@@ -6,7 +6,8 @@ import Replication
 /// The node's log directories, shared by the controller and the I/O threads, behind a lock.
 public final class NodeDirectories: DirectoryAccess, @unchecked Sendable {
     // Sendable: `directories`, `metadata`, `topics`,
-    // `isComplete`, `cleaned`, `checkpointed` are reached only with `lock` held.
+    // `isComplete`, `cleaned`, `checkpointed` are reached only with `lock` held, `highWatermarks`
+    // with `checkpointLock`.
     private let lock: any PartitionLock
     /// Held over the writing of a checkpoint: the last one written holds all that those before it
     /// did.
@@ -24,6 +25,10 @@ public final class NodeDirectories: DirectoryAccess, @unchecked Sendable {
     private var cleaned: [String: [TopicPartition: Offset]] = [:]
     /// By directory, what its checkpoints may name.
     private var checkpointed: [String: Set<TopicPartition>] = [:]
+    /// By directory, what its checkpoint of high watermarks holds. That one is due every few
+    /// seconds, and is not written again with the same. The others are, so that a disk that has
+    /// failed under an idle node is found.
+    private var highWatermarks: [String: [(TopicPartition, Offset)]] = [:]
 
     init(
         _ directories: LogDirectories, metadata: LogDirectories?, fileSystem: any FileSystem,
@@ -125,13 +130,22 @@ public final class NodeDirectories: DirectoryAccess, @unchecked Sendable {
         checkpointLock.enter()
         defer { checkpointLock.leave() }
         guard locked({ isComplete }) else { return }
-        var offsets = moves.offsets(kind, in: directory)
+        var entries = moves.offsets(kind, in: directory).map { ($0.key, $0.value) }
         for cell in cells(in: directory) {
             let noted = cell.locked { offset(kind, of: $0, in: directory) }
-            if let noted { offsets[cell.topicPartition] = noted }
+            if let noted { entries.append((cell.topicPartition, noted)) }
         }
+        let file = OffsetCheckpoint(kind, in: directory, fileSystem: fileSystem)
+        if kind == .highWatermark, let written = highWatermarks.removeValue(forKey: directory),
+            written.elementsEqual(entries, by: ==), try fileSystem.status(file.path) != nil
+        {
+            highWatermarks[directory] = written
+            return
+        }
+        let offsets = Dictionary(entries) { $1 }
         noteCheckpointed(Set(offsets.keys), in: directory)
-        try OffsetCheckpoint(kind, in: directory, fileSystem: fileSystem).write(offsets)
+        try file.write(offsets)
+        if kind == .highWatermark { highWatermarks[directory] = entries }
     }
 
     /// Notes what the directory's checkpoints may name from now on.
@@ -147,6 +161,7 @@ public final class NodeDirectories: DirectoryAccess, @unchecked Sendable {
         let isNamed = locked { !(checkpointed[directory]?.isDisjoint(with: names) ?? true) }
         guard isNamed else { return }
         sometimes(.checkpointForgets)
+        highWatermarks[directory] = nil
         for kind in OffsetCheckpoint.Kind.allCases {
             try OffsetCheckpoint(kind, in: directory, fileSystem: fileSystem).remove(names)
         }

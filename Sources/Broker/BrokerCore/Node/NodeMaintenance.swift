@@ -78,13 +78,16 @@ public struct NodeMaintenance: Sendable {
         return outcome
     }
 
+    /// Whether `checkFollowers` may find anything.
+    public var hasFollowers: Bool { view.image.brokers.count > 1 }
+
     /// Looks at how far the followers of this node's partitions lag behind
     /// (`replica.lag.time.max.ms`).
     ///
     /// - Parameter now: monotonic.
     public func checkFollowers(now: ClockReading) -> Outcome {
         var outcome = Outcome()
-        guard view.image.brokers.count > 1 else { return outcome }
+        guard hasFollowers else { return outcome }
         for cell in view.topicsByName.flatMap({ $0.partitions.compactMap { $0 } }) {
             let progress = cell.locked {
                 $0.checkFollowers(
@@ -107,10 +110,14 @@ public struct NodeMaintenance: Sendable {
     /// Syncs every log: with `replicated`, what the system has not written by itself.
     public func flushAll() -> Outcome { flush { _ in true } }
 
+    /// Whether `flushClosedSegments` may find anything: with `flushed`, appends see to their syncs.
+    public var leavesSegmentsUnsynced: Bool { view.settings.durability == .replicated }
+
     /// Syncs the logs whose last closed segment is not on disk yet: with `replicated` nobody waits
     /// for it, and recovery shall not have to read all that was ever written.
     public func flushClosedSegments() -> Outcome {
-        flush { $0.log.flushedOffset < $0.log.activeSegmentBaseOffset }
+        guard leavesSegmentsUnsynced else { return Outcome() }
+        return flush { $0.log.flushedOffset < $0.log.activeSegmentBaseOffset }
     }
 
     private func flush(where isWanted: (PartitionReplica) -> Bool) -> Outcome {

@@ -40,6 +40,9 @@ struct NodeCertificates: Sendable {
             .clientHandler(for: endpoint.host)
     }
 
+    /// No listener uses TLS.
+    var isEmpty: Bool { listeners.isEmpty }
+
     /// Reads files that have changed.
     func refresh(_ log: EventLog) {
         for certificates in listeners.values { certificates.refresh(log) }

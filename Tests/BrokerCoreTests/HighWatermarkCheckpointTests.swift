@@ -1,0 +1,36 @@
+import KafkaWire
+import LogStorage
+import Testing
+
+@testable import BrokerCore
+
+/// The checkpoint that is due every few seconds.
+@Suite struct HighWatermarkCheckpointTests {
+    private let node: TestNode
+    private let file: OffsetCheckpoint
+    private let words = TopicPartition(topic: "words", partition: 0)
+
+    init() throws {
+        node = try TestNode()
+        file = OffsetCheckpoint(.highWatermark, in: "/data", fileSystem: node.fileSystem)
+        try node.connect().createTopic("words")
+        try node.connect().produce(["one"], to: "words")
+        node.maintain { $0.checkpoint(.highWatermark) }
+    }
+
+    @Test func isWrittenOnlyWithNews() throws {
+        // Not what the node would write.
+        try file.write([:])
+        node.maintain { $0.checkpoint(.highWatermark) }
+        #expect(try file.read() == [:])
+        try node.connect().produce(["two"], to: "words")
+        node.maintain { $0.checkpoint(.highWatermark) }
+        #expect(try file.read() == [words: Offset(2)])
+    }
+
+    @Test func isWrittenAgainWhenItIsGone() throws {
+        try node.fileSystem.remove(file.path)
+        node.maintain { $0.checkpoint(.highWatermark) }
+        #expect(try file.read() == [words: Offset(1)])
+    }
+}
