@@ -265,7 +265,8 @@ let package = Package(
         target("Client", "MartletClient", client, shell),
         target("Client", "MartletTesting", server + ["MartletServer"], shell),
         target(
-            "Streams", "StreamsCore", wire + ["ClientCore", "KafkaSecurity"] + heap, core),
+            "Streams", "StreamsCore", wire + ["ClientCore", "KafkaSecurity"] + heap,
+            core + [.enableExperimentalFeature("BuiltinModule")]),
         target("Streams", "MartletStreams", streams, shell),
         .systemLibrary(
             name: "CLMDB", path: "Sources/Streams/CLMDB", providers: [.apt(["liblmdb-dev"])]),

@@ -68,7 +68,8 @@ final class Load {
     ) throws -> [ProducerRecord] {
         for batch in batches { try task.add(batch) }
         _ = try task.process(upTo: .max)
-        if isCommitting { _ = try task.prepareCommit() }
+        // As by a producer that keeps up.
+        if isCommitting { _ = try task.prepareCommit { _ in true } }
         let outputs = task.takeOutputs()
         if isCommitting { try task.committed() }
         return outputs

@@ -88,7 +88,7 @@ struct TargetRule {
             ])),
         "MartletTesting": shell(
             ["BrokerCore", "MartletServer", "KafkaWire", "Logging", "Testing"]),
-        "StreamsCore": core(wire.union(["ClientCore", "KafkaSecurity", "HeapModule"])),
+        "StreamsCore": core(wire.union(["ClientCore", "KafkaSecurity", "HeapModule", "Builtin"])),
         "MartletStreams": shell([
             "StreamsCore", "ClientCore", "KafkaSecurity", "KafkaText", "KafkaWire", "MartletClient",
             "HTTPListening", "RegistryRequests", "SchemaLanguages", "AsyncHTTPClient",

@@ -42,6 +42,29 @@ import Testing
         #expect(try task.windows(of: "k4999", in: windows)?.count == 1)
     }
 
+    @Test func aNewKeyTakesOverNothingThatIsInUse() {
+        let state = TimedState<String, Int64>(.utf8, .int64, .window, retention: 10)
+        let held = state.place("held")
+        let free = ObjectIdentifier(state.place("free"))
+        state.expire(100)
+        let new = [state.place("one"), state.place("two")]
+        #expect(new.map(\.key) == ["one", "two"] && held.key == "held")
+        #expect(ObjectIdentifier(new[0]) == free)
+        #expect(new[1] !== held)
+    }
+
+    @Test func changesThatAreNotTakenAtOnceKeepTheirOrder() throws {
+        let task = try task(nil) { _ = $0.table(input, store: "t") }
+        try process(["a", "b", "c", "d"].map { ($0, "v", 0) }, task)
+        var offered: [[UInt8]?] = []
+        _ = try task.prepareCommit { record in
+            offered.append(record.key)
+            return offered.count != 2
+        }
+        #expect(offered == ["a", "b"].map { Array($0.utf8) })
+        #expect(task.takeOutputs().map(\.key) == ["b", "c", "d"].map { Array($0.utf8) })
+    }
+
     @Test func keysThatCameTooLateAreForgotten() throws {
         let task = try task(nil) { _ = $0.stream(input).windows(.tumbling(.seconds(1))).count("n") }
         try process((0..<5000).map { ("k\($0)", "v", $0 % 10 == 0 ? 5000 + $0 * 10 : 0) }, task)

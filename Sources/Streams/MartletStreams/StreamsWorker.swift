@@ -211,6 +211,13 @@ final class StreamsWorker {
         }
     }
 
+    /// Sends a record where that needs no waiting; whether it did.
+    private func sendAtOnce(_ record: ProducerRecord) throws -> Bool {
+        guard settings.guarantee == .atLeastOnce || transaction != nil else { return false }
+        hasSent = true
+        return try producer.tryEnqueue(record)
+    }
+
     private func openTransaction() async throws {
         guard settings.guarantee == .exactlyOnce, transaction == nil else { return }
         transaction = try await producer.beginTransaction()
@@ -223,7 +230,9 @@ final class StreamsWorker {
         nextCommit = .now + settings.commitInterval
         var offsets: [TopicPartition: CommittedOffset] = [:]
         for task in tasks.values.sorted(by: { $0.id < $1.id }) {
-            let (new, outputs) = try task.use { (try $0.prepareCommit(), $0.takeOutputs()) }
+            let (new, outputs) = try task.use {
+                (try $0.prepareCommit(offering: sendAtOnce), $0.takeOutputs())
+            }
             offsets.merge(new) { $1 }
             try await send(outputs)
         }

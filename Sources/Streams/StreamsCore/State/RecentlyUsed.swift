@@ -88,18 +88,22 @@
 
     /// Looks at all objects: there is no way to remove a single one.
     @inlinable mutating func removeAll(where isGone: (Object) -> Bool) {
-        removeMembers { isGone($0.object) }
+        removeMembers(looksAtObjects: true) { isGone($0.object) }
     }
 
     /// `Array.removeAll` would retain each object, which waits for its memory.
-    @inlinable @inline(__always) mutating func removeMembers(where isGone: (Member) -> Bool) {
+    @inlinable @inline(__always) mutating func removeMembers(
+        looksAtObjects: Bool, where isGone: (Member) -> Bool
+    ) {
         var kept = 0
-        for index in members.indices where !isGone(members[index]) {
+        for index in members.indices {
+            if looksAtObjects { members.prefetch(at: index + stepsAhead) { $0.object } }
+            if isGone(members[index]) { continue }
             members.swapAt(kept, index)
             kept += 1
         }
         guard kept < count else { return }
-        members.removeLast(count - kept)
+        members.shorten(to: kept) { $0.object }
         fillSlots()
     }
 
@@ -122,7 +126,7 @@
         let surplus = count - max(0, limit) / 2 / sizeOfEach
         var unused = min(surplus, members.count { !$0.isUsed })
         var used = surplus - unused
-        removeMembers { member in
+        removeMembers(looksAtObjects: false) { member in
             if member.isUsed { used -= 1 } else { unused -= 1 }
             return (member.isUsed ? used : unused) >= 0
         }

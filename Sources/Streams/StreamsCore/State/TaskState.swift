@@ -47,12 +47,12 @@ extension KeptState {
         trim = { state.trim() }
     }
 
-    /// Sends on what has changed.
-    func flush(_ context: TaskContext) throws {
+    /// Gives `send` the records of the changelog for what has changed.
+    func flush(to partition: Int32, _ send: (ProducerRecord) throws -> Void) throws {
         try flushState { key, value, timestamp in
-            context.send(
+            try send(
                 ProducerRecord(
-                    topic: changelog, partition: context.partition, key: key, value: value,
+                    topic: changelog, partition: partition, key: key, value: value,
                     timestamp: timestamp))
             try keep(key, value, timestamp)
         }

@@ -99,7 +99,7 @@ extension TimedState {
     }
 
     @inlinable var filterSize: Int { segments.reduce(0) { $0 + $1.filter.size } }
-    @inlinable var memory: Int { series.memory + filterSize }
+    @inlinable var memory: Int { series.memory + spares.count * objectOverhead + filterSize }
 
     /// Removes segments that are too old, and lets go of keys that can be read again.
     @inlinable func trim() {
@@ -107,12 +107,13 @@ extension TimedState {
         removeOldSegments(shelf)
         let share = shelf.filterMemory / max(1, segments.count)
         for index in segments.indices { segments[index].filter.trim(to: share) }
+        if memory > shelf.memory { spares = [] }
         series.trim(to: shelf.memory - filterSize)
     }
 
     @inlinable func forget() {
         guard let shelf else { return }
-        series = RecentlyUsed(isWhole: false)
+        (series, spares) = (RecentlyUsed(isWhole: false), [])
         removeOldSegments(shelf)
     }
 

@@ -21,7 +21,7 @@ import KafkaWire
 
     /// The values of a key, in their order.
     @usableFromInline final class Series: KeyedObject {
-        @usableFromInline let key: Key
+        @usableFromInline var key: Key
         @usableFromInline var entries = ShortArray<Entry>()
         @inlinable init(_ key: Key) { self.key = key }
 
@@ -53,6 +53,8 @@ import KafkaWire
     /// Milliseconds of event time.
     @usableFromInline let retention: Int64
     @usableFromInline var series = RecentlyUsed<Series>()
+    /// What the last sweep has removed, for new keys: to free and to allocate in bulk costs more.
+    @usableFromInline var spares: [Series] = []
     @usableFromInline var changed: [(series: Series, at: Moment)] = []
     @usableFromInline var removed: [(key: Key, at: Moment, timestamp: Int64)] = []
     @usableFromInline var lastSweep = Int64.min
@@ -94,8 +96,17 @@ import KafkaWire
     @inlinable func place(_ key: Key) -> Series {
         let hash = RecentlyUsed<Series>.hash(key)
         if let known = series.use(key, hash) { return known }
-        let new = load(key) ?? Series(key)
-        return series.add(new, hash)
+        return series.add(load(key) ?? makeSeries(key), hash)
+    }
+
+    @inlinable func makeSeries(_ key: Key) -> Series {
+        spares.prefetch(at: spares.count - stepsAhead) { $0 }
+        // A step, or the list of changes, may still have it.
+        guard var spare = spares.popLast(), isKnownUniquelyReferenced(&spare) else {
+            return Series(key)
+        }
+        spare.key = key
+        return spare
     }
 
     /// Sets a value.
@@ -148,11 +159,11 @@ import KafkaWire
         Moment(time: streamTime.saturatingSum(-retention), rank: .min)
     }
 
-    /// Forgets what is older than the retention, a quarter of it at a time. It looks at all keys,
+    /// Forgets what is older than the retention, half of it at a time. It looks at all keys,
     /// and so waits for as many new entries or keys as it has left.
     @inlinable func expire(_ streamTime: Int64) {
         if lastSweep > .min {
-            guard streamTime - lastSweep > retention / 4,
+            guard streamTime - lastSweep > retention / 2,
                 max(added, series.count - survivors) >= survivors
             else { return }
         }
@@ -160,10 +171,14 @@ import KafkaWire
         let first = firstKept(streamTime)
         // Until a shelf has a removal, the series stands in front of what it still has.
         let removals = Set(shelf == nil ? [] : removed.map(\.key))
+        spares.shorten(to: 0) { $0 }
         series.removeAll { values in
             let count = values.index(from: first)
             if count > 0 { values.entries.removeSubrange(0..<count) }
-            return values.entries.isEmpty && !removals.contains(values.key)
+            guard values.entries.isEmpty, !removals.contains(values.key) else { return false }
+            values.entries = ShortArray()
+            spares.append(values)
+            return true
         }
         survivors = series.count
     }
@@ -191,7 +206,8 @@ import KafkaWire
             try log(bytes(key, moment), nil, timestamp)
         }
         removed.removeAll(keepingCapacity: true)
-        for (series, moment) in changed {
+        for (place, (series, moment)) in changed.enumerated() {
+            changed.prefetch(at: place + stepsAhead) { $0.series }
             // It may be gone already.
             guard let index = series.index(of: moment), series.entries[index].isChanged else {
                 continue
@@ -203,7 +219,7 @@ import KafkaWire
             guard shelf != nil else { continue }
             note(series, key.count, value.count)
         }
-        changed.removeAll(keepingCapacity: true)
+        changed.shorten(to: 0) { $0.series }
     }
 
     @inlinable func bytes(_ key: Key, _ moment: Moment) throws -> [UInt8] {

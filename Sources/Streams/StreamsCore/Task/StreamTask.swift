@@ -245,9 +245,20 @@ public final class StreamTask {
 
     /// Sends on what waits for a commit, and what has changed in the states, to the outputs. The
     /// offsets may be committed once those are sent.
-    public func prepareCommit() throws -> [TopicPartition: CommittedOffset] {
+    ///
+    /// - Parameter take: is offered the records of changelogs, which may be millions, as they are
+    ///   made. From the first one on that it does not take, they go to the outputs.
+    public func prepareCommit(
+        offering take: (ProducerRecord) throws -> Bool = { _ in false }
+    ) throws -> [TopicPartition: CommittedOffset] {
         for body in context.beforeCommit { try body() }
-        for name in part.states { try context.states[name]?.flush(context) }
+        var isTaking = true
+        for name in part.states {
+            try context.states[name]?.flush(to: partition) { record in
+                if isTaking { isTaking = try take(record) }
+                if !isTaking { context.send(record) }
+            }
+        }
         try checkStates()
         var offsets: [TopicPartition: CommittedOffset] = [:]
         for queue in queues {

@@ -1,0 +1,34 @@
+import Builtin
+
+/// Has the processor begin to load the first 128 bytes of an object.
+@usableFromInline func prefetch(_ object: ObjectIdentifier) {
+    let address = UInt(bitPattern: object)
+    for line in 0..<2 as Range<UInt> {
+        // To be written, into all caches, as data.
+        Builtin.int_prefetch_RawPointer(
+            Builtin.inttoptr_Word((address &+ 64 * line)._builtinWordValue), (1 as Int32)._value,
+            (3 as Int32)._value, (1 as Int32)._value)
+    }
+}
+
+/// How long before its use an object is prefetched.
+@inlinable var stepsAhead: Int { 8 }
+
+/// Walks over many objects that are in no cache. To count a reference is atomic, so the processor
+/// waits for each of them by itself, unless it was told of it some steps before.
+extension Array {
+    /// Prefetches the object of an element, if there is one at `index`.
+    @inlinable @inline(__always) func prefetch(at index: Int, _ object: (Element) -> AnyObject) {
+        if indices.contains(index) { StreamsCore.prefetch(ObjectIdentifier(object(self[index]))) }
+    }
+
+    /// Removes all but so many elements, and keeps the capacity.
+    @inlinable @inline(__always) mutating func shorten(
+        to kept: Int, prefetching object: (Element) -> AnyObject
+    ) {
+        while count > kept {
+            prefetch(at: count - stepsAhead, object)
+            removeLast()
+        }
+    }
+}
