@@ -5,8 +5,10 @@ import json
 import os
 import pathlib
 import re
+import signal
 import subprocess
 import sys
+import time
 import urllib.request
 from collections.abc import Callable, Iterator
 
@@ -49,6 +51,17 @@ def give_way(process: subprocess.Popen) -> None:
 
 
 @contextlib.contextmanager
+def halted(*processes: subprocess.Popen) -> Iterator[None]:
+    for process in processes:
+        process.send_signal(signal.SIGSTOP)
+    try:
+        yield
+    finally:
+        for process in processes:
+            process.send_signal(signal.SIGCONT)
+
+
+@contextlib.contextmanager
 def running(server: Server) -> Iterator[tuple[int, subprocess.Popen]]:
     port = free_port()
     process = subprocess.Popen([
@@ -81,8 +94,20 @@ def measure(folder: pathlib.Path, load: Callable, rounds: int, seconds: int) -> 
     script = folder / "produce.lua"
     script.write_text(PRODUCE)
 
-    def slowest() -> list[float]:
-        return [load("roundtrip", server.port, 1000, 1000 * seconds, input=frame)[1] for _ in range(rounds)]
+    def slowest() -> float:
+        return load("roundtrip", server.port, 1000, 1000 * seconds, input=frame)[1]
+
+    def by_turns(what: str, *others: subprocess.Popen) -> Iterator[tuple]:
+        """What else the machine does falls on both figures."""
+        alone, beside = [], []
+        for _ in range(rounds):
+            with halted(*others):
+                alone.append(slowest())
+            time.sleep(1)  # What they make up for is not measured.
+            beside.append(slowest())
+        yield f"produce round trip at the node, p99, {what}", "us", "", beside
+        yield "the same, with gateway and readers halted", "us", "", alone
+        yield "ratio of the two", "", "<= 1.2", [slow / fast for slow, fast in zip(beside, alone, strict=True)]
 
     with running(server) as (port, process):
         urllib.request.urlopen(urllib.request.Request(
@@ -93,26 +118,21 @@ def measure(folder: pathlib.Path, load: Callable, rounds: int, seconds: int) -> 
         yield ("records by HTTP, 100 of 100 B a request", "/s", "> 50000",
                [100 * flood(port, "/topics/written", seconds, script) for _ in range(rounds)])
     with running(server) as (port, process):
-        alone = slowest()
         readers = subprocess.Popen(
             [sys.executable, READERS, str(port), "read", str(INSTANCES), str(FOLLOWERS)],
             stdin=subprocess.PIPE, stdout=subprocess.PIPE, bufsize=0)
         try:
             if not readers.stdout.readline():
                 raise AssertionError("the readers have ended")
-            waiting = slowest()
+            yield from by_turns("while readers wait at the gateway", process, readers)
             readers.stdin.write(b"\n")
-            reading = slowest()
+            yield from by_turns("while each gets a record a second", process, readers)
             give_way(process)
             give_way(readers)
-            giving_way = slowest()
+            yield from by_turns("while they do so at idle priority", process, readers)
             yield (f"memory of a gateway with {INSTANCES} consumer instances and {FOLLOWERS} followers", "MB",
                    "< 300", [resident_megabytes(process)])
         finally:
             readers.kill()
             readers.wait()
-        yield "produce round trip at the node, p99, beside an idle gateway", "us", "", alone
-        yield "the same, while all of those wait for records", "us", "1.2 times", waiting
-        yield "the same, while each of them gets a record a second", "us", "", reading
-        yield "the same, with gateway and readers at idle priority", "us", "1.2 times", giving_way
     server.stop()

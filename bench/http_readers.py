@@ -46,7 +46,7 @@ def main() -> None:
     due = None
     while True:
         if due and time.monotonic() >= due:
-            due += 1
+            due = time.monotonic() + 1
             post(port, f"/topics/{topic}", {"records": [{"value": "cm9iaW4="}]}, BINARY)
         for key, _ in waiting.select(due and max(0, due - time.monotonic())):
             if key.fileobj is sys.stdin:
