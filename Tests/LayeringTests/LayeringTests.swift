@@ -20,7 +20,7 @@ import Testing
 
     @Test func packageSettingsAgreeOnWhatIsACore() throws {
         let package = try SourceTree.text("Package.swift")
-        let declaration = /target\(\s*"\w+",\s*"(\w+)",[^()]*?,\s*core\)/
+        let declaration = /target\(\s*"\w+",\s*"(\w+)",[^()]*?,\s*core(?:\)| \+)/
         let cores = Set(package.matches(of: declaration).map { String($0.output.1) })
         #expect(cores == Set(TargetRule.all.filter(\.value.isCore).keys))
     }
