@@ -14,6 +14,7 @@ from collections.abc import Callable, Iterator
 
 import wire
 from martlet_server import BINARY, Server, free_port, wait_for
+from quiet import compared
 from topics import acknowledged, create
 
 READERS = pathlib.Path(__file__).parent / "http_readers.py"
@@ -97,7 +98,7 @@ def measure(folder: pathlib.Path, load: Callable, rounds: int, seconds: int) -> 
     def slowest() -> float:
         return load("roundtrip", server.port, 1000, 1000 * seconds, input=frame)[1]
 
-    def by_turns(what: str, *others: subprocess.Popen) -> Iterator[tuple]:
+    def by_turns(when: str, *others: subprocess.Popen) -> Iterator[tuple]:
         """What else the machine does falls on both figures."""
         alone, beside = [], []
         for _ in range(rounds):
@@ -105,9 +106,7 @@ def measure(folder: pathlib.Path, load: Callable, rounds: int, seconds: int) -> 
                 alone.append(slowest())
             time.sleep(1)  # What they make up for is not measured.
             beside.append(slowest())
-        yield f"produce round trip at the node, p99, {what}", "us", "", beside
-        yield "the same, with gateway and readers halted", "us", "", alone
-        yield "ratio of the two", "", "<= 1.2", [slow / fast for slow, fast in zip(beside, alone, strict=True)]
+        return compared(beside, alone, when, goal=1.2)
 
     with running(server) as (port, process):
         urllib.request.urlopen(urllib.request.Request(

@@ -67,10 +67,10 @@ def meanwhile(slowest: Callable[[], float], has_ended: Callable[[], bool]) -> fl
     return statistics.median(seconds[:-1] or seconds)
 
 
-def compared(beside: list[float], alone: list[float]) -> Iterator[tuple]:
-    yield "produce round trip meanwhile, p99", "us", "", beside
+def compared(beside: list[float], alone: list[float], when: str = "meanwhile", goal: float = 2) -> Iterator[tuple]:
+    yield f"produce round trip {when}, p99", "us", "", beside
     yield "the same, alone", "us", "", alone
-    yield "ratio of the two", "", "<= 2", [slow / fast for slow, fast in zip(beside, alone, strict=True)]
+    yield "ratio of the two", "", f"<= {goal}", [slow / fast for slow, fast in zip(beside, alone, strict=True)]
 
 
 def cold_reader(
