@@ -75,7 +75,7 @@ final class Load {
         return outputs
     }
 
-    /// A tenth comes up to a minute late.
+    /// A tenth comes 20 seconds late.
     private func time(_ number: Int) -> Int64 {
         Int64(1_000_000 + number / 10 - (number % 10 == 0 ? 20_000 : 0))
     }
