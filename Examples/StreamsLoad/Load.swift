@@ -59,6 +59,9 @@ final class Load {
                     .reduce(0xCBF2_9CE4_8422_2325) { ($0 ^ UInt64($1)) &* 0x100_0000_01B3 }
             }
         }
+        let begun = clock()
+        for task in tasks { try task.writeCommitted() }
+        seconds += Double(clock() - begun) / Double(CLOCKS_PER_SEC)
         for task in tasks { task.close() }
     }
 

@@ -114,6 +114,7 @@ import Testing
                 try commit(task)
             }
             #expect(task.memory <= 200_000)
+            try task.writeCommitted()
         }
         let counts = try (0..<1500).map { number -> Int64? in
             guard hasWindows else { return try task.view(of: windows)?["k\(number)"] }

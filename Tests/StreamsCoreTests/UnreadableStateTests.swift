@@ -37,6 +37,7 @@ import Testing
         try process([UInt8](repeating: 0, count: 8), old)
         _ = try old.prepareCommit()
         try old.committed()
+        old.close()
         let narrow = Format<Int64>(
             write: { try Format.int32.write(Int32($0), &$1) },
             read: { Int64(try Format.int32.read($0)) })

@@ -241,9 +241,13 @@ final class StreamsWorker {
         let hasChanged = hasSent || !offsets.isEmpty
         if hasChanged { try await commit(offsets) }
         for task in tasks.values { try task.use { try $0.committed() } }
-        guard hasChanged else { return }
-        if nextPurge <= .now { await purge() }
+        if hasChanged, nextPurge <= .now { await purge() }
         guard nextSettling <= .now else { return }
+        // Only a commit shows that the changelogs' ends are this worker's. But states must not lag
+        // for as long as changelogs keep their deletions.
+        guard hasChanged else {
+            return try tasks.values.forEach { try $0.use { try $0.writeCommitted() } }
+        }
         nextSettling = .now + Self.purgeInterval
         try await settle(tasks.values)
     }

@@ -202,11 +202,8 @@ public struct Stream<Key: Sendable, Value: Sendable> {
             context.outlet(of: input, Key.self, Value.self).add { message in
                 guard let topic = name ?? topic(message) else { return }
                 try context.send(
-                    result: ProducerRecord(
-                        topic: topic, partition: partition?(message),
-                        key: try key.bytes(of: message.key),
-                        value: try value.bytes(of: message.value),
-                        timestamp: message.timestamp))
+                    resultTo: topic, partition?(message), key: try key.bytes(of: message.key),
+                    value: try value.bytes(of: message.value), message.timestamp)
             }
         }
     }

@@ -20,6 +20,12 @@ extension Span<UInt8> {
         return true
     }
 
+    func equals(_ other: Span<UInt8>) -> Bool {
+        guard count == other.count else { return false }
+        for index in indices where self[index] != other[index] { return false }
+        return true
+    }
+
     @inlinable func copy(from first: Int) -> [UInt8] {
         unsafe extracting(first...).withUnsafeBufferPointer { unsafe Array($0) }
     }

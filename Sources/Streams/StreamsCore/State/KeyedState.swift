@@ -92,14 +92,15 @@
     // MARK: The changelog
 
     @inlinable func flush(_ log: ([UInt8], [UInt8]?, Int64) throws -> Void) throws {
-        for row in changed {
+        for (place, row) in changed.enumerated() {
+            changed.prefetch(at: place + stepsAhead) { $0 }
             row.isChanged = false
             let (key, value) = (try keys.bytes(row.key), try values.bytes(of: row.value))
             try log(key, value, row.timestamp)
             if shelf != nil { rows.note(key.count, value?.count ?? 0) }
             if row.value == nil { deletions += 1 }
         }
-        changed.removeAll(keepingCapacity: true)
+        changed.shorten(to: 0) { $0 }
         // Until a shelf has a deletion, the row stands in front of what it still has.
         if shelf == nil { sweep() }
     }

@@ -6,6 +6,12 @@ public struct StateChanges: Sendable {
         let keyCount: Int32
         /// Below zero for a removal.
         let valueCount: Int32
+        /// Bytes at the key's begin by which it is looked up.
+        let stemCount: Int32
+
+        var key: Range<Int> { start..<start + Int(keyCount) }
+        /// Empty for a removal.
+        var value: Range<Int> { key.upperBound..<key.upperBound + Int(max(0, valueCount)) }
     }
 
     private var bytes: [UInt8] = []
@@ -16,7 +22,7 @@ public struct StateChanges: Sendable {
     public var isEmpty: Bool { places.isEmpty }
 
     /// Bytes of memory that it takes to keep and to sort them, about.
-    var size: Int { bytes.count + places.count * 40 }
+    var size: Int { bytes.count + places.count * 48 }
 
     /// - Parameter value: `nil` removes the key.
     public mutating func set(_ key: [UInt8], _ value: [UInt8]?) {
@@ -30,12 +36,19 @@ public struct StateChanges: Sendable {
     }
 
     /// The same by functions that append the bytes; that of the value tells whether there is one.
-    mutating func set(key: (inout [UInt8]) -> Void, to value: (inout [UInt8]) -> Bool) {
+    ///
+    /// - Parameter suffix: bytes at the key's end that tell it from others with the same stem.
+    mutating func set(
+        suffix: Int = 0, key: (inout [UInt8]) -> Void, to value: (inout [UInt8]) -> Bool
+    ) {
         let start = bytes.count
         key(&bytes)
         let end = bytes.count
         let count = value(&bytes) ? bytes.count - end : -1
-        places.append(Place(start: start, keyCount: Int32(end - start), valueCount: Int32(count)))
+        places.append(
+            Place(
+                start: start, keyCount: Int32(end - start), valueCount: Int32(count),
+                stemCount: Int32(end - start - suffix)))
     }
 
     mutating func removeAll() {
@@ -52,14 +65,46 @@ public struct StateChanges: Sendable {
         let bytes = bytes.span
         for rank in order where rank.place >= 0 {
             let place = places[rank.place]
-            let end = place.start + Int(place.keyCount)
-            let key = bytes.extracting(place.start..<end)
             if place.valueCount < 0 {
-                try body(key, nil)
+                try body(bytes.extracting(place.key), nil)
             } else {
-                try body(key, bytes.extracting(end..<end + Int(place.valueCount)))
+                try body(bytes.extracting(place.key), bytes.extracting(place.value))
             }
         }
+    }
+
+    // MARK: By index, in the order in which they were made
+
+    var indices: Range<Int> { places.indices }
+
+    func withStem<Result>(at index: Int, _ body: (Span<UInt8>) -> Result) -> Result {
+        let place = places[index]
+        return body(bytes.span.extracting(place.key).extracting(first: Int(place.stemCount)))
+    }
+
+    /// Calls `body` with the value of a change, unless it is a removal.
+    func withValue(at index: Int, _ body: (Span<UInt8>) throws -> Void) rethrows {
+        let place = places[index]
+        if place.valueCount >= 0 { try body(bytes.span.extracting(place.value)) }
+    }
+
+    mutating func append(_ index: Int, of others: StateChanges) {
+        let new = others.places[index]
+        places.append(
+            Place(
+                start: bytes.count, keyCount: new.keyCount, valueCount: new.valueCount,
+                stemCount: new.stemCount))
+        bytes += others.bytes[new.start..<new.value.upperBound]
+    }
+
+    /// Has one of others take the place of a change of the same key and size; whether they were.
+    mutating func overwrite(_ own: Int, with index: Int, of others: StateChanges) -> Bool {
+        let (old, new) = (places[own], others.places[index])
+        guard old.valueCount == new.valueCount,
+            bytes.span.extracting(old.key).equals(others.bytes.span.extracting(new.key))
+        else { return false }
+        bytes.replaceSubrange(old.value, with: others.bytes[new.value])
+        return true
     }
 
     // MARK: Sorting

@@ -34,20 +34,17 @@
         }
     }
 
-    /// Calls `body` with key, timestamp and value of all entries whose keys begin with what `start`
-    /// appends, in their order. It must not use the state.
+    /// Calls `body` with key, timestamp and value of all entries with the stem that `stem` appends,
+    /// in their order. It must not use the state.
     @usableFromInline func read(
-        beginningWith start: (inout [UInt8]) -> Void,
-        _ body: (Span<UInt8>, Int64, Span<UInt8>) throws -> Void
+        stem: (inout [UInt8]) -> Void, _ body: (Span<UInt8>, Int64, Span<UInt8>) throws -> Void
     ) {
-        want(start)
-        storage.scan(from: wanted) { key, bytes in
-            guard key.begins(with: wanted) else { return false }
+        want(stem)
+        storage.read(stem: wanted) { key, bytes in
             try wrapping {
                 try body(
                     key.extracting(prefix.count...), bytes.integer(at: 0), bytes.extracting(8...))
             }
-            return true
         }
     }
 
@@ -116,11 +113,11 @@
         set(value, timestamp) { $0 += key }
     }
 
-    /// The same for the key that `key` appends.
+    /// The same for the key that `key` appends, which is a stem and so many bytes of a suffix.
     @usableFromInline func set(
-        _ value: [UInt8]?, _ timestamp: Int64, key: (inout [UInt8]) -> Void
+        _ value: [UInt8]?, _ timestamp: Int64, suffix: Int = 0, key: (inout [UInt8]) -> Void
     ) {
-        storage.changes.set { bytes in
+        storage.changes.set(suffix: suffix) { bytes in
             bytes += prefix
             key(&bytes)
         } to: { bytes in

@@ -1,15 +1,16 @@
 import KafkaWire
 
-/// The storage of a task as its states see it: each has a shelf of its own. What they change is
-/// written once the commit is through, so that a commit that fails leaves nothing behind.
+/// The storage of a task as its states see it: each has a shelf of its own. What they change counts
+/// once the commit is through, so that a commit that fails leaves nothing behind.
 @usableFromInline final class TaskStorage {
     private let storage: any StateStorage
-    /// What waits to be written.
+    /// What no read sees yet: it waits for a commit, or for `write`.
     var changes = StateChanges()
+    private var backlog = Backlog()
     private var shelves: [String: StateShelf] = [:]
     /// The first failure: reads give nothing from then on, and `check` throws it.
     private(set) var failure: (any Error)?
-    /// Bytes that all states of the task together may keep in memory, about.
+    /// Bytes that the backlog and all states of the task together may keep in memory, about.
     var memory: Int
 
     /// A key that begins with two zeros is the storage's own: `n` and a state's name has the number
@@ -63,16 +64,37 @@ import KafkaWire
         return last + 1
     }
 
-    var memoryOfEach: Int { memory / max(1, shelves.count) }
+    private var memoryOfBacklog: Int { memory / 3 }
+    var memoryOfEach: Int { (memory - memoryOfBacklog) / max(1, shelves.count) }
+    var backlogSize: Int { backlog.size }
 
     // MARK: Reads
 
+    /// For keys that have no suffix.
     func read(_ key: [UInt8], _ body: (Span<UInt8>) throws -> Void) {
-        attempt { try storage.read(key, body) }
+        attempt {
+            guard let index = backlog.last(of: key.span) else { return try storage.read(key, body) }
+            try backlog.changes.withValue(at: index, body)
+        }
+    }
+
+    /// Calls `body` with the entries whose keys are a stem and a suffix, in their order.
+    func read(stem: [UInt8], _ body: (Span<UInt8>, Span<UInt8>) throws -> Void) {
+        attempt {
+            if backlog.last(of: stem.span) != nil { try writeBacklog() }
+            try storage.scan(from: stem) { key, value in
+                guard key.begins(with: stem) else { return false }
+                try body(key, value)
+                return true
+            }
+        }
     }
 
     func scan(from first: [UInt8], _ body: (Span<UInt8>, Span<UInt8>) throws -> Bool) {
-        attempt { try storage.scan(from: first, body) }
+        attempt {
+            try writeBacklog()
+            try storage.scan(from: first, body)
+        }
     }
 
     func attempt(_ body: () throws -> Void) {
@@ -89,19 +111,39 @@ import KafkaWire
     /// are written twice.
     var isFull: Bool { changes.size > max(1 << 20, memory / 4) }
 
-    /// Writes what has changed.
+    /// The changes count from now on.
+    func commit() throws {
+        try check()
+        if backlog.size + changes.size > memoryOfBacklog { try writeBacklog() }
+        guard changes.size <= memoryOfBacklog else { return try write() }
+        backlog.add(changes)
+        changes.removeAll()
+    }
+
+    /// Writes what has changed, committed or not.
     func write() throws {
         try check()
+        try writeBacklog()
         guard !changes.isEmpty else { return }
         try storage.write(changes)
         changes.removeAll()
+    }
+
+    /// Writes what was committed.
+    func writeBacklog() throws {
+        guard !backlog.changes.isEmpty else { return }
+        try storage.write(backlog.changes)
+        backlog = Backlog()
     }
 
     /// Writes what has changed if it is much. Nothing of it may wait for a commit.
     func writeIfFull() { if isFull { attempt { try write() } } }
 
     func remove(from first: [UInt8], to end: [UInt8]) {
-        attempt { try storage.remove(from: first, to: end) }
+        attempt {
+            try writeBacklog()
+            try storage.remove(from: first, to: end)
+        }
     }
 
     /// How far a changelog was taken up; `nil` when never.
@@ -115,5 +157,9 @@ import KafkaWire
         changes.set(Self.ownKey("p", changelog), position.rawValue.bigEndianBytes)
     }
 
-    func close() { storage.close() }
+    /// A backlog that cannot be written is not lost: it lies behind the positions in the changelogs.
+    func close() {
+        attempt(writeBacklog)
+        storage.close()
+    }
 }

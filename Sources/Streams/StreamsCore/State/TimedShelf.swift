@@ -25,7 +25,7 @@ extension TimedState {
         let count = segments.count
         segments[index].filter.insert(
             key.span.extracting(droppingLast: suffix.size), memory: shelf.filterMemory / count)
-        shelf.set(value, timestamp) { bytes in
+        shelf.set(value, timestamp, suffix: suffix.size) { bytes in
             Self.begin(&bytes, in: segment, keyCount: key.count - suffix.size)
             bytes += key
         }
@@ -57,7 +57,7 @@ extension TimedState {
         guard !series.isWhole, let shelf, let bytes = try? keys.bytes(key) else { return nil }
         let mark = KeyFilter.Mark(bytes.span)
         guard segments.contains(where: { $0.filter.mayHave(mark) }) else { return nil }
-        let new = Series(key)
+        let new = makeSeries(key)
         var size = 0
         let first = lastSweep == .min ? Moment(time: .min) : firstKept(lastSweep)
         for segment in segments where segment.filter.mayHave(mark) {
@@ -86,14 +86,13 @@ extension TimedState {
     @inlinable func entriesOnShelf() -> [(key: Key, bytes: [UInt8], entry: Entry)] {
         var all: [(key: Key, bytes: [UInt8], entry: Entry)] = []
         guard let shelf else { return [] }
-        shelf.read { _ in
-        } _: { whole, timestamp, value in
-            let moment = try suffix.moment(of: whole)
-            let bytes = whole.extracting(12..<max(12, whole.count - suffix.size))
-            let key = try keys.read(bytes)
-            guard !series.contains(key) else { return }
-            let entry = Entry(at: moment, value: try values.read(value), timestamp: timestamp)
-            all.append((key, bytes.copy(from: 0), entry))
+        shelf.forEach([]) { kept in
+            let bytes = Array(kept.key.dropFirst(12).dropLast(suffix.size))
+            guard let key = shelf.decoded({ try keys.value(bytes) }), !series.contains(key),
+                let moment = shelf.decoded({ try suffix.moment(of: kept.key.span) }),
+                let value = shelf.decoded({ try values.value(kept.value) })
+            else { return }
+            all.append((key, bytes, Entry(at: moment, value: value, timestamp: kept.timestamp)))
         }
         return all
     }

@@ -117,12 +117,16 @@ public final class StreamTask {
         if let storage = context.storage { try write(positions: storage) }
     }
 
-    /// What `prepareCommit` gave has been committed: the states are written to the storage.
+    /// What `prepareCommit` gave has been committed. The storage gets it together with later
+    /// commits, with `keep`, `writeCommitted` and `close` at the latest.
     public func committed() throws {
         guard let storage = context.storage else { return }
-        try storage.write()
+        try storage.commit()
         for state in byChangelog.values { state.trim() }
     }
+
+    /// Writes all that has been committed to the storage.
+    public func writeCommitted() throws { try context.storage?.writeBacklog() }
 
     /// A state that cannot be read seems to have nothing; this is due before anybody is told what
     /// came of that.
@@ -138,12 +142,12 @@ public final class StreamTask {
 
     /// Bytes of states that a task with a storage has in memory now, about.
     public var memory: Int {
-        guard context.storage != nil else { return 0 }
-        return byChangelog.values.reduce(0) { $0 + $1.state.memory }
+        guard let storage = context.storage else { return 0 }
+        return byChangelog.values.reduce(storage.backlogSize) { $0 + $1.state.memory }
     }
 
     /// Whether its states stay within their memory only if there is a commit now: what has changed
-    /// goes to the storage then, and not before.
+    /// can be let go then, and not before.
     public var needsCommit: Bool {
         guard let memory = context.storage?.memoryOfEach else { return false }
         return byChangelog.values.contains { $0.state.memory > memory }

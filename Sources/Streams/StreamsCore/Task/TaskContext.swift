@@ -74,7 +74,12 @@ public enum SkipCause: String, Sendable, CaseIterable {
     @usableFromInline func send(_ record: consuming ProducerRecord) { outputs.append(record) }
 
     /// The same for what a step has made of a record, which is to blame if it cannot be sent.
-    @usableFromInline func send(result: consuming ProducerRecord) throws {
+    @usableFromInline func send(
+        resultTo topic: consuming String, _ partition: Int32?, key: consuming [UInt8]?,
+        value: consuming [UInt8]?, _ timestamp: Int64
+    ) throws {
+        let result = ProducerRecord(
+            topic: topic, partition: partition, key: key, value: value, timestamp: timestamp)
         try limits.check(result)
         outputs.append(result)
     }
