@@ -296,11 +296,8 @@ let package = Package(
         target("Gateway", "SchemaLanguages", ["KafkaText", "KafkaSecurity", "KafkaWire"], core),
         target(
             "Gateway", "SchemaRegistry", hashing + ["SchemaLanguages", "KafkaText"], core),
-        // The page is part of the binary: a bundle beside it would have to be installed too.
-        .target(
-            name: "MartletConsole", dependencies: console,
-            path: "Sources/Gateway/MartletConsole", resources: [.embedInCode("Page")],
-            swiftSettings: shell),
+        .target(name: "CConsolePage", path: "Sources/Gateway/CConsolePage", exclude: ["Page"]),
+        target("Gateway", "MartletConsole", console + ["CConsolePage"], shell),
         target("Gateway", "SharedFetching", sharing, shell),
         target("Gateway", "RESTCore", rest, core),
         target("Gateway", "MartletGateway", gateway, shell),

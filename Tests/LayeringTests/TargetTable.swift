@@ -126,6 +126,7 @@ struct TargetRule {
         "MartletConsole": shell([
             "ConnectCore", "ConnectWorker", "KafkaConfig", "MartletClient", "NIOCore", "NIOHTTP1",
             "AsyncHTTPClient", "Logging", "Hummingbird", "Rebalancing", "SharedFetching",
+            "CConsolePage",
         ]),
         "SharedFetching": shell(["KafkaWire", "MartletClient", "Logging"]),
         "RESTCore": core(rest),
