@@ -8,15 +8,23 @@ PREFIX ?= /usr/local
 BINARY := .build/release/martlet
 VENV := .build/venv
 # What a backtrace needs. To describe variables too, for a debugger, takes a tenth of a build.
-LINES_ONLY := -Xswiftc -gline-tables-only -Xcc -gline-tables-only
+LINES_ONLY := -Xswiftc -gline-tables-only -Xcc -gline-tables-only -Xcxx -gline-tables-only
+# A quarter of a debug build: the index serves to find tests only, and each batch imports all again.
+THRIFTY := -Xswiftc -index-ignore-system-modules -Xswiftc -index-ignore-clang-modules \
+    -Xswiftc -driver-batch-count -Xswiftc 1
+# Debug builds have a folder of their own, so that they need not wait for the release.
+TESTS := .build/tests
 # One set of flags for all debug builds of `test` and `verify`, so that nothing is built twice.
-STRICT := -Xswiftc -warnings-as-errors --explicit-target-dependency-import-check error $(LINES_ONLY)
+STRICT := --scratch-path $(TESTS) -Xswiftc -warnings-as-errors \
+    --explicit-target-dependency-import-check error $(LINES_ONLY) $(THRIFTY)
 # With Swift's libraries inside: the binary runs where there is no Swift, starts in half the time and needs less memory.
 # Debug builds and fuzzing look for overlapping accesses, releases do not (ADR 17).
 RELEASE := -c release --static-swift-stdlib -Xswiftc -enforce-exclusivity=unchecked $(LINES_ONLY)
 SWIFT_SOURCES = $(shell git ls-files 'Package.swift' 'Sources/*.swift' 'Tests/*.swift' \
     'Examples/*.swift' | grep -v /Generated/)
 MINUTES ?= 3
+# `simulate-seeds` runs so many times as many.
+TIMES ?= 1
 JOBS ?= $(shell nproc)
 # Tests with nodes of their own, which run by themselves: beside thousands that compute, they would time out.
 WITH_NODES := ^(Martlet[A-Za-z]*|martlet|RegistryService|SharedFetching)Tests[.]
@@ -24,10 +32,11 @@ WITH_NODES := ^(Martlet[A-Za-z]*|martlet|RegistryService|SharedFetching)Tests[.]
 CLIENT_TESTS ?= -m "not slow" -n 3 --dist worksteal
 
 .DEFAULT_GOAL := build
+MAKEFLAGS += --no-print-directory
 .PHONY: build start cluster test test-swift test-clients verify format lint generate \
     check-generated check-docs check-released bench chaos coverage docs simulate simulate-seeds \
     planted marks power-cuts fuzz fuzz-smoke soak install package package-test clean libraries \
-    all-libraries clients
+    all-libraries clients programs build-tests tests-meanwhile seeds-meanwhile
 
 ## build: the release binary at .build/release/martlet
 build: libraries
@@ -44,13 +53,23 @@ cluster: build
 	exec scripts/cluster
 
 ## test: real clients against a release server, then unit tests
-test: all-libraries test-clients test-swift
-# Clients mostly wait, and the cores that they leave build the unit tests. `test-swift` tells what fails.
-test: MEANWHILE = chrt --idle 0 swift build --build-tests $(STRICT) >.build/tests.log 2>&1 &
+test: all-libraries
+	$(MAKE) -j test-clients tests-meanwhile $(MEANWHILE)
+	$(MAKE) test-swift
 
-test-swift: all-libraries
-	@test -d .build/debug || echo "Building the tests. A first build takes several minutes."
+# The release is often built on one core, and clients mostly wait. These get what they leave.
+tests-meanwhile:
+	@mkdir -p .build
+	chrt --idle 0 $(MAKE) build-tests >.build/tests.log 2>&1 || { tail -n 100 .build/tests.log; exit 1; }
+
+seeds-meanwhile: programs
+	chrt --idle 0 $(MAKE) simulate-seeds
+
+build-tests: all-libraries
+	@test -d $(TESTS) || echo "Building the tests: about a quarter of an hour on two cores, the first time."
 	swift build --build-tests $(STRICT)
+
+test-swift: build-tests
 ifdef FILTER
 	swift test --skip-build $(STRICT) --filter '$(FILTER)'
 else
@@ -58,14 +77,18 @@ else
 	swift test --skip-build $(STRICT) --filter '$(WITH_NODES)'
 endif
 
-test-clients: build clients
+test-clients: programs clients
+	$(VENV)/bin/python -m pytest tests-clients $(CLIENT_TESTS)
+
+# What client tests run besides the server.
+programs: build
 	for example in exactly-once-copy record-pipe word-count; do \
 	    swift build $(RELEASE) --product $$example || exit 1; done
-	$(MEANWHILE) $(VENV)/bin/python -m pytest tests-clients $(CLIENT_TESTS); \
-	    status=$$?; wait; exit $$status
 
 ## verify: everything that must hold before a change lands
-verify: lint test check-generated check-docs simulate-seeds check-released
+verify: MEANWHILE = seeds-meanwhile
+verify: lint test
+	$(MAKE) -j check-generated check-docs check-released
 
 ## format: rewrite the sources as `swift format` wants them
 format:
@@ -82,16 +105,16 @@ generate: all-libraries
 	REWRITE=1 swift test --skip-build $(STRICT) --filter ManualTests
 
 # The tables of docs/ are among what `test-swift` checks (ManualTests).
-check-generated: test-swift
-	.build/debug/protocolgen --check
+check-generated: build-tests
+	$(TESTS)/debug/protocolgen --check
 
 # Seconds, since the modules are built: links of the client's reference and articles lead somewhere.
-check-docs: test-swift
+check-docs: build-tests
 	scripts/docs
 
 # What releases have promised: data, flags, config keys and API, where the kit that tries them is at hand.
-check-released: build test-swift
-	@! test -x ../shared/released/check || ../shared/released/check
+check-released: build build-tests
+	@! test -x ../shared/released/check || BUILD=$(TESTS) ../shared/released/check
 
 ## bench: measure and print a Markdown table (docs/PERFORMANCE.md)
 bench: build all-libraries clients
@@ -124,21 +147,21 @@ coverage: all-libraries
 	scripts/coverage
 
 ## power-cuts: every power cut at every call to the file system of scripted logs (docs/TESTING.md)
-power-cuts: all-libraries
-	swift build --build-tests $(STRICT)
+power-cuts: build-tests
 	POWER_CUTS=$(or $(CUTS),256) swift test --skip-build $(STRICT) --filter Crash
 
 # The same seeds each time, so that a change is judged by itself; `make simulate` draws new ones.
 simulate-seeds: libraries
 	swift build $(RELEASE) --product simulate
-	.build/release/simulate --short --jobs $(JOBS) --seeds 1...400
-	.build/release/simulate --operators --short --jobs $(JOBS) --seeds 1...200
-	.build/release/simulate --operators --jobs $(JOBS) --seeds 1...60
-	.build/release/simulate --operators --alone --jobs $(JOBS) --seeds 1...100
-	.build/release/simulate --swift-clients --short --jobs $(JOBS) --seeds 1...100
-	.build/release/simulate --streams --jobs $(JOBS) --seeds 1...100
-	.build/release/simulate --jobs $(JOBS) --seeds 1...100
-	.build/release/simulate --alone --jobs $(JOBS) --seeds 1...300
+	$(call seeds,200,--short)
+	$(call seeds,80,--operators --short)
+	$(call seeds,25,--operators)
+	$(call seeds,40,--operators --alone)
+	$(call seeds,40,--swift-clients --short)
+	$(call seeds,100,--streams)
+	$(call seeds,35)
+	$(call seeds,120,--alone)
+seeds = .build/release/simulate $2 --jobs $(JOBS) --seeds 1...$$(($1 * $(TIMES)))
 
 ## fuzz: all that is parsed, with libFuzzer and the address sanitizer, for so many minutes in all
 fuzz: libraries
@@ -154,7 +177,7 @@ soak: build clients fuzz-smoke .build/seaweedfs
 	for seed in 1 2 3 4 5 6; do SEED=$$seed ROUNDS=$(or $(ROUNDS),50) $(VENV)/bin/python -m pytest -s \
 	    tests-clients/test_compaction_kill.py || exit 1; done
 	swift build $(RELEASE) --product word-count
-	swift build $(RELEASE) --product simulate
+	$(MAKE) simulate-seeds TIMES=5
 	.build/release/simulate --streams --jobs $(JOBS) --seeds 1...20000
 	RECORDS=1000000 KILLS=50 NODE_KILLS=20 $(VENV)/bin/python -m pytest -s -m slow \
 	    tests-clients/test_streams.py

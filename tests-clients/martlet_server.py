@@ -11,7 +11,8 @@ import time
 import wire
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent
-BINARY = pathlib.Path(os.environ.get("MARTLET", ROOT / ".build/release/martlet"))
+# Each build makes the link `release` anew.
+BINARY = pathlib.Path(os.environ.get("MARTLET", (ROOT / ".build/release").resolve() / "martlet"))
 TICKS = os.sysconf("SC_CLK_TCK")
 
 
