@@ -8,7 +8,7 @@ import Testing
         var random = SplitMix64(seed: seed)
         var changes = StateChanges()
         var expected: [[UInt8]: [UInt8]?] = [:]
-        for number in 0..<500 {
+        for number in 0..<Int(seed) * 100 {
             let start = [UInt8](
                 repeating: 0, count: [0, 5, 6, 13, 20].randomElement(using: &random) ?? 0)
             let key =

@@ -49,8 +49,20 @@ import Testing
         state.expire(100)
         let new = [state.place("one"), state.place("two")]
         #expect(new.map(\.key) == ["one", "two"] && held.key == "held")
-        #expect(ObjectIdentifier(new[0]) == free)
-        #expect(new[1] !== held)
+        #expect(new[0] !== held)
+        #expect(ObjectIdentifier(new[1]) == free)
+    }
+
+    @Test func rowsThatWereLetGoGiveNewKeysNothingAndStayWithinTheMemory() throws {
+        let task = try task(MemoryStorage(), memory: 60_000) { _ = $0.stream(input).count("n") }
+        for first in stride(from: 0, to: 3000, by: 300) {
+            try process((first..<first + 300).map { ("k\($0)", "v", 0) }, task)
+            try commit(task)
+        }
+        let rows = try #require(task.states["n"] as? KeyedState<String, Int64>).rows
+        #expect(rows.members.count > rows.count)
+        #expect(rows.members.count * rows.sizeOfEach <= 40_000)
+        #expect(try (0..<3000).allSatisfy { try task.view(of: windows)?["k\($0)"] == 1 })
     }
 
     @Test func changesThatAreNotTakenAtOnceKeepTheirOrder() throws {

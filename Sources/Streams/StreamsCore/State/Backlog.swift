@@ -13,8 +13,10 @@ struct Backlog {
     var size: Int { changes.isEmpty ? 0 : changes.size + 8 * slots.count }
 
     mutating func add(_ new: StateChanges) {
-        for index in new.indices {
-            let hash = new.withStem(at: index, Self.hash)
+        let hashes = new.indices.map { new.withStem(at: $0, Self.hash) }
+        for (index, hash) in hashes.enumerated() {
+            let later = hashes[min(index + stepsAhead, hashes.count - 1)]
+            slots.prefetch(element: Int(later) & (slots.count - 1))
             let place = new.withStem(at: index) { find($0, hash) }
             if let last = change(at: place) {
                 if changes.overwrite(last, with: index, of: new) { continue }
@@ -25,6 +27,13 @@ struct Backlog {
             slots[place] = hash << 32 | UInt64(changes.indices.count)
             if 2 * stems > slots.count { grow() }
         }
+    }
+
+    /// Keeps its memory for the next changes.
+    mutating func removeAll() {
+        changes.removeAll()
+        for place in slots.indices { slots[place] = 0 }
+        stems = 0
     }
 
     /// The index of the last change of a key with this stem.

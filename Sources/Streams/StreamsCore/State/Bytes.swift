@@ -26,6 +26,16 @@ extension Span<UInt8> {
         return true
     }
 
+    /// Of up to 8 bytes.
+    func littleEndianWord(at start: Int, count wanted: Int) -> UInt64 {
+        guard start + 8 <= count else {
+            return (0..<wanted).reduce(0) { $0 | UInt64(self[start + $1]) &<< UInt64(8 * $1) }
+        }
+        let word = unsafe RawSpan(_elements: self)
+            .unsafeLoadUnaligned(fromByteOffset: start, as: UInt64.self)
+        return UInt64(littleEndian: word) & ~(.max << UInt64(8 * wanted))
+    }
+
     @inlinable func copy(from first: Int) -> [UInt8] {
         unsafe extracting(first...).withUnsafeBufferPointer { unsafe Array($0) }
     }

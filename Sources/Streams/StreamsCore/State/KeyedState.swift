@@ -4,7 +4,7 @@
 @usableFromInline final class KeyedState<Key: Hashable, Value>: KeptState {
     /// A key's place, for as long as it is in use.
     @usableFromInline final class Row: KeyedObject {
-        @usableFromInline let key: Key
+        @usableFromInline var key: Key
         /// `nil` for a key that is gone, or was never there.
         @usableFromInline var value: Value?
         @usableFromInline var timestamp: Int64
@@ -13,6 +13,10 @@
         @inlinable init(_ key: Key) {
             self.key = key
             timestamp = 0
+        }
+
+        @inlinable func renew(as key: Key) {
+            (self.key, value, timestamp, isChanged) = (key, nil, 0, false)
         }
     }
 
@@ -37,26 +41,27 @@
 
     /// The row of a key, if it has a value.
     @inlinable func row(_ key: Key) -> Row? {
-        let hash = RecentlyUsed<Row>.hash(key)
-        let row = rows.use(key, hash) ?? load(key).map { rows.add($0, hash) }
+        let row = find(key, RecentlyUsed<Row>.hash(key))
         return row?.value == nil ? nil : row
     }
 
     /// The row of a key; one without a value is made when there is none.
     @inlinable func place(_ key: Key) -> Row {
         let hash = RecentlyUsed<Row>.hash(key)
-        if let row = rows.use(key, hash) { return row }
-        let row = load(key) ?? Row(key)
-        return rows.add(row, hash)
+        return find(key, hash) ?? rows.add(key, hash)
     }
 
-    /// The row of a key as the shelf has it; `nil` where it need not be asked.
-    @inlinable func load(_ key: Key) -> Row? {
-        // A key that cannot be written has no row, and fails when it gets one.
-        guard !rows.isWhole, let shelf, let bytes = try? keys.bytes(key),
-            filter.mayHave(KeyFilter.Mark(bytes.span))
-        else { return nil }
-        let row = Row(key)
+    /// The row of a key in memory, or as the shelf has it; `nil` where it need not be asked.
+    @inlinable func find(_ key: Key, _ hash: UInt32) -> Row? {
+        guard !rows.isWhole, let shelf else { return rows.use(key, hash) }
+        var bytes: [UInt8]?
+        let known = rows.use(key, hash) {
+            // A key that cannot be written has no row, and fails when it gets one.
+            guard let written = try? keys.bytes(key) else { return }
+            if filter.mayHave(KeyFilter.Mark(written.span)) { bytes = written }
+        }
+        guard known == nil, let bytes else { return known }
+        let row = rows.add(key, hash)
         shelf.read(bytes) { timestamp, value in
             row.value = try values.read(value)
             row.timestamp = timestamp
@@ -108,6 +113,7 @@
     /// Lets go of rows without a value, once they may be half of all. None has changed.
     @inlinable func sweep() {
         guard 2 * deletions > rows.count else { return }
+        rows.freeSpares()
         rows.removeAll { $0.value == nil }
         deletions = 0
     }

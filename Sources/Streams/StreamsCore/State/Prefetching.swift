@@ -1,8 +1,9 @@
 import Builtin
 
 /// Has the processor begin to load the first 128 bytes of an object.
-@usableFromInline func prefetch(_ object: ObjectIdentifier) {
-    let address = UInt(bitPattern: object)
+@usableFromInline func prefetch(_ object: ObjectIdentifier) { prefetch(UInt(bitPattern: object)) }
+
+@usableFromInline func prefetch(_ address: UInt) {
     for line in 0..<2 as Range<UInt> {
         // To be written, into all caches, as data.
         Builtin.int_prefetch_RawPointer(
@@ -20,6 +21,12 @@ extension Array {
     /// Prefetches the object of an element, if there is one at `index`.
     @inlinable @inline(__always) func prefetch(at index: Int, _ object: (Element) -> AnyObject) {
         if indices.contains(index) { StreamsCore.prefetch(ObjectIdentifier(object(self[index]))) }
+    }
+
+    /// Prefetches an element itself.
+    @inlinable @inline(__always) func prefetch(element index: Int) {
+        let first = unsafe withUnsafeBufferPointer { UInt(bitPattern: $0.baseAddress) }
+        StreamsCore.prefetch(first + UInt(index * MemoryLayout<Element>.stride))
     }
 
     /// Removes all but so many elements, and keeps the capacity.

@@ -2,16 +2,21 @@
 @usableFromInline protocol KeyedObject: AnyObject {
     associatedtype Key: Hashable
     var key: Key { get }
+    /// Without values.
+    init(_ key: Key)
+    /// Makes it what `init` would give.
+    func renew(as key: Key)
 }
 
 /// Objects by key. Those that nobody has used for long can be let go where memory is short.
 ///
 /// Objects are visited and freed in the order in which they came, which is about that of their
 /// addresses. In a `Dictionary`'s order each is a cache miss, and so is the next one in its place.
+/// Those that were let go serve new keys: to free and to allocate in bulk costs more.
 @usableFromInline struct RecentlyUsed<Object: KeyedObject> {
     @usableFromInline struct Member {
-        @usableFromInline let object: Object
-        @usableFromInline let hash: UInt32
+        @usableFromInline var object: Object
+        @usableFromInline var hash: UInt32
         /// Whether it was asked for since it came, and since the last trim.
         @usableFromInline var isUsed = false
 
@@ -21,20 +26,23 @@
         }
     }
 
+    /// Those from `count` on are spares.
     @usableFromInline var members: [Member] = []
+    @usableFromInline var count = 0
     /// A hash in the upper half and a member's index plus one in the lower; zero where free. A
     /// power of two, at most half of them in use.
     @usableFromInline var slots = [UInt64](repeating: 0, count: 8)
     /// Whether the state has nothing else, so that what is not here need not be looked for.
     @usableFromInline var isWhole = true
+    /// Whether the last key that was looked for was new here, as the next one may be.
+    @usableFromInline var hasMissed = false
     /// Bytes of keys and values that were read or written, and how many there were.
     @usableFromInline var bytes = 0
     @usableFromInline var entries = 0
 
     @inlinable init(isWhole: Bool = true) { self.isWhole = isWhole }
 
-    @inlinable var count: Int { members.count }
-    @inlinable var all: [Object] { members.map(\.object) }
+    @inlinable var all: [Object] { members[..<count].map(\.object) }
 
     // MARK: By key
 
@@ -62,11 +70,37 @@
         return members[index].object
     }
 
-    /// Takes the object of a key that has none.
-    @inlinable mutating func add(_ object: Object, _ hash: UInt32) -> Object {
-        members.append(Member(object, hash: hash))
-        if 2 * count > slots.count { fillSlots() } else { fillSlot(of: count - 1) }
+    /// The same, and calls `lookElsewhere` where there is none. While keys are new it does so
+    /// before it knows: the two cache misses are one wait then.
+    @inlinable @inline(__always) mutating func use(
+        _ key: Object.Key, _ hash: UInt32, or lookElsewhere: () -> Void
+    ) -> Object? {
+        let isEarly = hasMissed
+        if isEarly {
+            slots.prefetch(element: Int(hash) & (slots.count - 1))
+            lookElsewhere()
+        }
+        let object = use(key, hash)
+        hasMissed = object == nil
+        if hasMissed, !isEarly { lookElsewhere() }
         return object
+    }
+
+    /// An object without values for a key that has none.
+    @inlinable mutating func add(_ key: Object.Key, _ hash: UInt32) -> Object {
+        members.prefetch(at: count + stepsAhead) { $0.object }
+        if count == members.count {
+            members.append(Member(Object(key), hash: hash))
+        } else if isKnownUniquelyReferenced(&members[count].object) {
+            members[count].object.renew(as: key)
+            (members[count].hash, members[count].isUsed) = (hash, false)
+        } else {
+            // A step, or a list of changes, still has the spare.
+            members[count] = Member(Object(key), hash: hash)
+        }
+        count += 1
+        if 2 * count > slots.count { fillSlots() } else { fillSlot(of: count - 1) }
+        return members[count - 1].object
     }
 
     @inlinable mutating func fillSlot(of index: Int) {
@@ -81,30 +115,38 @@
         var size = 8
         while 3 * size < 8 * count { size *= 2 }
         slots = [UInt64](repeating: 0, count: size)
-        for index in members.indices { fillSlot(of: index) }
+        for index in 0..<count { fillSlot(of: index) }
     }
 
     // MARK: Letting go
 
     /// Looks at all objects: there is no way to remove a single one.
     @inlinable mutating func removeAll(where isGone: (Object) -> Bool) {
-        removeMembers(looksAtObjects: true) { isGone($0.object) }
+        removeMembers { members, index in
+            members.prefetch(at: index + stepsAhead) { $0.object }
+            return isGone(members[index].object)
+        }
     }
 
-    /// `Array.removeAll` would retain each object, which waits for its memory.
+    /// Touches no object by itself, which would wait for its memory.
     @inlinable @inline(__always) mutating func removeMembers(
-        looksAtObjects: Bool, where isGone: (Member) -> Bool
+        where isGone: (borrowing [Member], _ index: Int) -> Bool
     ) {
         var kept = 0
-        for index in members.indices {
-            if looksAtObjects { members.prefetch(at: index + stepsAhead) { $0.object } }
-            if isGone(members[index]) { continue }
-            members.swapAt(kept, index)
+        for index in 0..<count where !isGone(members, index) {
+            // The array's own `swapAt` would retain both.
+            var span = members.mutableSpan
+            span.swapAt(kept, index)
             kept += 1
         }
         guard kept < count else { return }
-        members.shorten(to: kept) { $0.object }
+        count = kept
         fillSlots()
+    }
+
+    /// Frees spares until there are no more objects than so many, or no spares.
+    @inlinable mutating func freeSpares(beyond total: Int = 0) {
+        members.shorten(to: max(count, total)) { $0.object }
     }
 
     /// Notes the size of an entry, for the average.
@@ -116,21 +158,23 @@
     /// Bytes that an object takes, about.
     @inlinable var sizeOfEach: Int { objectOverhead + 2 * bytes / max(1, entries) }
 
-    /// Bytes that all of them take, about.
+    /// Bytes that all of them take, about. Spares fill what a trim has left of its limit.
     @inlinable var memory: Int { count * sizeOfEach }
 
     /// Where the objects take more than `limit` bytes, goes down to half of that: the unused go
     /// before the used, the older before the younger.
     @inlinable mutating func trim(to limit: Int) {
+        defer { freeSpares(beyond: limit / sizeOfEach) }
         guard memory > limit else { return }
         let surplus = count - max(0, limit) / 2 / sizeOfEach
-        var unused = min(surplus, members.count { !$0.isUsed })
+        var unused = min(surplus, (0..<count).count { !members[$0].isUsed })
         var used = surplus - unused
-        removeMembers(looksAtObjects: false) { member in
-            if member.isUsed { used -= 1 } else { unused -= 1 }
-            return (member.isUsed ? used : unused) >= 0
+        removeMembers { members, index in
+            let isUsed = members[index].isUsed
+            if isUsed { used -= 1 } else { unused -= 1 }
+            return (isUsed ? used : unused) >= 0
         }
-        for index in members.indices { members[index].isUsed = false }
+        for index in 0..<count { members[index].isUsed = false }
         isWhole = false
     }
 }

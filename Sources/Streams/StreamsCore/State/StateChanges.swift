@@ -22,7 +22,7 @@ public struct StateChanges: Sendable {
     public var isEmpty: Bool { places.isEmpty }
 
     /// Bytes of memory that it takes to keep and to sort them, about.
-    var size: Int { bytes.count + places.count * 48 }
+    var size: Int { bytes.count + places.count * 72 }
 
     /// - Parameter value: `nil` removes the key.
     public mutating func set(_ key: [UInt8], _ value: [UInt8]?) {
@@ -62,8 +62,10 @@ public struct StateChanges: Sendable {
     ) rethrows {
         var order = places.indices.map { Rank(place: $0) }
         sort(&order)
+        order.removeAll { $0.place < 0 }
         let bytes = bytes.span
-        for rank in order where rank.place >= 0 {
+        for (index, rank) in order.enumerated() {
+            prefetch(order, after: index)
             let place = places[rank.place]
             if place.valueCount < 0 {
                 try body(bytes.extracting(place.key), nil)
@@ -122,9 +124,12 @@ public struct StateChanges: Sendable {
         // Changes whose keys are equal up to a depth.
         var pending = [(order.indices, 0)]
         while let (range, depth) = pending.popLast() {
-            for index in range { order[index].digits = digits(order[index].place, at: depth) }
+            for index in range {
+                prefetch(order, after: index)
+                order[index].digits = digits(order[index].place, at: depth)
+            }
             // It is stable: of equal keys the last one stays the last.
-            order[range].sort { $0.digits < $1.digits }
+            order.sort(range) { $0.digits }
             var first = range.lowerBound
             while first < range.upperBound {
                 let digits = order[first].digits
@@ -140,13 +145,17 @@ public struct StateChanges: Sendable {
         }
     }
 
+    /// Prefetches what a walk in this order comes to: first a place, later its bytes.
+    @inline(__always) private func prefetch(_ order: borrowing [Rank], after index: Int) {
+        guard index + 2 * stepsAhead < order.count else { return }
+        places.prefetch(element: max(0, order[index + 2 * stepsAhead].place))
+        bytes.prefetch(element: places[max(0, order[index + stepsAhead].place)].start)
+    }
+
     private func digits(_ index: Int, at depth: Int) -> UInt64 {
         let place = places[index]
         let left = Int(place.keyCount) - depth
-        var digits = UInt64(min(left, 8))
-        for position in 0..<min(left, 7) {
-            digits |= UInt64(bytes[place.start + depth + position]) &<< UInt64(56 - 8 * position)
-        }
-        return digits
+        let word = bytes.span.littleEndianWord(at: place.start + depth, count: min(left, 7))
+        return word.byteSwapped | UInt64(min(left, 8))
     }
 }

@@ -124,6 +124,8 @@ import KafkaWire
     func write() throws {
         try check()
         try writeBacklog()
+        // The task may have gone quiet, or have less memory now.
+        backlog = Backlog()
         guard !changes.isEmpty else { return }
         try storage.write(changes)
         changes.removeAll()
@@ -133,7 +135,7 @@ import KafkaWire
     func writeBacklog() throws {
         guard !backlog.changes.isEmpty else { return }
         try storage.write(backlog.changes)
-        backlog = Backlog()
+        backlog.removeAll()
     }
 
     /// Writes what has changed if it is much. Nothing of it may wait for a commit.
@@ -157,7 +159,7 @@ import KafkaWire
         changes.set(Self.ownKey("p", changelog), position.rawValue.bigEndianBytes)
     }
 
-    /// A backlog that cannot be written is not lost: it lies behind the positions in the changelogs.
+    /// A backlog that cannot be written is not lost: the changelogs have it.
     func close() {
         attempt(writeBacklog)
         storage.close()

@@ -8,9 +8,9 @@ extension TimedState {
         @usableFromInline let number: Int64
         @usableFromInline var filter: KeyFilter
 
-        @inlinable init(_ number: Int64, isEmpty: Bool) {
+        @inlinable init(_ number: Int64, _ filter: KeyFilter) {
             self.number = number
-            filter = KeyFilter(isEmpty: isEmpty)
+            self.filter = filter
         }
     }
 
@@ -20,7 +20,9 @@ extension TimedState {
         let segment = max(0, try suffix.moment(of: key.span).time) / segmentLength
         let index = segments.firstIndex { $0.number >= segment } ?? segments.count
         if index == segments.count || segments[index].number > segment {
-            segments.insert(Segment(segment, isEmpty: true), at: index)
+            let expected = segments.map(\.filter.count).max() ?? 0
+            let filter = KeyFilter(isEmpty: true, expecting: expected)
+            segments.insert(Segment(segment, filter), at: index)
         }
         let count = segments.count
         segments[index].filter.insert(
@@ -46,18 +48,26 @@ extension TimedState {
         var last: [UInt8]?
         while let key = shelf.firstKey(after: last) {
             let segment: Int64 = key.span.integer(at: 0)
-            segments.append(Segment(segment, isEmpty: false))
+            segments.append(Segment(segment, KeyFilter(isEmpty: false)))
             last = segment.bigEndianBytes + [UInt8](repeating: .max, count: 4)
         }
     }
 
-    /// The values of a key as the shelf has them; `nil` where it need not be asked.
-    @inlinable func load(_ key: Key) -> Series? {
-        // A key that cannot be written has no values, and fails when it gets one.
-        guard !series.isWhole, let shelf, let bytes = try? keys.bytes(key) else { return nil }
-        let mark = KeyFilter.Mark(bytes.span)
-        guard segments.contains(where: { $0.filter.mayHave(mark) }) else { return nil }
-        let new = makeSeries(key)
+    /// The values of a key in memory, or as the shelf has them; `nil` where it need not be asked.
+    @inlinable func find(_ key: Key, _ hash: UInt32) -> Series? {
+        guard !series.isWhole, let shelf else { return series.use(key, hash) }
+        var wanted: (bytes: [UInt8], mark: KeyFilter.Mark)?
+        let known = series.use(key, hash) {
+            // A key that cannot be written has no values, and fails when it gets one.
+            guard let bytes = try? keys.bytes(key) else { return }
+            let mark = KeyFilter.Mark(bytes.span)
+            for index in segments.indices { segments[index].filter.prefetch(mark) }
+            if segments.indices.contains(where: { segments[$0].filter.mayHave(mark) }) {
+                wanted = (bytes, mark)
+            }
+        }
+        guard known == nil, let (bytes, mark) = wanted else { return known }
+        let new = series.add(key, hash)
         var size = 0
         let first = lastSweep == .min ? Moment(time: .min) : firstKept(lastSweep)
         for segment in segments where segment.filter.mayHave(mark) {
@@ -98,7 +108,7 @@ extension TimedState {
     }
 
     @inlinable var filterSize: Int { segments.reduce(0) { $0 + $1.filter.size } }
-    @inlinable var memory: Int { series.memory + spares.count * objectOverhead + filterSize }
+    @inlinable var memory: Int { series.memory + filterSize }
 
     /// Removes segments that are too old, and lets go of keys that can be read again.
     @inlinable func trim() {
@@ -106,13 +116,12 @@ extension TimedState {
         removeOldSegments(shelf)
         let share = shelf.filterMemory / max(1, segments.count)
         for index in segments.indices { segments[index].filter.trim(to: share) }
-        if memory > shelf.memory { spares = [] }
         series.trim(to: shelf.memory - filterSize)
     }
 
     @inlinable func forget() {
         guard let shelf else { return }
-        (series, spares) = (RecentlyUsed(isWhole: false), [])
+        series = RecentlyUsed(isWhole: false)
         removeOldSegments(shelf)
     }
 

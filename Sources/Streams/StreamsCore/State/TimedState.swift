@@ -24,6 +24,7 @@ import KafkaWire
         @usableFromInline var key: Key
         @usableFromInline var entries = ShortArray<Entry>()
         @inlinable init(_ key: Key) { self.key = key }
+        @inlinable func renew(as key: Key) { (self.key, entries) = (key, ShortArray()) }
 
         /// Copies no value, which would wait for that value's memory.
         @inlinable func moment(_ index: Int) -> Moment { entries.one?.at ?? entries.many[index].at }
@@ -53,8 +54,6 @@ import KafkaWire
     /// Milliseconds of event time.
     @usableFromInline let retention: Int64
     @usableFromInline var series = RecentlyUsed<Series>()
-    /// What the last sweep has removed, for new keys: to free and to allocate in bulk costs more.
-    @usableFromInline var spares: [Series] = []
     @usableFromInline var changed: [(series: Series, at: Moment)] = []
     @usableFromInline var removed: [(key: Key, at: Moment, timestamp: Int64)] = []
     @usableFromInline var lastSweep = Int64.min
@@ -87,26 +86,12 @@ import KafkaWire
     }
 
     /// The values of a key, if it has had any.
-    @inlinable func existing(_ key: Key) -> Series? {
-        let hash = RecentlyUsed<Series>.hash(key)
-        return series.use(key, hash) ?? load(key).map { series.add($0, hash) }
-    }
+    @inlinable func existing(_ key: Key) -> Series? { find(key, RecentlyUsed<Series>.hash(key)) }
 
     /// The values of a key, none where it is new.
     @inlinable func place(_ key: Key) -> Series {
         let hash = RecentlyUsed<Series>.hash(key)
-        if let known = series.use(key, hash) { return known }
-        return series.add(load(key) ?? makeSeries(key), hash)
-    }
-
-    @inlinable func makeSeries(_ key: Key) -> Series {
-        spares.prefetch(at: spares.count - stepsAhead) { $0 }
-        // A step, or the list of changes, may still have it.
-        guard var spare = spares.popLast(), isKnownUniquelyReferenced(&spare) else {
-            return Series(key)
-        }
-        spare.key = key
-        return spare
+        return find(key, hash) ?? series.add(key, hash)
     }
 
     /// Sets a value.
@@ -171,14 +156,12 @@ import KafkaWire
         let first = firstKept(streamTime)
         // Until a shelf has a removal, the series stands in front of what it still has.
         let removals = Set(shelf == nil ? [] : removed.map(\.key))
-        spares.shorten(to: 0) { $0 }
+        // With a shelf, trims see to that.
+        if shelf == nil { series.freeSpares() }
         series.removeAll { values in
             let count = values.index(from: first)
             if count > 0 { values.entries.removeSubrange(0..<count) }
-            guard values.entries.isEmpty, !removals.contains(values.key) else { return false }
-            values.entries = ShortArray()
-            spares.append(values)
-            return true
+            return values.entries.isEmpty && !removals.contains(values.key)
         }
         survivors = series.count
     }

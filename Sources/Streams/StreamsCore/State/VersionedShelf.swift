@@ -25,11 +25,11 @@ extension VersionedState {
         streamTime = ~first.span.integer(at: 1)
     }
 
-    /// The versions of a key as the shelf has them; `nil` where it need not be asked.
-    @inlinable func load(_ key: Key) -> Versions? {
+    /// Adds the versions of a key as the shelf has them; `nil` where it need not be asked.
+    @inlinable func load(_ key: Key, _ hash: UInt32) -> Versions? {
         // A key that cannot be written has no versions, and fails when it gets one.
         guard !rows.isWhole, let shelf, let bytes = try? keys.bytes(key) else { return nil }
-        let new = Versions(key)
+        let new = rows.add(key, hash)
         var size = 0
         shelf.forEach(start(of: bytes)) { entry in
             guard let version = version(entry, shelf) else { return }

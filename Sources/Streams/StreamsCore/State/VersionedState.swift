@@ -20,10 +20,11 @@ import KafkaWire
 
     /// The versions of a key, the oldest first.
     @usableFromInline final class Versions: KeyedObject {
-        @usableFromInline let key: Key
+        @usableFromInline var key: Key
         @usableFromInline var all: [Version] = []
 
         @inlinable init(_ key: Key) { self.key = key }
+        @inlinable func renew(as key: Key) { (self.key, all) = (key, []) }
 
         /// How many began at a time or before it.
         @inlinable func count(upTo time: Int64) -> Int {
@@ -70,12 +71,12 @@ import KafkaWire
     /// The versions of a key, if it has had any.
     @inlinable func existing(_ key: Key) -> Versions? {
         let hash = RecentlyUsed<Versions>.hash(key)
-        return rows.use(key, hash) ?? load(key).map { rows.add($0, hash) }
+        return rows.use(key, hash) ?? load(key, hash)
     }
 
     /// The versions of a key, none where it is new.
     @inlinable func place(_ key: Key) -> Versions {
-        existing(key) ?? rows.add(Versions(key), RecentlyUsed<Versions>.hash(key))
+        existing(key) ?? rows.add(key, RecentlyUsed<Versions>.hash(key))
     }
 
     /// The latest value of a key; `nil` when it has none.
@@ -158,6 +159,7 @@ import KafkaWire
         }
         lastSweep = streamTime
         for versions in rows.all { versions.all.removeFirst(outdated(versions)) }
+        rows.freeSpares()
         rows.removeAll { $0.all.isEmpty }
     }
 

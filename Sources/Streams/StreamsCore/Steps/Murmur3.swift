@@ -14,22 +14,25 @@
     @usableFromInline init(of bytes: [UInt8]) { self.init(of: bytes.span) }
 
     init(of bytes: Span<UInt8>) {
+        func word(_ start: Int, _ count: Int) -> UInt64 {
+            bytes.littleEndianWord(at: start, count: count)
+        }
         var (one, two): (UInt64, UInt64) = (104_729, 104_729)
         let whole = bytes.count / 16 * 16
         for start in stride(from: 0, to: whole, by: 16) {
-            one ^= Self.mix(Self.word(bytes, start, 8), Self.first, 31, Self.second)
+            one ^= Self.mix(word(start, 8), Self.first, 31, Self.second)
             one = one.rotated(27) &+ two
             one = one &* 5 &+ 0x52dc_e729
-            two ^= Self.mix(Self.word(bytes, start + 8, 8), Self.second, 33, Self.first)
+            two ^= Self.mix(word(start + 8, 8), Self.second, 33, Self.first)
             two = two.rotated(31) &+ one
             two = two &* 5 &+ 0x3849_5ab5
         }
         let rest = bytes.count - whole
         if rest > 8 {
-            two ^= Self.mix(Self.word(bytes, whole + 8, rest - 8), Self.second, 33, Self.first)
+            two ^= Self.mix(word(whole + 8, rest - 8), Self.second, 33, Self.first)
         }
         if rest > 0 {
-            one ^= Self.mix(Self.word(bytes, whole, min(8, rest)), Self.first, 31, Self.second)
+            one ^= Self.mix(word(whole, min(8, rest)), Self.first, 31, Self.second)
         }
         one ^= UInt64(bytes.count)
         two ^= UInt64(bytes.count)
@@ -40,13 +43,6 @@
         one &+= two
         two &+= one
         (high, low) = (one, two)
-    }
-
-    /// Little-endian, of up to 8 bytes.
-    private static func word(_ bytes: Span<UInt8>, _ start: Int, _ count: Int) -> UInt64 {
-        var word: UInt64 = 0
-        for index in 0..<count { word |= UInt64(bytes[start + index]) &<< UInt64(8 * index) }
-        return word
     }
 
     private static func mix(
