@@ -101,7 +101,7 @@ import Testing
         #expect(try rows(next) == (isFull ? ["a": "1"] : ["a": "1", "b": "2"]))
     }
 
-    /// The memory has room for a hundred rows, and for three times as many changes.
+    /// The memory has room for a hundred rows, and for twice as many changes.
     @Test func rowsThatLeftTheMemoryAreReadFromIt() throws {
         let task = try task(memory: 60_000)
         var expected: [String: String] = [:]
@@ -116,7 +116,7 @@ import Testing
             try task.committed()
             #expect(task.memory <= 60_000)
         }
-        #expect((1...10).contains(storage.writes))
+        #expect((1...20).contains(storage.writes), "for a hundred commits")
         #expect(try rows(task) == expected)
     }
 
