@@ -82,6 +82,16 @@ def test_each_line_comes_once_though_the_worker_is_killed(node, new_worker, tmp_
     assert len(keys) == 1 and b'"interval"' in keys.pop()
 
 
+def test_a_worker_changes_nothing_before_it_knows_who_leads(new_server, new_worker, tmp_path):
+    """It would fence the leader."""
+    slow = new_server("slow", **{"group.min.session.timeout.ms": 3000, "group.initial.rebalance.delay.ms": 3000})
+    slow.start()
+    worker = new_worker(bootstrap_servers=slow.bootstrap)
+    (tmp_path / "lines").touch()
+    worker.call("POST", "/connectors", {"name": "one", "config": source("one", "one", tmp_path / "lines")}, 201)
+    assert "this worker leads" in worker.tail()
+
+
 def impostor(node, transactional_id, topic):
     """A producer of an earlier task, with an open transaction."""
     producer = confluent_kafka.Producer({"bootstrap.servers": node.bootstrap, "transactional.id": transactional_id})

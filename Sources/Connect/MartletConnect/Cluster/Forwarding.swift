@@ -6,38 +6,58 @@ import KafkaSecurity
 /// Requests that only another worker can answer: the leader decides what is to run, and only the
 /// worker that runs something can restart it.
 extension WorkerCluster {
-    /// Where to pass a request on; nil to answer it here.
-    ///
-    /// - Parameter hops: how often it may still be passed on.
-    /// - Throws: 409 where nobody can answer it now.
-    func target(of route: APIRoute, hops: Int) throws(APIError) -> String? {
-        let target = worker.updateCluster { cluster, core -> String?? in
+    private enum Place {
+        case here
+        /// At an address, if it is known.
+        case leader(String?), owner(String?)
+    }
+
+    /// How long a request waits for a leader; Kafka's workers give it as long.
+    private static let patience = Duration.seconds(90)
+
+    private func place(of route: APIRoute) -> Place {
+        worker.updateCluster { cluster, core in
+            let leader = Place.leader(cluster.leaderURL)
             switch route {
             case .create, .setConfig, .patchConfig, .delete, .setTasks, .fence, .setOffsets,
                 .deleteOffsets, .setTarget(_, .stopped), .restart(_, true, _), .restart(_, _, true):
-                return cluster.isLeader ? .some(nil) : cluster.leaderURL
+                return cluster.isLeader ? .here : leader
             case .restart(let name, false, false):
-                if core.config(of: name) == nil || core.owns(name) { return .some(nil) }
-                return cluster.isLeader ? cluster.owner(of: name) : cluster.leaderURL
+                if core.config(of: name) == nil || core.owns(name) { return .here }
+                return cluster.isLeader ? .owner(cluster.owner(of: name)) : leader
             case .restartTask(let id):
-                if core.config(of: id.connector) == nil || core.owns(id) { return .some(nil) }
-                return cluster.isLeader ? cluster.owner(of: id) : cluster.leaderURL
-            default: return .some(nil)
+                if core.config(of: id.connector) == nil || core.owns(id) { return .here }
+                return cluster.isLeader ? .owner(cluster.owner(of: id)) : leader
+            default: return .here
             }
         }
-        guard let target else {
+    }
+
+    /// Where to pass a request on; nil to answer it here. Waits while the worker joins its group.
+    ///
+    /// - Parameter hops: how often it may still be passed on.
+    /// - Throws: 409 where nobody can answer it now.
+    func target(of route: APIRoute, hops: Int) async throws(APIError) -> String? {
+        var place = Place.here
+        await assignments.wait(Self.patience) {
+            place = self.place(of: route)
+            if case .leader(nil) = place { return false }
+            return true
+        }
+        switch place {
+        case .here: return nil
+        case .leader(nil), .owner(nil):
             throw APIError(
                 409,
                 "Cannot complete request momentarily due to no known leader URL, likely because a "
                     + "rebalance was underway.")
-        }
-        guard target == nil || hops > 0 else {
+        case .leader(let url?), .owner(let url?):
+            guard hops == 0 else { return url }
             throw APIError(
                 409,
                 "Cannot complete request because of a conflicting operation (e.g. worker rebalance)"
             )
         }
-        return target
     }
 
     /// Passes a request on, as Kafka's workers do.

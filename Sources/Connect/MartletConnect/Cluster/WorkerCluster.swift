@@ -22,6 +22,8 @@ final class WorkerCluster: Sendable {
     private let offsets: TopicOffsetStorage
     private let statuses: SharedTopic
     private let link: GroupLink
+    /// Of what the worker is to run, and of who leads.
+    let assignments = Changes()
     /// Nil where the leader writes like any other worker.
     private let leader: LeaderWriter?
     /// By connectors, whose earlier tasks are fenced once at a time.
@@ -131,6 +133,7 @@ final class WorkerCluster: Sendable {
                 tellShare()
                 link.released(number)
                 keepKey()
+                assignments.announce()
             case .know(let catalog): link.know(catalog)
             case .publish(let name, let configs, let number):
                 Task { await self.publish(name, configs, number) }

@@ -55,7 +55,7 @@ final class APIResponder: HTTPResponder {
         if let cluster = api.cluster {
             // As Kafka has it: no value, then true, then false.
             let hops = query["forward"].map { $0 == "true" ? 1 : 0 } ?? 2
-            if let url = try cluster.target(of: route, hops: hops) {
+            if let url = try await cluster.target(of: route, hops: hops) {
                 return try await cluster.forward(
                     request.method.rawValue, request.uri.path,
                     request.uri.queryParameters.map { (String($0.key), String($0.value)) }, bytes,
