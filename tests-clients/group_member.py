@@ -57,7 +57,7 @@ def with_confluent(bootstrap, group, topic, settings):
         say("committing", ends=ends)
         try:
             done = consumer.commit(
-                offsets=[confluent_kafka.TopicPartition(topic, partition, offset)
+                offsets=[confluent_kafka.TopicPartition(messages[0].topic(), partition, offset)
                          for partition, offset in ends.items()], asynchronous=False)
             done = {one.partition: one.offset for one in done if not one.error}
         except confluent_kafka.KafkaException as error:

@@ -134,6 +134,10 @@ def test_patterns_are_resolved_by_the_broker(new_group, admin):
         return {(one.topic, one.partition) for member in described(admin, group).members
                 for one in member.assignment.topic_partitions}
 
+    def taken(member):
+        signs = {"assigned": 1, "revoked": -1, "lost": -1}
+        return sum(signs[event["do"]] * len(event["partitions"]) for event in member.events() if event["do"] in signs)
+
     group, _ = new_group("orders-1", 2, pattern="^orders-.*")
     admin.create_topics([NewTopic("other", 2, 1)])["other"].result(30)
     group.start("java", **NEW)
@@ -144,6 +148,7 @@ def test_patterns_are_resolved_by_the_broker(new_group, admin):
     # The broker looks for new topics at most every ten seconds.
     wait_for(lambda: len(assigned()) == 6, "the second topic")
     assert {topic for topic, _ in assigned()} == {"orders-1", "orders-2"}
+    wait_for(lambda: sum(map(taken, group.alive)) == 6, "members that have their partitions")
     for member in group.alive:
         member.leave()
 
