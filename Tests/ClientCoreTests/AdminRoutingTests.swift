@@ -163,6 +163,24 @@ import Testing
         #expect(patient.now.nanoseconds >= 10_000_000_000)
     }
 
+    /// A busy machine wakes the client after the request's time is over, too.
+    @Test(arguments: [Duration.zero, .seconds(5)])
+    func aCallWithoutAnAnswerTimesOut(wakingLateBy delay: Duration) throws {
+        cluster.on(ListGroupsRequest.self) { _, _ in nil }
+        let driver = driver { $0.network.requestTimeout = $0.apiTimeout }
+        let end = driver.now + driver.core.settings.apiTimeout
+        driver.core.call(
+            .any, versions: 0...Int16.max, waiter: 0, now: driver.now,
+            build: { _ in ListGroupsRequest() }, read: { _ in })
+        try driver.run { cluster.count(.listGroups) == 1 }
+        driver.core.advance(now: end + delay)
+        guard case .ended(0, .failure(.timedOut(let what)))? = driver.core.takeOutputs().last else {
+            Issue.record("another end")
+            return
+        }
+        #expect(what.hasPrefix("ListGroups"))
+    }
+
     @Test func oneBrokerThatCannotBeReachedIsToldToWhoNeedsIt() throws {
         let driver = driver { $0.endsUnreachable = true }
         driver.unreachable = [1]

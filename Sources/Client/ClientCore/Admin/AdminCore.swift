@@ -270,6 +270,8 @@ public struct AdminCore: ClientMachine {
         case .call(let id):
             guard let call = pending[id] else { return }
             pending[id]?.isInFlight = false
+            // A call whose time is over has timed out, also if its connection's is over by now.
+            if call.deadline <= now, case .failure = completion.result { return }
             do throws(ClientError) {
                 end(id, .success(try call.read(&network, completion, now)))
             } catch {
