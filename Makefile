@@ -28,6 +28,8 @@ TIMES ?= 1
 JOBS ?= $(shell nproc)
 # Tests with nodes of their own, which run by themselves: beside thousands that compute, they would time out.
 WITH_NODES := ^(Martlet[A-Za-z]*|martlet|RegistryService|SharedFetching)Tests[.]
+# Those of tools block their threads: behind hundreds of them, the others would time out, too.
+FEW_AT_A_TIME := SWT_EXPERIMENTAL_MAXIMUM_PARALLELIZATION_WIDTH=8
 # Three at a time: they mostly wait, for timeouts that clients and brokers have.
 CLIENT_TESTS ?= -m "not slow" -n 3 --dist worksteal
 
@@ -74,7 +76,7 @@ ifdef FILTER
 	swift test --skip-build $(STRICT) --filter '$(FILTER)'
 else
 	swift test --skip-build $(STRICT) --skip '$(WITH_NODES)'
-	swift test --skip-build $(STRICT) --filter '$(WITH_NODES)'
+	$(FEW_AT_A_TIME) swift test --skip-build $(STRICT) --filter '$(WITH_NODES)'
 endif
 
 test-clients: programs clients
@@ -182,7 +184,7 @@ soak: build clients fuzz-smoke .build/seaweedfs
 	RECORDS=1000000 KILLS=50 NODE_KILLS=20 $(VENV)/bin/python -m pytest -s -m slow \
 	    tests-clients/test_streams.py
 	RECORDS=1000000 SECONDS=600 $(VENV)/bin/python -m pytest -s -m slow \
-	    tests-clients/test_{connector_soak,jms_amqp,connect_distributed}.py
+	    tests-clients/test_{connector_soak,jms_amqp,connect_distributed,odd_text}.py
 
 ## chaos: a cluster of real nodes under faults and load; SEED=, ROUNDS=, NODES=, LONGEST_PAUSE=, TLS=1
 chaos: build clients
