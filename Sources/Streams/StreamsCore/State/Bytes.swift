@@ -14,11 +14,7 @@ extension [UInt8] {
 }
 
 extension Span<UInt8> {
-    func begins(with start: [UInt8]) -> Bool {
-        guard count >= start.count else { return false }
-        for index in start.indices where self[index] != start[index] { return false }
-        return true
-    }
+    func begins(with start: [UInt8]) -> Bool { extracting(first: start.count).equals(start.span) }
 
     func equals(_ other: Span<UInt8>) -> Bool {
         guard count == other.count else { return false }

@@ -29,9 +29,7 @@
     /// Those from `count` on are spares.
     @usableFromInline var members: [Member] = []
     @usableFromInline var count = 0
-    /// A hash in the upper half and a member's index plus one in the lower; zero where free. A
-    /// power of two, at most half of them in use.
-    @usableFromInline var slots = [UInt64](repeating: 0, count: 8)
+    @usableFromInline var slots = HashedSlots()
     /// Whether the state has nothing else, so that what is not here need not be looked for.
     @usableFromInline var isWhole = true
     /// Whether the last key that was looked for was new here, as the next one may be.
@@ -51,14 +49,7 @@
     }
 
     @inlinable func index(of key: Object.Key, _ hash: UInt32) -> Int? {
-        let mask = slots.count - 1
-        var place = Int(hash) & mask
-        while case let slot = slots[place], slot != 0 {
-            let index = Int(slot & 0xFFFF_FFFF) - 1
-            if slot >> 32 == hash, members[index].object.key == key { return index }
-            place = (place + 1) & mask
-        }
-        return nil
+        slots.index(at: slots.place(of: hash) { members[$0].object.key == key })
     }
 
     @inlinable func contains(_ key: Object.Key) -> Bool { index(of: key, Self.hash(key)) != nil }
@@ -77,7 +68,7 @@
     ) -> Object? {
         let isEarly = hasMissed
         if isEarly {
-            slots.prefetch(element: Int(hash) & (slots.count - 1))
+            slots.prefetch(hash)
             lookElsewhere()
         }
         let object = use(key, hash)
@@ -98,24 +89,9 @@
             // A step, or a list of changes, still has the spare.
             members[count] = Member(Object(key), hash: hash)
         }
+        slots.add(count, hash)
         count += 1
-        if 2 * count > slots.count { fillSlots() } else { fillSlot(of: count - 1) }
         return members[count - 1].object
-    }
-
-    @inlinable mutating func fillSlot(of index: Int) {
-        let (hash, mask) = (members[index].hash, slots.count - 1)
-        var place = Int(hash) & mask
-        while slots[place] != 0 { place = (place + 1) & mask }
-        slots[place] = UInt64(hash) << 32 | UInt64(index + 1)
-    }
-
-    @inlinable mutating func fillSlots() {
-        // Three eighths at most: there is room for more before the next time.
-        var size = 8
-        while 3 * size < 8 * count { size *= 2 }
-        slots = [UInt64](repeating: 0, count: size)
-        for index in 0..<count { fillSlot(of: index) }
     }
 
     // MARK: Letting go
@@ -141,7 +117,8 @@
         }
         guard kept < count else { return }
         count = kept
-        fillSlots()
+        slots = HashedSlots(for: count)
+        for index in 0..<count { slots.add(index, members[index].hash) }
     }
 
     /// Frees spares until there are no more objects than so many, or no spares.
