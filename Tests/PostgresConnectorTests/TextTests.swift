@@ -45,6 +45,7 @@ import Testing
         ("jdbc:postgresql://[::1]/my%20shop", "::1:5432/my shop by you"),
         ("jdbc:postgresql:shop", "localhost:5432/shop by you"),
         ("jdbc:postgresql://db/", "db:5432/you by you"),
+        ("jdbc:postgresql://db/shop?=&=sslmode&", "db:5432/shop by you"),
     ])
     func addressesAreThoseOfTheDriver(text: String, meaning: String) throws {
         let address = try PostgresAddress(

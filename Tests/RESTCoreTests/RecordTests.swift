@@ -70,7 +70,7 @@ private func text(_ bytes: [UInt8]?) -> String? {
         #expect(
             try EmbeddedFormat.produced("Application/vnd.kafka.binary.v2+json; charset=utf-8")
                 == .binary)
-        for type in [nil, "application/json", "application/vnd.kafka.xml.v2+json"] {
+        for type in [nil, "", ";", ",;", "application/json", "application/vnd.kafka.xml.v2+json"] {
             let error = #expect(throws: RESTError.self) { try EmbeddedFormat.produced(type) }
             #expect(error?.status == 415)
         }

@@ -14,7 +14,8 @@ extension PostgresAddress {
         var pairs: [String: String] = [:]
         if let question = rest.firstIndex(of: "?") {
             for pair in rest[rest.index(after: question)...].split(separator: "&") {
-                let parts = pair.split(separator: "=", maxSplits: 1)
+                let parts = pair.split(
+                    separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
                 pairs[String(parts[0])] = parts.count > 1 ? Self.unescaped(parts[1]) : ""
             }
             rest = rest[..<question]

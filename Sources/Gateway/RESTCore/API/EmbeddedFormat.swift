@@ -18,15 +18,18 @@ public enum EmbeddedFormat: String, Sendable, CaseIterable {
     ///
     /// - Parameter header: `Content-Type` or `Accept`, with parameters and alternatives or not.
     public init?(header: String) {
-        for part in header.split(separator: ",") {
-            let type = part.split(separator: ";")[0].filter { $0 != " " }.lowercased()
-            if let format = Self.allCases.first(where: { $0.contentType == type }) {
-                self = format
-                return
-            }
+        func named(_ part: Substring) -> Self? {
+            Self.byContentType[part.prefix { $0 != ";" }.filter { $0 != " " }.lowercased()]
         }
-        return nil
+        guard
+            let format = Self.byContentType[header]
+                ?? header.split(separator: ",").lazy.compactMap(named).first
+        else { return nil }
+        self = format
     }
+
+    private static let byContentType = Dictionary(
+        uniqueKeysWithValues: allCases.map { ($0.contentType, $0) })
 
     /// The format of what is produced.
     ///
