@@ -34,6 +34,26 @@ def test_headers_of_the_gateway(gateway, new_topic):  # noqa: F811
     assert gateway.ask("DELETE", instance)[0] == 204
 
 
+def test_the_longest_interval_means_never(new_server, tmp_path):
+    node = new_server()
+    node.start()
+    worker = ConnectWorker(tmp_path / "worker", node.bootstrap).start()
+    config = {"source.cluster.alias": "a", "target.cluster.alias": "b", "topics": "none"} | {
+        f"{side}.cluster.bootstrap.servers": node.bootstrap for side in ("source", "target")} | {
+        f"{topic}.topic.replication.factor": 1 for topic in ("checkpoints", "heartbeats", "offset-syncs")} | {
+        f"{work}.interval.seconds": str(2**63 - 1) for work in (
+            "refresh.topics", "refresh.groups", "sync.topic.configs", "sync.topic.acls", "emit.checkpoints",
+            "emit.heartbeats")}
+    try:
+        for kind in ("Source", "Checkpoint", "Heartbeat"):
+            worker.call("PUT", f"/connectors/{kind}/config", config | {
+                "connector.class": f"org.apache.kafka.connect.mirror.Mirror{kind}Connector"}, 201)
+        worker.wait_for_states("Heartbeat", "RUNNING", "RUNNING")
+        worker.stop()
+    finally:
+        worker.kill()
+
+
 def odd_configs(worker):
     """Of each connector and transformation, with one odd value each."""
     for plugin in worker.get("/connector-plugins?connectorsOnly=false"):

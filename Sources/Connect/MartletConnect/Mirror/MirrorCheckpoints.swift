@@ -28,7 +28,7 @@ struct MirrorCheckpoints: SourceConnector {
 
     static func refreshInterval(_ settings: MirrorSettings) -> Duration? {
         settings.refreshesGroups && settings.refreshGroupsSeconds > 0
-            ? .seconds(settings.refreshGroupsSeconds) : nil
+            ? .interval(seconds: settings.refreshGroupsSeconds) : nil
     }
 
     static func tasks(
@@ -79,7 +79,7 @@ struct MirrorCheckpoints: SourceConnector {
 
     func batches(after offsets: SourceOffsets) -> AsyncThrowingStream<[SourceRecord], any Error> {
         AsyncThrowingStream {
-            try await Task.sleep(for: .seconds(max(1, settings.checkpointSeconds)))
+            try await Task.sleep(for: .interval(seconds: settings.checkpointSeconds))
             do {
                 try await syncs.refresh()
                 var records: [SourceRecord] = []

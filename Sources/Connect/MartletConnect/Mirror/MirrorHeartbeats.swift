@@ -30,7 +30,7 @@ struct MirrorHeartbeats: SourceConnector {
     func batches(after offsets: SourceOffsets) -> AsyncThrowingStream<[SourceRecord], any Error> {
         let settings = settings
         return AsyncThrowingStream {
-            try await Task.sleep(for: .seconds(max(1, settings.heartbeatSeconds)))
+            try await Task.sleep(for: .interval(seconds: settings.heartbeatSeconds))
             let now = Int64(Date().timeIntervalSince1970 * 1000)
             let beat = MirrorHeartbeat(
                 source: settings.source, target: settings.target, timestamp: now)

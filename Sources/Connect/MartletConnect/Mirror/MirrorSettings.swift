@@ -251,3 +251,8 @@ extension String {
         patterns.contains { $0 == self || isMatched(by: $0) }
     }
 }
+
+extension Duration {
+    /// One that a task can sleep for: people write the largest number for "never".
+    static func interval(seconds: Int) -> Duration { .seconds(max(1, Int32(clamping: seconds))) }
+}

@@ -35,7 +35,7 @@ struct MirrorSource: SourceConnector {
         if settings.refreshesTopics { seconds.append(settings.refreshTopicsSeconds) }
         if settings.syncsConfigs { seconds.append(settings.syncConfigsSeconds) }
         if settings.syncsACLs { seconds.append(settings.syncACLsSeconds) }
-        return seconds.filter { $0 > 0 }.min().map { .seconds($0) }
+        return seconds.filter { $0 > 0 }.min().map { .interval(seconds: $0) }
     }
 
     static func tasks(

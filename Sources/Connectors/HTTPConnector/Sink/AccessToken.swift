@@ -47,7 +47,7 @@ actor AccessToken {
         }
         // One that ends soon is not begun with.
         let seconds = members?["expires_in"]?.integer ?? 3600
-        known = (token, .now + .seconds(max(0, seconds - 30)))
+        known = (token, .now + .seconds(max(30, seconds) - 30))
         return token
     }
 }

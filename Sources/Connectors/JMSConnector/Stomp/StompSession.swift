@@ -46,7 +46,7 @@ final class StompSession: Sendable {
 
     /// Agrees on heart-beats with what the server can send and wants to get.
     private func keepAlive(_ offer: String) {
-        let times = offer.split(separator: ",").map { Int($0) ?? 0 }
+        let times = offer.split(separator: ",").map { Int(Int32(clamping: Int($0) ?? 0)) }
         let (sends, wants) = times.count == 2 ? (times[0], times[1]) : (0, 0)
         // The network may take as long again.
         let limit = sends == 0 ? nil : Duration.milliseconds(2 * max(sends, Self.beat))
