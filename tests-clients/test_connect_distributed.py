@@ -101,6 +101,23 @@ def test_three_workers_share_connectors_and_one_is_killed(new_workers, server, n
     assert values() == expected
 
 
+def test_what_nobody_can_answer_now_is_a_conflict(new_workers, new_topic, tmp_path):
+    """The follower may not pass the request on; the task waits for its worker."""
+    (leader,) = new_workers(1, scheduled_rebalance_max_delay_ms=600_000)
+    (follower,) = new_workers(1, scheduled_rebalance_max_delay_ms=600_000)
+    topic, names = new_topic(), ["a", "b"]
+    for name in names:
+        (tmp_path / name).touch()
+        body = {"name": name, "config": source(name, topic, tmp_path / name)}
+        assert "conflicting operation" in follower.call("POST", "/connectors?forward=false", body, 409)["message"]
+        follower.call("POST", "/connectors", body, 201)
+    wait_for(lambda: len(set(placed(leader, names).values())) == 2, f"a task on each:\n{leader.tail()}", 30)
+    (lost,) = [name for name, place in placed(leader, names).items() if place == follower.id]
+    follower.kill()
+    wait_for(lambda: leader.states(lost)[1:] == ["UNASSIGNED"], f"status that tells of the wait:\n{leader.tail()}", 30)
+    leader.call("POST", f"/connectors/{lost}/tasks/0/restart", status=409)
+
+
 def test_connectors_are_controlled_from_any_worker(new_workers, new_topic, tmp_path):
     workers = new_workers(2)
     file = tmp_path / "lines"
