@@ -105,6 +105,18 @@ import Testing
         await reader.close()
     }
 
+    @Test func anInterruptionBeforeAWaitEndsThatOneOnly() async throws {
+        try await write(1, to: a)
+        let reader = try await reader(of: a)
+        try reader.move()
+        reader.consumer.interrupt()
+        #expect(try await reader.consumer.poll(timeout: .seconds(600)) == nil)
+        async let next = reader.consumer.poll(timeout: .seconds(600))
+        try await write(1, to: a)
+        #expect(try await next?.records.map(\.offset) == [Offset(1)])
+        await reader.close()
+    }
+
     @Test func aWaitEndsWithItsTaskAndWithItsReader() async throws {
         try await write(1, to: a)
         let reader = try await reader(of: a)

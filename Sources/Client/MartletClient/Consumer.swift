@@ -256,6 +256,9 @@ public final class Consumer: Sendable {
         try await reader.next(within: timeout)
     }
 
+    /// Has the `poll` that waits give `nil` at once; where none does, the next one that would.
+    package func interrupt() { endings.interrupt() }
+
     /// Gives up all partitions of a group, which the rebalance handler is told, commits, if that is
     /// automatic, leaves the group, has brokers forget what was fetched, and ends the connections.
     /// Whoever reads comes to the end.

@@ -23,6 +23,8 @@ final class ConsumerEndings: Sendable {
         var alarm: ClientInstant?
         /// Something came while no reader waited.
         var isReadable = false
+        /// The next wait is to end at once.
+        var isInterrupted = false
         var isClosed = false
         /// Who waits for the consumer to have left its group, and whether it has.
         var leaving: CheckedContinuation<Void, Never>?
@@ -77,7 +79,7 @@ final class ConsumerEndings: Sendable {
     }
 
     /// Waits until there may be something to read; `false` when the time is over, the task is
-    /// cancelled or the consumer is closed.
+    /// cancelled, the wait is interrupted or the consumer is closed.
     nonisolated(nonsending)
         func waitReadable(
             _ loop: ClientLoop<ConsumerCore>, until deadline: ClientInstant?
@@ -101,7 +103,10 @@ final class ConsumerEndings: Sendable {
                 state.isReadable = false
                 return (true, nil)
             }
-            if state.isClosed || Task.isCancelled { return (false, nil) }
+            if state.isInterrupted || state.isClosed || Task.isCancelled {
+                state.isInterrupted = false
+                return (false, nil)
+            }
             if let deadline, deadline <= ClientLoop<ConsumerCore>.now { return (false, nil) }
             (state.reader, state.deadline) = (continuation, deadline)
             guard let deadline, state.alarm.map({ deadline < $0 }) ?? true else {
@@ -138,6 +143,15 @@ final class ConsumerEndings: Sendable {
             return state.reader
         }
         reader?.resume(returning: isReadable)
+    }
+
+    /// Ends the wait that there is, or else the next one.
+    func interrupt() {
+        let reader = state.withLock { state in
+            state.isInterrupted = state.reader == nil
+            return state.reader.take()
+        }
+        reader?.resume(returning: false)
     }
 
     /// There will be nothing more to read.

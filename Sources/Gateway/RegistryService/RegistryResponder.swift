@@ -42,7 +42,8 @@ package final class RegistryResponder: HTTPResponder {
     package static func owns(_ path: String) -> Bool { RegistryRoutes.owns(parts(of: path)) }
 
     private static func parts(of path: String) -> [String] {
-        path.split(separator: "/").map { $0.percentDecoded ?? String($0) }
+        path.utf8.split(separator: UInt8(ascii: "/")).map(Substring.init)
+            .map { $0.percentDecoded ?? String($0) }
     }
 
     /// Ends the connections to the cluster once the changes that have begun are done.

@@ -7,15 +7,11 @@ import Synchronization
 ///
 /// A shared partition is paused, and the consumer's own position in it stands still.
 package final class SharingConsumer: Sendable {
-    private typealias Poll = Task<Result<ConsumerBatch?, ClientError>, Never>
-
     private struct State {
         /// Where shared partitions go on, and whether they are among the ready ones.
         var shared: [TopicPartition: (position: Offset, isReady: Bool)] = [:]
         /// Those that may have records, in the order of their turns.
         var ready: [TopicPartition] = []
-        /// The consumer's wait for records of its own.
-        var poll: Poll?
         var isSharedFirst = false
         var nextJoin = ContinuousClock.now + joinInterval
         var isClosed = false
@@ -41,7 +37,7 @@ package final class SharingConsumer: Sendable {
     ) throws(ClientError) {
         try state.withLock { state throws(ClientError) in
             // A wait without an end in sight gets one.
-            state.poll?.cancel()
+            consumer.interrupt()
             for id in Array(state.shared.keys) { try leave(id, &state) }
             try body(consumer)
         }
@@ -81,7 +77,9 @@ package final class SharingConsumer: Sendable {
             guard !Task.isCancelled, !state.withLock({ $0.isClosed }) else { return nil }
             let nextJoin = try join(now)
             guard now < end else { return nil }
-            if let batch = try await wait(min(end, nextJoin ?? end) - now) { return batch }
+            // A shared partition that gets records interrupts it.
+            let wait = min(end, nextJoin ?? end) - now
+            if let batch = try await consumer.poll(timeout: wait) { return batch }
         }
     }
 
@@ -104,35 +102,14 @@ package final class SharingConsumer: Sendable {
         }
     }
 
-    /// Waits for records of the consumer's own; no longer once a shared partition has some.
-    private func wait(_ timeout: Duration) async throws(ClientError) -> ConsumerBatch? {
-        let poll: Poll? = state.withLock { state in
-            guard state.ready.isEmpty else { return nil }
-            state.poll = Task { [consumer] in
-                do throws(ClientError) {
-                    return .success(try await consumer.poll(timeout: timeout))
-                } catch { return .failure(error) }
-            }
-            return state.poll
-        }
-        guard let poll else { return nil }
-        defer { state.withLock { $0.poll = nil } }
-        return try await withTaskCancellationHandler {
-            await poll.value
-        } onCancel: {
-            poll.cancel()
-        }.get()
-    }
-
     /// A shared partition has news.
     func wake(_ id: TopicPartition) {
-        let poll: Poll? = state.withLock { state in
-            guard state.shared[id]?.isReady == false else { return nil }
+        state.withLock { state in
+            guard state.shared[id]?.isReady == false else { return }
             state.shared[id]?.isReady = true
             state.ready.append(id)
-            return state.poll
+            consumer.interrupt()
         }
-        poll?.cancel()
     }
 
     // MARK: Joining and leaving

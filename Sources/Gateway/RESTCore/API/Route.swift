@@ -55,7 +55,10 @@ public struct Route: Sendable {
     let query: [Parameter]
     public let body: Body?
     let reply: Reply
-    private let parts: [Substring]
+    /// The parameters of the path.
+    let pathParameters: [Parameter]
+    /// Nil where a parameter stands.
+    private let parts: [String?]
 
     init(
         _ method: String, _ path: String, _ operation: Operation, _ summary: String,
@@ -68,7 +71,10 @@ public struct Route: Sendable {
         self.query = query
         self.body = body
         self.reply = reply
-        parts = path.split(separator: "/")
+        let all = path.split(separator: "/")
+        parts = all.map { $0.first == "{" ? nil : String($0) }
+        pathParameters = all.filter { $0.first == "{" }
+            .map { Self.parameter(String($0.dropFirst().dropLast())) }
     }
 
     /// Whether it belongs to v2, whose replies have a media type of their own.
@@ -98,12 +104,11 @@ public struct Route: Sendable {
         _ method: String, _ path: [String]
     ) throws(RESTError) -> (route: Route, names: [String: String]) {
         let method = method == "HEAD" ? "GET" : method
-        var methods: [String] = []
-        for route in all {
-            guard let names = route.match(path) else { continue }
-            if route.method == method { return (route, names) }
-            methods.append(route.method)
+        if let index = all.indices.first(where: { all[$0].fits(path) && all[$0].method == method })
+        {
+            return (all[index], all[index].names(in: path))
         }
+        let methods = methods(of: path)
         guard !methods.isEmpty else { throw .noRoute }
         throw RESTError(
             405, "HTTP 405 Method Not Allowed: there is \(methods.joined(separator: ", "))")
@@ -111,25 +116,16 @@ public struct Route: Sendable {
 
     /// The methods that a path has; none for one that there is not.
     public static func methods(of path: [String]) -> [String] {
-        all.filter { $0.match(path) != nil }.map(\.method)
+        all.filter { $0.fits(path) }.map(\.method)
     }
 
-    private func match(_ path: [String]) -> [String: String]? {
-        guard path.count == parts.count else { return nil }
-        var names: [String: String] = [:]
-        for (part, pattern) in zip(path, parts) {
-            if pattern.first == "{" {
-                names[String(pattern.dropFirst().dropLast())] = part
-            } else if part != pattern {
-                return nil
-            }
-        }
-        return names
+    private func fits(_ path: [String]) -> Bool {
+        path.count == parts.count && zip(path, parts).allSatisfy { $1 == nil || $0 == $1 }
     }
 
-    /// The parameters of the path.
-    var pathParameters: [Parameter] {
-        parts.filter { $0.first == "{" }.map { Self.parameter(String($0.dropFirst().dropLast())) }
+    private func names(in path: [String]) -> [String: String] {
+        let values = zip(path, parts).filter { $1 == nil }.map(\.0)
+        return Dictionary(zip(pathParameters.map(\.name), values), uniquingKeysWith: { $1 })
     }
 
     static func parameter(_ name: String) -> Parameter {

@@ -46,11 +46,12 @@ public struct OriginRules: Sendable {
     }
 
     private static func isLocal(_ host: String) -> Bool {
-        let name: Substring =
-            host.first == "["
-            ? host.prefix { $0 != "]" }.dropFirst() : host.prefix { $0 != ":" }
-        let isNumber = name.allSatisfy { $0.isNumber || $0 == "." }
-        return name.lowercased() == "localhost" || name == "::1"
-            || name.hasPrefix("127.") && isNumber
+        let bytes = host.utf8
+        let name = Substring(
+            bytes.first == UInt8(ascii: "[")
+                ? bytes.prefix { $0 != UInt8(ascii: "]") }.dropFirst()
+                : bytes.prefix { $0 != UInt8(ascii: ":") })
+        return name.hasPrefix("127.") && name.utf8.allSatisfy("0123456789.".utf8.contains)
+            || name == "::1" || name.lowercased() == "localhost"
     }
 }
