@@ -4,7 +4,9 @@ RECORDS=1000000 KILLS=50 NODE_KILLS=20 .build/venv/bin/python -m pytest -s -m sl
 """
 
 import collections
+import concurrent.futures
 import os
+import pathlib
 import random
 import subprocess
 import time
@@ -44,17 +46,16 @@ class Instances:
         return [process.wait(60) for process in self.processes]
 
 
-def fill(bootstrap):
+def feed(bootstrap, seconds):
+    """Writes all records, evenly over so long: each kill meets some that are under way."""
     producer = confluent_kafka.Producer({
-        "bootstrap.servers": bootstrap, "enable.idempotence": True, "linger.ms": 5,
-        "queue.buffering.max.messages": 200_000})
+        "bootstrap.servers": bootstrap, "enable.idempotence": True, "linger.ms": 5, "log_level": 0,
+        "queue.buffering.max.messages": RECORDS, "reconnect.backoff.max.ms": 200})
+    begun = time.monotonic()
     for number in range(RECORDS):
-        while True:
-            try:
-                producer.produce("lines", b"w%d" % (number % WORDS), partition=number % PARTITIONS)
-                break
-            except BufferError:
-                producer.poll(0.1)
+        while (early := begun + seconds * number / RECORDS - time.monotonic()) > 0.01:
+            producer.poll(early)
+        producer.produce("lines", b"w%d" % (number % WORDS), partition=number % PARTITIONS)
     assert producer.flush(120) == 0
 
 
@@ -98,7 +99,10 @@ def start_server(new_server, session_ms, heartbeat_ms):
 
 
 class Pulse:
-    """Writes a word to each partition every 10 ms, and knows for how long each word was not counted."""
+    """Writes the same words to each partition every 10 ms, and knows for how long each was not counted."""
+
+    # A word passes two tasks. There are enough for each pair of them.
+    WORDS = 100
 
     def __init__(self, bootstrap):
         self.producer = confluent_kafka.Producer({"bootstrap.servers": bootstrap, "linger.ms": 0})
@@ -107,44 +111,54 @@ class Pulse:
             "fetch.wait.max.ms": 10})
         self.consumer.assign([
             confluent_kafka.TopicPartition("counts", one, confluent_kafka.OFFSET_END) for one in range(PARTITIONS)])
-        self.seen = {}
+        self.words = [b"p%d" % number for number in range(self.WORDS)]
 
-    def longest_pause(self, seconds, action=lambda: None):
-        """The longest time in which a word was not counted, from `action` on."""
-        end = time.monotonic() + seconds
-        longest = 0.0
-        self.seen = dict.fromkeys(self.seen, time.monotonic())
+    def pauses(self, seconds, action=lambda: None):
+        """Of each word the longest time in which it was not counted, from `action` on."""
+        begun = due = time.monotonic()
+        seen, longest = dict.fromkeys(self.words, begun), dict.fromkeys(self.words, 0.0)
         action()
-        while time.monotonic() < end:
-            for number in range(PARTITIONS):
-                self.producer.produce("lines", b"p%d" % number, partition=number)
-            self.producer.poll(0)
-            for message in self.consumer.consume(1000, 0.01):
-                if message.error():
-                    continue
-                now = time.monotonic()
-                longest = max(longest, now - self.seen.get(message.key(), now))
-                self.seen[message.key()] = now
-        return max([longest] + [time.monotonic() - last for last in self.seen.values()])
+        while (now := time.monotonic()) < begun + seconds:
+            if now >= due:
+                due = now + 0.01
+                for number in range(PARTITIONS):
+                    self.producer.produce("lines", b" ".join(self.words[number::PARTITIONS]), partition=number)
+                self.producer.poll(0)
+            counted = {message.key() for message in self.consumer.consume(10_000, 0.005) if not message.error()}
+            now = time.monotonic()
+            for word in counted:
+                longest[word], seen[word] = max(longest[word], now - seen[word]), now
+        return [max(longest[word], now - seen[word]) for word in self.words]
 
 
-def test_others_go_on_at_once(new_server, tmp_path):
+def connections(process):
+    return sum(link.is_socket() for link in pathlib.Path(f"/proc/{process.pid}/fd").iterdir())
+
+
+@pytest.mark.parametrize("slack", [2, pytest.param(0, marks=pytest.mark.slow)])
+def test_others_go_on_at_once(new_server, tmp_path, slack):
+    """Slack: seconds for a machine that is busy with other tests."""
     server = start_server(new_server, session_ms=1000, heartbeat_ms=100)
     instances = Instances(server.bootstrap, tmp_path, guarantee="at-least-once")
     pulse = Pulse(server.bootstrap)
     try:
         instances.ensure()
-        wait_for(lambda: pulse.longest_pause(1) < 1 and len(pulse.seen) == PARTITIONS, "all words to be counted")
-        quiet = pulse.longest_pause(3)
-        killed = pulse.longest_pause(5, lambda: instances.kill(0))
+        wait_for(lambda: max(pulse.pauses(1)) < 0.9, "all words to be counted")
+        quiet = max(pulse.pauses(3))
+        killed = pulse.pauses(5, lambda: instances.kill(0))
+        # It runs all 12 tasks now: a reader, a writer, a follower of changelogs, a member and an admin client.
+        assert connections(instances.processes[1]) <= 8
         instances.ensure()
-        wait_for(lambda: pulse.longest_pause(2) < 0.5, "the tasks to be shared again")
-        stopped = pulse.longest_pause(4, instances.processes[1].terminate)
+        wait_for(lambda: max(pulse.pauses(2)) < 0.5, "the tasks to be shared again")
+        stopped = max(pulse.pauses(4, instances.processes[1].terminate))
     finally:
         for process in instances.processes:
             process.kill()
-    print(f"longest pause of a word: {quiet:.3f} s; {killed:.3f} s after a kill, {stopped:.3f} s after a stop in order")
-    assert killed < 4 and stopped < 2
+    print(f"longest pause of a word: {quiet:.3f} s; {max(killed):.3f} s after a kill, {min(killed):.3f} s where its "
+          f"tasks stay; {stopped:.3f} s after a stop in order")
+    assert max(killed) < 2 + slack
+    assert min(killed) < quiet + 0.1 + slack
+    assert stopped < quiet + 0.2 + slack
     server.stop()
 
 
@@ -152,17 +166,18 @@ def test_others_go_on_at_once(new_server, tmp_path):
 def test_each_record_is_counted_once(new_server, tmp_path):
     chance = random.Random(os.environ.get("SEED", "streams"))
     server = start_server(new_server, session_ms=2000, heartbeat_ms=200)
-    fill(server.bootstrap)
     instances = Instances(server.bootstrap, tmp_path)
     counts = Counts(server.bootstrap)
     begun = time.monotonic()
     order = ["node"] * NODE_KILLS + ["instance"] * KILLS
     chance.shuffle(order)
+    pauses = [chance.uniform(0.5, 4.0) for _ in order]
+    feeding = concurrent.futures.ThreadPoolExecutor().submit(feed, server.bootstrap, sum(pauses) + len(order))
     try:
         instances.ensure()
-        for victim in order:
+        for victim, pause in zip(order, pauses, strict=True):
             # The application's own time, not a wait for a state.
-            time.sleep(chance.uniform(0.5, 4.0))
+            time.sleep(pause)
             if victim == "node":
                 server.kill()
                 server.start()
@@ -170,6 +185,7 @@ def test_each_record_is_counted_once(new_server, tmp_path):
                 instances.kill(chance.randrange(2))
             instances.ensure()
             counts.read()
+        feeding.result()
 
         def is_done():
             instances.ensure()
