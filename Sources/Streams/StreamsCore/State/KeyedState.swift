@@ -18,6 +18,8 @@
         @inlinable func renew(as key: Key) {
             (self.key, value, timestamp, isChanged) = (key, nil, 0, false)
         }
+
+        @inlinable func prefetchValues() { prefetch(objectsOf: &value) }
     }
 
     @usableFromInline let keys: Format<Key>
@@ -98,7 +100,7 @@
 
     @inlinable func flush(_ log: ([UInt8], [UInt8]?, Int64) throws -> Void) throws {
         for (place, row) in changed.enumerated() {
-            changed.prefetch(at: place + stepsAhead) { $0 }
+            changed.prefetch(after: place) { $0 }
             row.isChanged = false
             let (key, value) = (try keys.bytes(row.key), try values.bytes(of: row.value))
             try log(key, value, row.timestamp)

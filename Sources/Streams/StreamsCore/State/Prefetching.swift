@@ -12,6 +12,19 @@ import Builtin
     }
 }
 
+/// Prefetches the objects of a value, such as the bytes of a string: each word of it that could be
+/// an address. A wrong guess costs little, and nothing is read there.
+@inlinable @inline(__always) func prefetch<Value>(objectsOf value: inout Value) {
+    unsafe withUnsafeBytes(of: &value) { bytes in
+        for index in 0..<min(bytes.count / 8, 16) {
+            let word = unsafe bytes.loadUnaligned(fromByteOffset: 8 * index, as: UInt.self)
+            // Strings have flags in the highest byte.
+            let address = word & (.max >> 8)
+            if address >> 44 != 0 { prefetch(address) }
+        }
+    }
+}
+
 /// How long before its use an object is prefetched.
 @inlinable var stepsAhead: Int { 8 }
 
@@ -21,6 +34,14 @@ extension Array {
     /// Prefetches the object of an element, if there is one at `index`.
     @inlinable @inline(__always) func prefetch(at index: Int, _ object: (Element) -> AnyObject) {
         if indices.contains(index) { StreamsCore.prefetch(ObjectIdentifier(object(self[index]))) }
+    }
+
+    /// Prefetches what a walk that is at `index` comes to: first an object, later its values.
+    @inlinable @inline(__always) func prefetch(
+        after index: Int, _ object: (Element) -> some KeyedObject
+    ) {
+        prefetch(at: index + stepsAhead, object)
+        if index + stepsAhead / 2 < count { object(self[index + stepsAhead / 2]).prefetchValues() }
     }
 
     /// Prefetches an element itself.

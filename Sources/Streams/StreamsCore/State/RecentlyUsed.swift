@@ -6,6 +6,7 @@
     init(_ key: Key)
     /// Makes it what `init` would give.
     func renew(as key: Key)
+    func prefetchValues()
 }
 
 /// Objects by key. Those that nobody has used for long can be let go where memory is short.
@@ -79,7 +80,7 @@
 
     /// An object without values for a key that has none.
     @inlinable mutating func add(_ key: Object.Key, _ hash: UInt32) -> Object {
-        members.prefetch(at: count + stepsAhead) { $0.object }
+        members.prefetch(after: count) { $0.object }
         if count == members.count {
             members.append(Member(Object(key), hash: hash))
         } else if isKnownUniquelyReferenced(&members[count].object) {

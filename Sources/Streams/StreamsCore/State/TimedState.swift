@@ -25,6 +25,7 @@ import KafkaWire
         @usableFromInline var entries = ShortArray<Entry>()
         @inlinable init(_ key: Key) { self.key = key }
         @inlinable func renew(as key: Key) { (self.key, entries) = (key, ShortArray()) }
+        @inlinable func prefetchValues() { prefetch(objectsOf: &entries) }
 
         /// Copies no value, which would wait for that value's memory.
         @inlinable func moment(_ index: Int) -> Moment { entries.one?.at ?? entries.many[index].at }
@@ -160,8 +161,12 @@ import KafkaWire
         if shelf == nil { series.freeSpares() }
         series.removeAll { values in
             let count = values.index(from: first)
+            let isGone = count == values.entries.count && !removals.contains(values.key)
+            // A value that no flush will look at is freed when the series is renewed: the next
+            // record gets that memory then, which is in the cache.
+            if isGone, values.entries.one?.isChanged == false { return true }
             if count > 0 { values.entries.removeSubrange(0..<count) }
-            return values.entries.isEmpty && !removals.contains(values.key)
+            return isGone
         }
         survivors = series.count
     }
@@ -190,7 +195,7 @@ import KafkaWire
         }
         removed.removeAll(keepingCapacity: true)
         for (place, (series, moment)) in changed.enumerated() {
-            changed.prefetch(at: place + stepsAhead) { $0.series }
+            changed.prefetch(after: place) { $0.series }
             // It may be gone already.
             guard let index = series.index(of: moment), series.entries[index].isChanged else {
                 continue

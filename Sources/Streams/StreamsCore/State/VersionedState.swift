@@ -25,6 +25,7 @@ import KafkaWire
 
         @inlinable init(_ key: Key) { self.key = key }
         @inlinable func renew(as key: Key) { (self.key, all) = (key, []) }
+        @inlinable func prefetchValues() { prefetch(objectsOf: &all) }
 
         /// How many began at a time or before it.
         @inlinable func count(upTo time: Int64) -> Int {
