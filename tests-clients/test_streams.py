@@ -20,6 +20,8 @@ RECORDS = int(os.environ.get("RECORDS", "100000"))
 KILLS = int(os.environ.get("KILLS", "10"))
 NODE_KILLS = int(os.environ.get("NODE_KILLS", "4"))
 PARTITIONS, WORDS = 6, 1000
+# Seconds that a word may wait in producers: on its way to the task that counts it, and from there.
+LINGERS = 0.2
 
 
 class Instances:
@@ -157,8 +159,8 @@ def test_others_go_on_at_once(new_server, tmp_path, slack):
     print(f"longest pause of a word: {quiet:.3f} s; {max(killed):.3f} s after a kill, {min(killed):.3f} s where its "
           f"tasks stay; {stopped:.3f} s after a stop in order")
     assert max(killed) < 2 + slack
-    assert min(killed) < quiet + 0.1 + slack
-    assert stopped < quiet + 0.2 + slack
+    assert min(killed) < LINGERS + 0.1 + slack
+    assert stopped < LINGERS + 0.2 + slack
     server.stop()
 
 
