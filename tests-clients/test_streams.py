@@ -137,9 +137,11 @@ def connections(process):
     return sum(link.is_socket() for link in pathlib.Path(f"/proc/{process.pid}/fd").iterdir())
 
 
-@pytest.mark.parametrize("slack", [2, pytest.param(0, marks=pytest.mark.slow)])
-def test_others_go_on_at_once(new_server, tmp_path, slack):
-    """Slack: seconds for a machine that is busy with other tests."""
+@pytest.mark.parametrize("after_kill,where_tasks_stay,after_stop", [
+    pytest.param(4, 2, 2, id="busy"),
+    pytest.param(2, LINGERS + 0.1, LINGERS + 0.2, id="quiet", marks=pytest.mark.slow)])
+def test_others_go_on_at_once(new_server, tmp_path, after_kill, where_tasks_stay, after_stop):
+    """The longest pauses in seconds, on a machine that is busy with other tests and on a quiet one."""
     server = start_server(new_server, session_ms=1000, heartbeat_ms=100)
     instances = Instances(server.bootstrap, tmp_path, guarantee="at-least-once")
     pulse = Pulse(server.bootstrap)
@@ -158,9 +160,9 @@ def test_others_go_on_at_once(new_server, tmp_path, slack):
             process.kill()
     print(f"longest pause of a word: {quiet:.3f} s; {max(killed):.3f} s after a kill, {min(killed):.3f} s where its "
           f"tasks stay; {stopped:.3f} s after a stop in order")
-    assert max(killed) < 2 + slack
-    assert min(killed) < LINGERS + 0.1 + slack
-    assert stopped < LINGERS + 0.2 + slack
+    assert max(killed) < after_kill
+    assert min(killed) < where_tasks_stay
+    assert stopped < after_stop
     server.stop()
 
 
