@@ -11,6 +11,8 @@ from postgres_server import PostgresServer
 from test_postgres import Topics, source
 
 SIGNALS = "CREATE TABLE signals (id varchar(42) PRIMARY KEY, type varchar(32) NOT NULL, data varchar(2048));"
+# In an offset while tables are being read, with Java's serialized null before the first row.
+LAST_KEY, NO_KEY = "incremental_snapshot_primary_key", "aced000570"
 
 
 @pytest.fixture(scope="module")
@@ -60,6 +62,12 @@ def is_running(postgres, database):
     return postgres.sql(database, "SELECT active FROM pg_replication_slots WHERE slot_name = current_database()")
 
 
+def stored_key(worker):
+    """The last row that Kafka has of a table that is being read; None after the end."""
+    offsets = worker.get("/connectors/inventory/offsets")["offsets"]
+    return offsets[0]["offset"].get(LAST_KEY) if offsets else NO_KEY
+
+
 @pytest.mark.parametrize("strategy", ["insert_insert", "insert_delete"])
 def test_rows_and_changes_meet_and_a_killed_worker_goes_on(worker, new_topics, postgres, strategy):
     database = f"birds_{strategy[7:]}"
@@ -82,14 +90,15 @@ def test_rows_and_changes_meet_and_a_killed_worker_goes_on(worker, new_topics, p
     changes.start()
     try:
         topics.wait(1500, worker.tail)
+        wait_for(lambda: stored_key(worker) != NO_KEY, f"a stored row: {worker.tail()}", interval=0.02)
         worker.kill()
         worker.start(config)
-        topic = f"{database}.public.birds"
-        wait_for(lambda: topics.wait(0, worker.tail) is not None and "is complete" in worker.output.read_text(),
-                 f"the end: {worker.tail()}", 60)
+        # Not by its output: the killed worker may have read all, far ahead of what Kafka had.
+        wait_for(lambda: stored_key(worker) is None, f"the end: {worker.tail()}", 60, interval=0.05)
     finally:
         is_over.set()
         changes.join()
+    topic = f"{database}.public.birds"
     postgres.sql(database, "INSERT INTO birds VALUES (0, 'last', 0)")
     wait_for(lambda: topics.wait(0, worker.tail) and any(
         one["after"] and one["after"]["id"] == 0 for one in values(topics, topic)), "the last row")
@@ -101,8 +110,10 @@ def test_rows_and_changes_meet_and_a_killed_worker_goes_on(worker, new_topics, p
     assert {key: seen for key, seen in known.items() if seen is not None} == rows
     read = [one for one in values(topics, topic) if one["op"] == "r"]
     assert {one["source"]["snapshot"] for one in read} == {"incremental"}
+    assert len(read) > 5000 and list(topics.found) == [topic]
     # The restart goes on in the middle.
-    assert 5000 < len(read) < 7000 and list(topics.found) == [topic]
+    ids = [one["after"]["id"] for one in read]
+    assert ids.count(ids[0]) == 1
 
 
 def test_snapshots_pause_stop_and_have_conditions(worker, new_topics, postgres):
