@@ -45,7 +45,8 @@ def test_transactions_are_committed_in_time(server):
     # Markers take offsets of their own.
     assert found[-1].offset - found[0].offset >= 399
     listed = run("transactions", "--bootstrap-server", server.bootstrap, "list")
-    assert "performance-producer-" in listed and "Ongoing" not in listed
+    own = [line for line in listed.splitlines() if "performance-producer-" in line]
+    assert own and not any("Ongoing" in line for line in own)
 
 
 def test_warm_up_and_metrics(server):
