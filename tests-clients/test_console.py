@@ -388,6 +388,8 @@ def test_no_answer_of_a_quick_worker_is_lost(server, tmp_path):
 
 def test_the_keyboard_is_enough(user, new_topic):
     topic = new_topic()
+    # The list may be that of an earlier look at the cluster; a topic's page waits for one that has it.
+    user.open(f"topics/{topic}", topic)
     page = user.open("topics", "Topics")
     page.get_by_role("table", name="topics").wait_for()
     page.evaluate("document.activeElement.blur()")
