@@ -215,9 +215,15 @@ def test_offsets_are_reset_after_a_preview(user, server, new_topic, tmp_path):
     assert message.value() == b"0"
     consumer.commit(offsets=[confluent_kafka.TopicPartition(topic, 0, 4)], asynchronous=False)
 
-    page = user.open("groups", "Groups")
-    user.fill("Search groups", group)
-    page.get_by_role("link", name=group).click()
+    def open_group():
+        """Among the groups of other tests its row may not be drawn."""
+        user.open("groups", "Groups")
+        user.fill("Search groups", group)
+        expect(user.page.get_by_text("1 found")).to_be_visible()
+        user.page.get_by_role("link", name=group).click()
+
+    page = user.page
+    open_group()
     expect(page.get_by_text("16 records behind")).to_be_visible()
     expect(page.get_by_text(re.compile("the oldest unread one was written .* ago"))).to_be_visible()
     page.get_by_role("link", name="Members").click()
@@ -229,17 +235,15 @@ def test_offsets_are_reset_after_a_preview(user, server, new_topic, tmp_path):
     consumer.close()
 
     for way, offset in (("button", 3), ("command", 12)):
-        user.open("groups", "Groups")
-        page.get_by_role("link", name=group).click()
+        open_group()
         user.button("Reset offsets")
         user.choose("Go on at", "An offset")
         user.fill("Number", offset)
-        expect(page.get_by_role("table", name="Preview")).to_contain_text(f"{20 - offset}")
+        expect(page.get_by_role("table", name="Preview").locator("td").last).to_have_text(f"{20 - offset}")
         assert committed(server, group, topic) != offset
         user.confirm("Reset offsets") if way == "button" else user.run_shown_command(tmp_path)
         assert committed(server, group, topic) == offset
-    user.open("groups", "Groups")
-    page.get_by_role("link", name=group).click()
+    open_group()
     user.button("Delete group")
     user.confirm("Delete group")
     expect(page.get_by_role("heading", level=1)).to_have_text("Groups")
