@@ -85,7 +85,9 @@ def test_formats_and_names(watched):
     produce(node.bootstrap, "events", 10)
     status, kind, text = get(port, "/metrics")
     assert (status, kind) == (200, "text/plain; version=0.0.4; charset=utf-8")
-    assert samples(text)["kafka_controller_kafkacontroller_activecontrollercount"] == 1
+    wait_for(
+        lambda: samples(get(port, "/metrics")[2])["kafka_controller_kafkacontroller_activecontrollercount"] == 1,
+        "an active controller")
     status, kind, text = get(port, "/metrics", OPEN_METRICS)
     assert (status, kind) == (
         200, "application/openmetrics-text; version=1.0.0; charset=utf-8")
@@ -376,4 +378,4 @@ def test_events_as_json(new_server):
     event = json.loads(lines[0])
     assert event["level"] == "WARN" and event["event"] == "connection-closed"
     assert event["component"] == "martlet.connections" and event["connection"]
-    assert "Martlet is ready: connect clients to" in node.tail()
+    wait_for(lambda: "Martlet is ready: connect clients to" in node.tail(), "the line for people")
