@@ -138,6 +138,9 @@ def test_times_of_requests(watched):
         begun = time.monotonic()
         connection.sendall(wire.fetch("events", 0, 1, max_wait=1500))
         wire.read_frame(connection)
+        # The node reads its clock after it has sent the answer, and before it takes another request.
+        connection.sendall(wire.request(18, 0, 2, b""))
+        wire.read_frame(connection)
         waited = 1000 * (time.monotonic() - begun)
 
     def slowest(phase):
