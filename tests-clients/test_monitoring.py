@@ -191,15 +191,13 @@ def test_prometheus_agrees_with_clients(new_cluster, new_prometheus):
     }
     for query, value in expected.items():
         prometheus.wait_for(query, value)
-    read = prometheus.value(f'sum({name}_bytesout_total{{topic="events"}})')
-    assert read >= 15_000 * 100
+    wait_for(lambda: prometheus.ask(f'sum({name}_bytesout_total{{topic="events"}}) >= 15000 * 100'), "bytes read")
     # A broker dies: the others and the rules say so.
     killed = cluster.nodes[2]
     killed.kill()
     alive = f'instance!="127.0.0.1:{ports[2]}"'
     wait_for(
-        lambda: prometheus.value(
-            f"sum(kafka_server_replicamanager_underreplicatedpartitions{{{alive}}})") > 0,
+        lambda: prometheus.ask(f"sum(kafka_server_replicamanager_underreplicatedpartitions{{{alive}}}) > 0"),
         "replicas out of sync", 60)
     alerts = {"KafkaNodeDown", "KafkaUnderReplicatedPartitions"}
     wait_for(
@@ -207,7 +205,7 @@ def test_prometheus_agrees_with_clients(new_cluster, new_prometheus):
     killed.start()
     prometheus.wait_for("sum(kafka_server_replicamanager_underreplicatedpartitions)", 0, 60)
     wait_for(
-        lambda: prometheus.value("sum(kafka_server_replicamanager_isrexpands_total)") >= 1,
+        lambda: prometheus.ask("sum(kafka_server_replicamanager_isrexpands_total) >= 1"),
         "an in-sync set that has grown")
 
 
@@ -219,16 +217,15 @@ def test_lag_in_seconds(new_cluster, new_prometheus):
     prometheus = new_prometheus(ports)
     prometheus.wait_for('max(kafka_consumergroup_lag_seconds{consumergroup="readers"})', 0)
     producer = confluent_kafka.Producer({"bootstrap.servers": cluster.bootstrap, "linger.ms": 0})
-    first = time.time()
+    sent, acknowledged = time.time(), []
     for _ in range(300):
-        producer.produce("events", "more")
+        producer.produce("events", "more", on_delivery=lambda *_: acknowledged.append(time.time()))
         producer.poll(0.03)
     assert producer.flush(30) == 0
     prometheus.wait_for('sum(kafka_consumergroup_lag{consumergroup="readers"})', 300)
-    (_, seconds), = prometheus.ask(
-        'timestamp(kafka_consumergroup_lag_seconds{consumergroup="readers"})'
-        ' - kafka_consumergroup_lag_seconds')
-    assert abs(seconds - first) < 1
+    written = 'timestamp(kafka_consumergroup_lag_seconds{consumergroup="readers"}) - kafka_consumergroup_lag_seconds'
+    (_, seconds), = wait_for(lambda: prometheus.ask(written), "a lag")
+    assert sent - 1 < seconds < acknowledged[0] + 1
 
 
 # MARK: What the repository has for Prometheus and Grafana
