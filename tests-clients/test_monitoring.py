@@ -328,9 +328,10 @@ def test_metrics_go_to_a_collector(new_server):
     wait_for(lambda: messages in collector.points, "metrics")
     wait_for(lambda: collector.points[messages].as_int == 25, "25 messages")
     assert collector.resources["service.name"]
-    times = collector.points[
-        "kafka_network_requestmetrics_totaltimems", (("request", "Produce"),)]
-    assert times.count >= 1 and [one.quantile for one in times.quantile_values][-1] == 0.999
+    produced = ("kafka_network_requestmetrics_totaltimems", (("request", "Produce"),))
+    wait_for(lambda: produced in collector.points and collector.points[produced].count >= 1, "times of requests")
+    times = collector.points[produced]
+    assert [one.quantile for one in times.quantile_values][-1] == 0.999
     assert 0 < times.start_time_unix_nano < times.time_unix_nano
     collector.shutdown()
     collector.server_close()
