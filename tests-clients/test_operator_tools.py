@@ -21,10 +21,27 @@ def run(*arguments, code=0, timeout=120):
     return done.stdout
 
 
+def agreed(cluster):
+    """Waits until all brokers tell the same: one of them is the controller, which knows what it has acknowledged."""
+
+    def is_same():
+        told = [wire.metadata(node.port) for node in cluster.nodes if node.is_up()]
+        return all((sorted(brokers), partitions) == (sorted(told[0][0]), told[0][1]) for brokers, partitions in told)
+
+    wait_for(is_same, "brokers that agree", interval=0.05)
+
+
+def unthrottled(cluster):
+    describe = ["--describe", "--entity-type", "brokers", "--entity-name", 1]
+    wait_for(lambda: "throttled" not in run("configs", "--bootstrap-server", cluster.bootstrap, *describe),
+             "end of the throttle")
+
+
 def create(cluster, topic, partitions=1, replicas=3, **configs):
     admin = AdminClient({"bootstrap.servers": cluster.bootstrap, "log_level": 0})
     wanted = NewTopic(topic, partitions, replicas, config=configs)
     admin.create_topics([wanted], operation_timeout=30)[topic].result(40)
+    agreed(cluster)
     cluster.healed()
 
 
@@ -151,12 +168,12 @@ def test_rebalance_fills_a_new_broker_and_drains_an_old_one(new_cluster, tmp_pat
                  "--throttle", 50_000_000)
     assert "The inter-broker throttle limit was set to 50000000 B/s" in output
     assert "Clearing broker-level throttles on brokers 1,2,3,4" in output
+    agreed(cluster)
     cluster.healed()
     placed = replicas(cluster, "load")
     assert sum(new.number in one for one in placed) == 3
     assert all(len(set(one)) == 3 for one in placed)
-    described = run("configs", *at, "--describe", "--entity-type", "brokers", "--entity-name", 1)
-    assert "throttled" not in described
+    unthrottled(cluster)
     # A second plan is empty, as far as bytes that grow meanwhile allow; replicas do not move.
     again = plan(*at, "--fill", new.number, "--topics-include", "load", "--tolerance", 50)
     assert [one for one in again["changes"] if set(one["from"]) != set(one["to"])] == []
@@ -176,6 +193,7 @@ def test_rebalance_fills_a_new_broker_and_drains_an_old_one(new_cluster, tmp_pat
     first.wait()
     output = run(*execute[1:])
     assert f"{count} of {count} partitions done." in output
+    agreed(cluster)
     assert f"{count} of {count} partitions done, 0 under way." in run(
         "rebalance", "verify", *at, "--plan-file", file)
     assert all(3 not in shown[1] for shown in wire.metadata(cluster.nodes[0].port)[1].values())
@@ -207,13 +225,13 @@ def test_rebalance_is_stopped_on_its_way(new_cluster, tmp_path):
     working.wait()
     stopped = run("rebalance", "cancel", *at, "--plan-file", file)
     assert re.match(r"Stopped [1-9]\d* partitions?\.\n", stopped), stopped
+    agreed(cluster)
     assert ", 0 under way" in run(*verify, code=1)
     # What had moved has moved, all else is where it was, and nothing is throttled.
     done = {tuple(one) for one in replicas(cluster, "bulk")}
     assert any(tuple(one) in done for one in before)
     assert all(len(one) == 3 for one in done)
-    described = run("configs", *at, "--describe", "--entity-type", "brokers", "--entity-name", 1)
-    assert "throttled" not in described
+    unthrottled(cluster)
     cluster.healed()
     assert run("rebalance", "cancel", *at, "--plan-file", file).startswith("Stopped 0 partitions.")
     output = run(*execute[1:-2])
@@ -285,6 +303,7 @@ def test_partitions_are_reassigned_and_leaders_elected_under_load(new_cluster, t
 
     run(*execute, proposed)
     wait_for(lambda: replicas(cluster, "moved") == wanted, "reassignment", 120)
+    agreed(cluster)
     done = run(*verify, proposed)
     assert done.count(" is completed.") == 3
     assert "Clearing broker-level throttles on brokers 1,2,3,4" in done
@@ -348,8 +367,10 @@ def test_what_is_lost_for_good_is_replaced(new_cluster):
         "--controller-directory-id", directory)
     run("metadata-quorum", *at, "--command-config", new.config, "add-controller")
     assert sorted(members(cluster, "leader") + members(cluster, "follower")) == [1, 2, 4]
-    wait_for(lambda: 3 not in wire.brokers(cluster.nodes[0].port), "end of the session of node 3")
+    wait_for(lambda: sorted(wire.brokers(cluster.nodes[0].port)) == [1, 2, 4], "node 4 in the place of node 3")
+    agreed(cluster)
     output = run("rebalance", "execute", *at, "--drain", 3, "--fill", 4, "--throttle", 50_000_000)
     assert " partitions done.\n" in output
+    agreed(cluster)
     assert all(3 not in one for one in replicas(cluster, "kept"))
     assert run("cluster", "unregister", *at, "--id", 3) == "Broker 3 is no longer registered.\n"
