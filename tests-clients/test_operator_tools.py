@@ -264,9 +264,9 @@ def test_partitions_are_reassigned_and_leaders_elected_under_load(new_cluster, t
     create(cluster, "load", partitions=2)
     create(cluster, "moved", partitions=3)
     at = ["--bootstrap-server", cluster.bootstrap]
-    # More than one fetch takes: a throttled copy is then not done at once.
+    # More than one fetch takes: a throttled copy is then not done at once. Without keys a slow leader gets less.
     run("producer-perf-test", *at, "--topic", "moved", "--num-records", 12_000, "--record-size", 1000,
-        "--throughput", -1)
+        "--throughput", -1, "--key-distribution", "range", "--record-key-range", 12_000)
     loads = start_loads(cluster, "load", 2)
     topics, current, proposed = (tmp_path / name for name in ("topics", "current", "proposed"))
     topics.write_text('{"version": 1, "topics": [{"topic": "moved"}]}')
