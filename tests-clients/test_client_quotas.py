@@ -97,14 +97,24 @@ def test_partitions_are_made_at_a_rate(node):
     other = AdminClient({"bootstrap.servers": node.bootstrap, "client.id": "other"})
     names = (f"topic-{number}" for number in itertools.count())
 
+    def create(client, partitions=10):
+        name = next(names)
+        return client.create_topics([NewTopic(name, partitions, 1)])[name]
+
     def seconds(client):
-        name, begun = next(names), time.monotonic()
-        client.create_topics([NewTopic(name, 10, 1)])[name].result(30)
+        begun = time.monotonic()
+        create(client).result(30)
         return time.monotonic() - begun
 
     # The quota takes a moment to hold.
     wait_for(lambda: seconds(client) > 1, "a pause")
-    assert seconds(other) < 1
+    # Half a minute's worth.
+    limit(node, "--entity-type", "clients", "--entity-name", "busy", controller_mutation_rate=1)
+    create(client, 30).result(30)
+    held = create(client)
+    for _ in range(2):
+        create(other).result(30)
+    assert not held.done()
 
 
 def test_time_is_shared(node):
