@@ -157,6 +157,7 @@ def test_committed_records_are_seen_by_both_and_aborted_by_none(server, new_topi
     for number in range(6, 12):
         producer.begin_transaction()
         producer.produce(topic, b"%d" % number)
+        assert producer.flush(30) == 0
         (producer.abort_transaction if number % 2 else producer.commit_transaction)(30)
     wanted = [b"%d" % number for number in range(0, 12, 2)]
     settings = {"isolation_level": "read_committed"}
