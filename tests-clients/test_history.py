@@ -95,6 +95,9 @@ def history(new_server, tmp_path):
     noted = recorder.noted
     wait_for(lambda: noted["acked"] > 200 and noted["committed"] + noted["aborted"] > 20,
              "load to check", 60)
+    wait_for(lambda: noted["offset-committed"], "committed offset", 60)
+    fetched = noted["offset-fetched"]
+    wait_for(lambda: noted["offset-fetched"] > fetched, "offset that is fetched after it", 60)
     ending.set()
     for load in loads:
         load.join()
