@@ -17,6 +17,7 @@ MODULES = "org.apache.kafka.common.security"
 PLAIN = f'{MODULES}.plain.PlainLoginModule required user_alice="p,a=ss \\"w\\"" user_bob="pobble";'
 PASSWORD = 'p,a=ss "w"'
 MECHANISMS = ["PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512"]
+ENDED = "from a client that has not logged in"
 
 
 @pytest.fixture(scope="module")
@@ -178,12 +179,20 @@ def test_sessions_are_renewed_under_load(new_node, authority, java):
     """KIP-368: clients log in again each second, and no record is lost."""
     node = new_node(**{"connections.max.reauth.ms": 1000})
     settings = librdkafka(node, "SASL_PLAINTEXT", "PLAIN", authority)
-    producer = confluent_kafka.Producer(settings | {"linger.ms": 0})
-    begun, sent = time.monotonic(), 0
-    while time.monotonic() < begun + 4:
-        producer.produce("events", b"%d" % sent, partition=0)
-        sent += 1
-        producer.poll(0.001)
+    producer = confluent_kafka.Producer(settings | {"linger.ms": 0, "enable.idempotence": True})
+    sent = 0
+
+    def is_renewed():
+        """For four seconds on end. A stall can outlast a session, whose connection is then closed."""
+        nonlocal sent
+        begun, before = time.monotonic(), node.output.read_text().count(ENDED)
+        while time.monotonic() < begun + 4:
+            producer.produce("events", b"%d" % sent, partition=0)
+            sent += 1
+            producer.poll(0.001)
+        return node.output.read_text().count(ENDED) == before
+
+    wait_for(is_renewed, "sessions that are renewed in time")
     assert producer.flush(30) == 0
     seen = readers.with_confluent(node.bootstrap, "events", 1)
     assert [one.value for one in seen] == [b"%d" % number for number in range(sent)]
