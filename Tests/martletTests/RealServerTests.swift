@@ -124,18 +124,23 @@ import Testing
                 "--reader-property", "parse.headers=true", input: Array(lines.utf8))
             #expect(sent == (0, "", ""))
             let read = try node.run(
-                "console-consumer", "--topic", "k", "--from-beginning", "--timeout-ms", "300",
+                "console-consumer", "--topic", "k", "--from-beginning", "--max-messages", "30",
                 "--formatter-property", "print.partition=true", "--formatter-property",
                 "print.key=true", "--formatter-property", "print.headers=true")
             #expect(read.code == 0)
             let found = read.out.split(separator: "\n")
-            #expect(found.count == 30)
+            #expect(found.count == 30 && Set(found).count == 30)
             for line in found {
                 let columns = line.split(separator: "\t")
                 let hash = Murmur2.hash(Array(columns[2].utf8)) & 0x7FFF_FFFF
                 #expect(columns[0] == "Partition:\(hash % 3)")
                 #expect(columns[1].dropFirst(2) == columns[3].dropFirst("value ".count))
             }
+            let ends = try node.run("get-offsets", "--topic", "k").out.split(separator: "\n")
+            let counts: [Int] = ends.compactMap { Int($0.dropFirst("k:0:".count)) }
+            #expect(counts.reduce(0, +) == 30)
+            let idle = try node.run("console-consumer", "--topic", "k", "--timeout-ms", "300")
+            #expect(idle == (0, "", "Processed a total of 0 messages\n"))
         }
     }
 
