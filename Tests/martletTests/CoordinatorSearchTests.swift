@@ -52,10 +52,10 @@ import Testing
     }
 
     private func delete(
-        _ broker: FakeBroker, _ groups: [String], milliseconds: Int = 20_000
+        _ broker: FakeBroker, _ groups: [String]
     ) throws -> [String: Result<Void, ClientError>] {
         let cluster = try AdminSession(
-            servers: broker.address, [:], id: "test", timeout: milliseconds)
+            servers: broker.address, [:], id: "test", timeout: 20_000)
         defer { cluster.close() }
         return try cluster.ask { await $0.deleteGroups(groups) }
     }
@@ -93,11 +93,14 @@ import Testing
         #expect(script.tries.withLock { $0 } == 1)
     }
 
-    @Test func givesUpWhenTheTimeIsOver() throws {
+    @Test func givesUpWhenTheTimeIsOver() async throws {
         let script = Script([.coordinatorLoadInProgress])
         let broker = try broker(script)
         defer { broker.stop() }
-        let results = try delete(broker, ["g"], milliseconds: 400)
+        // The time is also that for connecting and for the search.
+        let admin = try Admin(bootstrap: broker.address) { $0.apiTimeout = .seconds(6) }
+        let results = await admin.deleteGroups(["g"])
+        await admin.close()
         #expect(error(results["g"]) == .coordinatorLoadInProgress)
         #expect(script.tries.withLock { $0 } > 1)
     }
