@@ -39,6 +39,17 @@ private final class RunningRegistry: Sendable {
         return try #require(id)
     }
 
+    /// Returns once it knows so many subjects: it learns of others' changes a little later.
+    func waitForSubjects(_ count: Int) async throws {
+        let end = ContinuousClock.now + .seconds(30)
+        while true {
+            let subjects = try await call("GET /subjects").body
+            if subjects.components(separatedBy: ",").count == count { return }
+            try #require(ContinuousClock.now < end, "\(subjects)")
+            try await Task.sleep(for: .milliseconds(10))
+        }
+    }
+
     func close() async throws {
         try listener.close()
         await responder.close()
@@ -90,6 +101,7 @@ private final class RunningRegistry: Sendable {
         #expect(ids.count == 20)
         #expect(ids.values.allSatisfy { $0.count == 1 }, "\(ids)")
         #expect(Set(ids.values.joined()) == Set(1...20))
+        for registry in registries { try await registry.waitForSubjects(40) }
         let schemas = try await registries[0].call("GET /schemas").body
         #expect(try await registries[1].call("GET /schemas").body == schemas)
         for registry in registries { try await registry.close() }
