@@ -16,7 +16,10 @@ import Testing
             $0.isolation = .readCommitted
         }
         try await consumer.assign(topic: topic)
-        let ends = try await consumer.endOffsets(consumer.assignment)
+        // The ends of all records: a commit is answered before its markers are written.
+        let asking = try Consumer(bootstrap: testCluster().bootstrap)
+        let ends = try await asking.endOffsets(consumer.assignment)
+        await asking.close()
         var seen: [String] = []
         func isDone() throws -> Bool {
             try ends.allSatisfy { id, end in try consumer.position(of: id) ?? .zero >= end }
