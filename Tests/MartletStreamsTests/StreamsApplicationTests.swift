@@ -144,8 +144,9 @@ import Testing
         first.stop()
         try await work.value
         try await write(["a"], martlet)
-        let latest = try await read(martlet) { $0["a"] == 3 }.latest
-        #expect(latest == ["a": 3, "b": 1, "c": 1, "d": 1])
+        let expected: [String: Int64] = ["a": 3, "b": 1, "c": 1, "d": 1]
+        let latest = try await read(martlet) { $0 == expected }.latest
+        #expect(latest == expected)
         second.stop()
         try await moreWork.value
         let third = try application("second")
