@@ -149,15 +149,21 @@ import Testing
         #expect(answer["failures"]?.array?.first?.map?["id"]?.string == "y")
     }
 
-    @Test func unusedClientsAreClosed() async throws {
+    @Test(.timeLimit(.minutes(2))) func unusedClientsAreClosed() async throws {
         let closed = AsyncStream<Int>.makeStream()
         let table = IdleTable<String, Int>(timeout: .milliseconds(20)) {
             closed.continuation.yield($0)
         }
-        #expect(table.add("a", 1) && !table.add("a", 2))
-        #expect(table.enter("a") == 1 && table.enter("b") == nil)
-        #expect(table.add("b", 3))
         var iterator = closed.stream.makeAsyncIterator()
+        // Until it is entered it is unused, and its time may be over.
+        while table.add("a", 1), table.enter("a") == nil {
+            let early = await iterator.next()
+            try #require(early == 1)
+        }
+        #expect(!table.add("a", 2))
+        #expect(table.enter("a") == 1 && table.enter("b") == nil)
+        table.leave("a")
+        #expect(table.add("b", 3))
         // The one that is in use stays.
         #expect(await iterator.next() == 3)
         #expect(table.count == 1)
