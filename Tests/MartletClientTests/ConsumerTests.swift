@@ -138,7 +138,13 @@ import Testing
     @Test(arguments: [Duration.milliseconds(150), .seconds(3600)])
     func aPollEndsAtItsOwnTime(after other: Duration) async throws {
         let consumer = try Consumer(bootstrap: testCluster().bootstrap)
-        let first = Task { try await consumer.poll(timeout: other) }
+        // A poll whose time is over before it waits sets no timer.
+        let first = Task { () async throws -> ConsumerBatch? in
+            while !Task.isCancelled {
+                if let batch = try await consumer.poll(timeout: other) { return batch }
+            }
+            return nil
+        }
         while consumer.endings.state.withLock({ $0.deadline }) == nil { await Task.yield() }
         first.cancel()
         #expect(try await first.value == nil)
