@@ -38,8 +38,12 @@ import Testing
             let file = try directory.write("input", input ?? [])
             let handle = try #require(FileHandle(forReadingAtPath: file))
             let console = Console(captures: true, input: handle.fileDescriptor)
-            let code = Martlet.run(
-                ["martlet"] + arguments + ["--bootstrap-server", address], console)
+            var more = ["--bootstrap-server", address]
+            if arguments.first == "console-producer" {
+                // Its own limits are shorter than a busy disk takes to make a topic.
+                more += ["--max-block-ms", "30000", "--request-timeout-ms", "30000"]
+            }
+            let code = Martlet.run(["martlet"] + arguments + more, console)
             return (code, console.output, console.capturedErrors)
         }
     }
