@@ -56,8 +56,8 @@ import Testing
             }
         }
         try await producer.close()
+        try await eventually { first.owned.count == 2 && second.owned.count == 2 }
         for application in [first, second] {
-            try await eventually { application.owned.count == 2 }
             for key in keys {
                 try await eventually {
                     try await settled {
