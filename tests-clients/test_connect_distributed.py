@@ -97,6 +97,7 @@ def test_three_workers_share_connectors_and_one_is_killed(new_workers, server, n
         records = readers.with_confluent(server.bootstrap, topic, 1)
         return sorted(json.loads(one.value)["payload"] for one in records)
 
+    wait_for(lambda: set(values()) >= set(expected), f"all lines:\n{others[0].tail()}", 30)
     # Offsets moved with the tasks: nothing comes twice.
     assert values() == expected
 
