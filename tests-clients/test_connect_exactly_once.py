@@ -10,6 +10,7 @@ from confluent_kafka import KafkaException
 from confluent_kafka.admin import AdminClient, NewTopic
 from connect_worker import DistributedWorker, source
 from martlet_server import wait_for
+from test_connect_distributed import has_joined
 
 LINES = 3000
 KILLS = 3
@@ -104,6 +105,7 @@ def impostor(node, transactional_id, topic):
 
 def test_producers_of_earlier_tasks_are_fenced(node, new_worker, tmp_path):
     workers = [new_worker(), new_worker()]
+    wait_for(lambda: all(map(has_joined, workers)), f"two members:\n{workers[1].tail()}")
     names = ["one", "two"]
     create(node, *names)
     (tmp_path / "lines").write_text("line\n")
@@ -117,6 +119,7 @@ def test_producers_of_earlier_tasks_are_fenced(node, new_worker, tmp_path):
         workers[0].call("POST", "/connectors", {"name": name, "config": source(name, name, tmp_path / "lines")}, 201)
     for name in names:
         wait_for(lambda name=name: values(node, name) == ["line"], f"the line:\n{workers[0].tail()}", 30)
+        workers[0].wait_for_states(name, "RUNNING", "RUNNING")
     places = {workers[0].get(f"/connectors/{name}/status")["tasks"][0]["worker_id"] for name in names}
     # One of them had to ask the other, which leads.
     assert places == {worker.id for worker in workers}
