@@ -133,7 +133,8 @@ def test_connectors_are_controlled_from_any_worker(new_workers, new_topic, tmp_p
     config = source("lines", new_topic(), file)
     assert first.call("POST", "/connectors", {"name": "lines", "config": config}, 201)["name"] == "lines"
     assert second.call("POST", "/connectors", {"name": "lines", "config": config}, 409)["error_code"] == 409
-    second.wait_for_states("lines", "RUNNING", "RUNNING")
+    for worker in workers:
+        worker.wait_for_states("lines", "RUNNING", "RUNNING")
     for worker in workers:
         worker.call("PUT", "/connectors/lines/pause", status=202)
         for other in workers:
