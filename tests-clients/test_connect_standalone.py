@@ -111,8 +111,11 @@ def test_nothing_is_lost_when_worker_and_node_are_killed(tmp_path, new_server):
                 node.kill()
                 node.start()
         worker.start(*connectors)
-        wait_for(lambda: len(set(lines(out))) == count, f"all lines:\n{worker.tail()}", 60)
-        assert set(lines(out)) == {str(number) for number in range(count)}
+        # It comes behind all that the source sends again.
+        with open(file, "a") as more:
+            more.write("end\n")
+        wait_for(lambda: lines(out)[-1] == "end", f"all lines:\n{worker.tail()}", 60)
+        assert set(lines(out)) == {*map(str, range(count)), "end"}
         worker.stop()
         # After an orderly stop nothing comes twice.
         seen = len(lines(out))
