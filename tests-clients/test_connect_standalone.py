@@ -142,7 +142,7 @@ def test_records_that_cannot_be_read(new_worker, server, new_topic):
     trace = worker.get("/connectors/strict/status")["tasks"][0]["trace"]
     assert f"{topic}-0 at offset 0" in trace and "VALUE_CONVERTER" in trace
     assert lines(worker.folder / "strict.txt") == []
-    letter, = readers.with_confluent(server.bootstrap, letters, 1)
+    letter, = wait_for(lambda: readers.with_confluent(server.bootstrap, letters, 1), f"dead letter:\n{worker.tail()}")
     headers = dict(letter.headers)
     assert letter.value == b"bad"
     assert headers["__connect.errors.topic"] == topic.encode()
