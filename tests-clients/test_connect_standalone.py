@@ -89,6 +89,8 @@ def test_files_may_be_rotated(new_worker, new_topic):
     with open(file, "a") as more:
         more.write("7\n")
     wait_for(lambda: lines(out) == ["7"], "line in the new sink")
+    # Leaves the sink's group, which other tests have, too.
+    worker.stop()
 
 
 def test_nothing_is_lost_when_worker_and_node_are_killed(tmp_path, new_server):
