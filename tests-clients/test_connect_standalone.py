@@ -177,7 +177,7 @@ def test_a_node_that_does_not_answer(new_worker):
         closed.bind(("127.0.0.1", 0))
         address = f"127.0.0.1:{closed.getsockname()[1]}"
         worker.properties |= {
-            "bootstrap.servers": address, "admin.default.api.timeout.ms": "4000",
+            "bootstrap.servers": address, "admin.default.api.timeout.ms": "6000",
             "admin.request.timeout.ms": "1000"}
         worker.spawn()
         assert worker.process.wait(30) == 1
