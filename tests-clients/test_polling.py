@@ -95,8 +95,9 @@ def test_each_mode_finds_what_is_new_and_nothing_twice(worker, new_topics, postg
     topics.wait(7500, worker.tail)
     postgres.sql("birds", "UPDATE birds SET name = 'crow', at = clock_timestamp() WHERE id = 7")
     topics.wait(7502, worker.tail)
-    offsets = worker.get("/connectors/birds-incrementing/offsets")["offsets"]
-    assert offsets == [{"partition": {"protocol": "1", "table": "public.birds"}, "offset": {"incrementing": 2500}}]
+    offsets = [{"partition": {"protocol": "1", "table": "public.birds"}, "offset": {"incrementing": 2500}}]
+    wait_for(lambda: worker.get("/connectors/birds-incrementing/offsets")["offsets"] == offsets,
+             f"the stored offset: {worker.tail()}")
     worker.stop()
     postgres.sql("birds", "INSERT INTO birds (name) VALUES ('owl'), ('tit')")
     worker.start(*configs)
