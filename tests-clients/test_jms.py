@@ -89,10 +89,11 @@ def test_nothing_is_lost_when_the_worker_is_killed(activemq, worker, server, new
     Stomp(activemq.port).send("/queue/numbers", *map(str, range(COUNT)))
     config = source(activemq, "numbers", topic, max_pending_messages="1000")
     for least in [1, COUNT // 2]:
-        worker.start(config)
+        # Only full batches are sent: the last messages are not in Kafka, however late the kill comes.
+        worker.start(config | {"producer.override.linger.ms": "600000"})
         wait_for(lambda least=least: size(server, topic) > least, f"some records:\n{worker.tail()}", 60)
         worker.kill()
-    assert size(server, topic) < COUNT, "the worker was killed too late"
+    assert not all_numbers(server, topic), "the worker was killed too late"
     worker.start(config)
     seen = wait_for(lambda: all_numbers(server, topic), f"each of the numbers:\n{worker.tail()}", 60)
     worker.stop()

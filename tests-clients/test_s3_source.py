@@ -94,7 +94,8 @@ def test_a_restart_goes_on_in_the_middle_of_a_file(store, worker, server, new_to
     key = f"restart/{topic}/partition=0/{topic}+0+"
     store.client.put_object(Bucket=store.bucket, Key=f"{key}0000000000.json", Body=lines.encode())
     config = source(store, "restart", topics_dir="restart")
-    worker.start(config)
+    # Only full batches are sent: the last lines are not in Kafka, however late the kill comes.
+    worker.start(config | {"producer.override.linger.ms": "600000"})
     place = {"folder": f"restart/{topic}/partition=0/"}
 
     def stored():
