@@ -59,7 +59,9 @@ def values(topics, topic):
 
 
 def is_running(postgres, database):
-    return postgres.sql(database, "SELECT active FROM pg_replication_slots WHERE slot_name = current_database()")
+    """A slot is active while it is being made, too, and has no changes of that time."""
+    return postgres.sql(database, "SELECT active AND confirmed_flush_lsn IS NOT NULL FROM pg_replication_slots "
+                        "WHERE slot_name = current_database()")
 
 
 def stored_key(worker):
