@@ -121,7 +121,7 @@ def test_rows_and_changes_meet_and_a_killed_worker_goes_on(worker, new_topics, p
 def test_snapshots_pause_stop_and_have_conditions(worker, new_topics, postgres):
     postgres.sql("postgres", "CREATE DATABASE chosen")
     postgres.sql("chosen", f"{SIGNALS} CREATE TABLE birds (id int PRIMARY KEY); CREATE TABLE empty (id int PRIMARY KEY);"
-                 "CREATE TABLE loose (id int); INSERT INTO birds SELECT generate_series(1, 1000)")
+                 "CREATE TABLE loose (id int); INSERT INTO birds SELECT generate_series(1, 100000)")
     topics = new_topics("chosen")
     worker.start(capture(postgres, "chosen", **{
         "table.include.list": "public.birds,public.empty,public.loose", "incremental.snapshot.chunk.size": "1"}))
@@ -130,6 +130,7 @@ def test_snapshots_pause_stop_and_have_conditions(worker, new_topics, postgres):
     def said(words):
         wait_for(lambda: words in worker.output.read_text(), f"'{words}': {worker.tail()}")
 
+    # Row by row it would take minutes.
     birds = {"data-collections": ["public.birds"]}
     signal(postgres, "chosen", "execute-snapshot", birds)
     topics.wait(1, worker.tail)
@@ -144,13 +145,14 @@ def test_snapshots_pause_stop_and_have_conditions(worker, new_topics, postgres):
     said("goes on with []")
     signal(postgres, "chosen", "execute-snapshot", {
         "data-collections": ["public.empty", "public.loose", "public.nothing", "public.birds"],
-        "additional-conditions": [{"data-collection": "public.birds", "filter": "id > 997"}]})
+        "additional-conditions": [{"data-collection": "public.birds", "filter": "id > 99997"}]})
     said("snapshot is complete")
     for words in ["names public.nothing, which is not captured", "leaves out public.loose: it has no primary key"]:
         assert words in worker.output.read_text()
     wait_for(lambda: topics.wait(0, worker.tail) and [
-        one["after"]["id"] for one in values(topics, "chosen.public.birds")][-3:] == [998, 999, 1000], "three rows")
-    assert len(values(topics, "chosen.public.birds")) < 900
+        one["after"]["id"] for one in values(topics, "chosen.public.birds")][-3:] == [99_998, 99_999, 100_000],
+        "three rows")
+    assert len(values(topics, "chosen.public.birds")) < 90_000
     assert worker.states("inventory") == ["RUNNING", "RUNNING"]
 
 
