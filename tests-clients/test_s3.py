@@ -236,8 +236,11 @@ def test_large_files_go_in_parts(store, worker, server, new_topic):
 def test_what_is_open_is_given_up_in_the_end(store, worker, server, new_topic):
     topic = new_topic()
     produce(server, topic, [os.urandom(900_000) for _ in range(7)])
+    requests = len(store.requests)
     worker.start(sink(store, topic, flush_size="25") | BYTES)
-    wait_for(store.uploads, f"upload:\n{worker.tail()}")
+    # The store has the upload before the worker knows its id.
+    wait_for(lambda: any("partNumber=" in path for _, path in store.requests[requests:]), f"part:\n{worker.tail()}")
+    assert store.uploads()
     worker.stop()
     assert store.uploads() == [] and store.objects(f"topics/{topic}/") == {}
 
