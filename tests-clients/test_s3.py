@@ -205,15 +205,20 @@ def test_large_parquet_files_have_row_groups(store, worker, server, new_topic, t
     assert len(groups) > 2 and any("partNumber=" in path for _, path in store.requests[requests:])
 
 
-def test_schedule_finishes_files_of_quiet_topics(store, worker, server, new_topic):
+@pytest.mark.parametrize("kinds, rotation", [
+    ("aba", {"flush_size": "3"}),
+    # The clock may finish files between any two records.
+    ("ab", {"flush_size": "100", "rotate_schedule_interval_ms": "1000", "timezone": "Europe/Paris"}),
+], ids=["size", "schedule"])
+def test_size_or_schedule_finishes_the_files_of_all_fields(store, worker, server, new_topic, kinds, rotation):
     topic = new_topic()
-    produce(server, topic, [{"kind": kind} for kind in "aba"])
+    produce(server, topic, [{"kind": kind} for kind in kinds])
     worker.start(sink(
-        store, topic, flush_size="100", rotate_schedule_interval_ms="1000", timezone="Europe/Paris",
+        store, topic, **rotation,
         partitioner_class="io.confluent.connect.storage.partitioner.FieldPartitioner", partition_field_name="kind"))
     names = [f"kind=a/{topic}+0+0000000000.json", f"kind=b/{topic}+0+0000000001.json"]
     objects = wait_for_keys(store, topic, names, worker)
-    assert objects[names[0]] == b'{"kind":"a"}\n' * 2
+    assert objects[names[0]] == b'{"kind":"a"}\n' * kinds.count("a")
 
 
 def test_large_files_go_in_parts(store, worker, server, new_topic):
