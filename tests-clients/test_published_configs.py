@@ -174,9 +174,11 @@ def test_changes_of_postgres(server, worker, postgres, case):
     config = case["config"]
     prepare(postgres, config["database.dbname"], config["database.user"], case["sql"])
     hosts = {"database.hostname": "127.0.0.1", "database.port": postgres.port, "database.password": PASSWORD}
+    # A sink's config may have the same topic.
+    before = size(server, case["topic"])
     try:
         with Started(server, worker, config, **hosts) as started:
-            started.wait(lambda: size(server, case["topic"]), f"record in {case['topic']}")
+            started.wait(lambda: size(server, case["topic"]) > before, f"record in {case['topic']}")
     finally:
         # All of them have the same slot, which is in use until the task has ended.
         wait_for(lambda: postgres.sql(
