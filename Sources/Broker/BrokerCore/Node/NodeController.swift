@@ -151,8 +151,8 @@ public final class NodeController {
         topicChanges = GroupTopicChanges(since: -1)
         let configs = controller.brokerConfigs
         clientQuotas = ClientQuotas(
-            seconds: max(1, configs.number("quota.window.num") - 1)
-                * configs.number("quota.window.size.seconds"),
+            windows: max(1, configs.number("quota.window.num") - 1),
+            windowSeconds: configs.number("quota.window.size.seconds"),
             makeLock: surroundings.makeLock)
         self.table = PartitionTable(
             nodeID: options.nodeID, durability: options.durability,

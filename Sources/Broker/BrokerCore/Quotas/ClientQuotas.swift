@@ -20,6 +20,7 @@ struct ClientLimit {
     let bucket: RateBucket
     /// How much the bucket holds.
     let burst: Int
+    let longestPauseMs: Int64
 }
 
 /// What clients have used of their quotas (KIP-13, KIP-55), shared by the node's event loops.
@@ -36,13 +37,18 @@ final class ClientQuotas: @unchecked Sendable {
     private var buckets: [Share: RateBucket] = [:]
     /// How long what a client does not use is kept, as Kafka's windows do.
     private let seconds: Int64
+    private let windowMs: Int64
     /// Buckets from which on those are given up that nobody has used for as long.
     private static let many = 4096
 
-    /// - Parameter seconds: the whole windows that are looked at (`quota.window.num`,
-    ///   `quota.window.size.seconds`).
-    init(seconds: Int64, makeLock: @escaping @Sendable () -> any PartitionLock) {
-        self.seconds = seconds
+    /// - Parameters:
+    ///   - windows: how many whole ones are looked at.
+    ///   - windowSeconds: how long each is.
+    init(
+        windows: Int64, windowSeconds: Int64, makeLock: @escaping @Sendable () -> any PartitionLock
+    ) {
+        seconds = windows * windowSeconds
+        windowMs = windowSeconds * 1000
         self.makeLock = makeLock
         lock = makeLock()
     }
@@ -60,7 +66,8 @@ final class ClientQuotas: @unchecked Sendable {
             clientID: found.isByClientID ? clientID : nil)
         let rate = Int64(max(1, min(found.value * kind.scale, 1e15)))
         return ClientLimit(
-            rate: rate, bucket: bucket(of: share, now), burst: Int(rate.saturatingProduct(seconds)))
+            rate: rate, bucket: bucket(of: share, now), burst: Int(rate.saturatingProduct(seconds)),
+            longestPauseMs: kind == .requests ? windowMs : .max)
     }
 
     private func bucket(of share: Share, _ now: ClockReading) -> RateBucket {

@@ -34,9 +34,11 @@ final class RateBucket: @unchecked Sendable {
     }
 
     /// Notes that so many bytes were used.
-    func use(_ bytes: Int, rate: Int64?, now: ClockReading) {
+    ///
+    /// - Parameter mostOwed: what overdraws it by more is forgiven.
+    func use(_ bytes: Int, rate: Int64?, now: ClockReading, mostOwed: Int = .max) {
         guard let rate, bytes > 0 else { return }
-        locked { left = refilled(rate, now) - Double(bytes) }
+        locked { left = max(-Double(mostOwed), refilled(rate, now) - Double(bytes)) }
     }
 
     private func refilled(_ rate: Int64, _ now: ClockReading) -> Double {

@@ -47,11 +47,15 @@ extension BrokerLoop {
     }
 
     /// The work on a request has ended that was charged.
+    ///
+    /// The time includes what the thread has waited for a core, which is not the client's doing. So
+    /// a debt ends with the windows, and no pause for it is longer than one of them, as in Kafka.
     func endCharge(_ now: Int64) {
         guard let (limit, begun) = charge else { return }
         charge = nil
         limit.bucket.use(
-            Int(now - begun), rate: limit.rate, now: ClockReading(wallMs: 0, monotonicNs: now))
+            Int(now - begun), rate: limit.rate, now: ClockReading(wallMs: 0, monotonicNs: now),
+            mostOwed: limit.burst)
     }
 
     /// Has the connection rest while its client is beyond the limit; for how long, in ms.
@@ -59,7 +63,7 @@ extension BrokerLoop {
         guard let pauseMs = limit.bucket.pauseMs(rate: limit.rate, now: context.now) else {
             return 0
         }
-        return rest(pauseMs, context)
+        return rest(min(pauseMs, limit.longestPauseMs), context)
     }
 
     /// Has the connection rest for a while, in ms.

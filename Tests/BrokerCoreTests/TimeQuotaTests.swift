@@ -1,0 +1,32 @@
+import KafkaProtocol
+import Testing
+
+@testable import BrokerCore
+
+/// How much of an event loop's time a client may have (KIP-124).
+@Suite struct TimeQuotaTests {
+    @Test func aStalledRequestCostsNoMoreThanTheWindows() throws {
+        let node = try TestNode()
+        let client = node.connect()
+        let response = try client.call(
+            AlterClientQuotasRequest(entries: [
+                .init(
+                    entity: [.init(entityType: "client-id", entityName: "test")],
+                    ops: [.init(key: "request_percentage", value: 0.1)])
+            ]))
+        #expect(response.entries.map(\.errorCode) == [0])
+        func pause(afterMs idle: Int64 = 0, takingMs: Int64 = 0) throws -> Int32 {
+            node.clock.advance(ms: idle)
+            let answer = try node.connect().call(MetadataRequest())
+            node.clock.advance(ms: takingMs)
+            node.loops[0].worked(until: node.clock.now.monotonicNs)
+            return answer.throttleTimeMs
+        }
+
+        // As much as it may have in 2000 s.
+        #expect(try pause(takingMs: 2000) == 0)
+        #expect(try pause() == 1000)
+        #expect(try pause(afterMs: 9500) == 501)
+        #expect(try pause(afterMs: 600) == 0)
+    }
+}
