@@ -172,6 +172,18 @@ import Testing
         }
     }
 
+    @Test func theConsumerWaitsForATopicAsLongAsItIsTold() throws {
+        try withNode { node in
+            let begun = ContinuousClock.now
+            let read = try node.run(
+                "console-consumer", "--topic", "none", "--command-property",
+                "allow.auto.create.topics=false", "--command-property",
+                "default.api.timeout.ms=4000")
+            #expect(read.code == 1 && read.errors.contains("none"))
+            #expect(ContinuousClock.now - begun >= .seconds(4))
+        }
+    }
+
     @Test func offsetsOfAGroupWithoutMembers() throws {
         try withNode { node in
             _ = try node.run(

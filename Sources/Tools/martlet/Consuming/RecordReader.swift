@@ -60,7 +60,7 @@ final class RecordReader {
         topics: [String], only partition: Int32?, from start: Start, _ properties: [String: String]
     ) throws {
         var settings = try Self.settings(properties)
-        settings.apiTimeout = Self.patience
+        if properties["default.api.timeout.ms"] == nil { settings.apiTimeout = Self.patience }
         try self.init(settings)
         let consumer = consumer
         do {
