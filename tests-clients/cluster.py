@@ -99,7 +99,7 @@ class Node(Server):
         """Whether it answers clients, or other nodes where it serves no clients."""
         assert self.process.poll() is None, f"the server ended:\n{self.tail()}"
         try:
-            return wire.api_versions(self.port if self.is_broker else self.controller_port)
+            return wire.api_versions(self.port if self.is_broker else self.controller_port, timeout=2)
         except OSError:
             return None
 

@@ -96,7 +96,7 @@ class Server:
     def answers(self):
         assert self.process.poll() is None, f"the server ended:\n{self.tail()}"
         try:
-            return wire.api_versions(self.port)
+            return wire.api_versions(self.port, timeout=2)
         except OSError:
             return None
 

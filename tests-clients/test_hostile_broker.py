@@ -118,20 +118,21 @@ ATTACKS = {
 
 
 def command(client, broker, folder, is_secure):
-    settings = {"request.timeout.ms": 1500, "default.api.timeout.ms": 4000}
+    # All brokers are threads of this process, and take their turns to answer.
+    settings = {"request.timeout.ms": 5000, "default.api.timeout.ms": 11_000}
     if is_secure:
         settings |= {
             "security.protocol": "SASL_PLAINTEXT", "sasl.mechanism": "SCRAM-SHA-256",
             "sasl.jaas.config": "org.apache.kafka.common.security.scram.ScramLoginModule required "
                                 'username="bird" password="seed";'}
     if client == "produce":
-        settings |= {"max.block.ms": 4000, "delivery.timeout.ms": 4000, "linger.ms": 0}
+        settings |= {"max.block.ms": 11_000, "delivery.timeout.ms": 11_000, "linger.ms": 0}
     path = folder / f"{client}.properties"
     path.write_text("".join(f"{name}={value}\n" for name, value in settings.items()))
     start = {
-        "produce": ["console-producer", "--topic", "t", "--request-timeout-ms", "1500"],
+        "produce": ["console-producer", "--topic", "t", "--request-timeout-ms", "5000"],
         "consume": ["console-consumer", "--topic", "t", "--partition", "0", "--offset", "earliest",
-                    "--timeout-ms", "4000"],
+                    "--timeout-ms", "11000"],
         "list": ["topics", "--list"]}[client]
     return [BINARY, *start, "--bootstrap-server", broker.bootstrap, "--command-config", path]
 

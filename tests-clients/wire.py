@@ -36,7 +36,7 @@ def connect(port, timeout=10.0):
     return connection
 
 
-def api_versions(port, timeout=2.0):
+def api_versions(port, timeout=10.0):
     """The advertised ranges, {key: (lowest, highest)}; OSError while nobody answers."""
     with connect(port, timeout) as connection:
         connection.sendall(request(18, 0, 7, b""))
