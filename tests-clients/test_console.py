@@ -251,6 +251,40 @@ def test_offsets_are_reset_after_a_preview(user, server, new_topic, tmp_path):
     expect(page.get_by_role("heading", level=1)).to_have_text("Groups")
 
 
+def test_what_comes_late_changes_nothing(user, server, new_topic):
+    topic, group, page = new_topic(), f"late-{next(numbers)}", user.page
+    produce(server, topic, b"a", b"b")
+    consumer = confluent_kafka.Consumer({"bootstrap.servers": server.bootstrap, "group.id": group})
+    consumer.commit(offsets=[confluent_kafka.TopicPartition(topic, 0, 1)], asynchronous=False)
+    consumer.close()
+    page.clock.install(time=0)
+    user.open("topics", "Topics")
+    page.get_by_role("table", name="topics").wait_for()
+    page.clock.pause_at(3600)
+    # A search that is due when its page is gone.
+    user.fill("Search topics", topic)
+    page.get_by_role("link", name="Groups").click()
+    expect(page.get_by_role("heading", level=1)).to_have_text("Groups")
+    page.clock.run_for(1000)
+    assert page.url.endswith("/console/groups")
+
+    # A preview of what is no longer asked for.
+    user.open(f"groups/{group}", group)
+    held = []
+    page.route("**/plan", lambda route: held.append(route), times=1)
+    user.button("Reset offsets")
+    wait_for(lambda: page.title() and held, "request for a preview")
+    user.choose("Go on at", "The end")
+    with page.expect_request_finished(lambda request: request.url.endswith("/plan")):
+        held[0].continue_()
+    page.evaluate("fetch('/console').then((answer) => answer.text())")
+    confirm = page.get_by_role("dialog").get_by_role("button", name="Reset offsets")
+    assert confirm.is_disabled()
+    page.clock.run_for(1000)
+    user.confirm("Reset offsets")
+    assert committed(server, group, topic) == 2
+
+
 def test_brokers_show_disks_and_take_settings(user, admin, tmp_path):
     page = user.open("brokers", "Brokers")
     expect(page.get_by_role("table", name="Brokers")).to_contain_text("free")

@@ -100,6 +100,7 @@ class OffsetReset {
         this.#confirm = confirm;
         const look = debounced(() => this.#look());
         dialog.addEventListener('input', () => {
+            this.#turn++;
             confirm.disabled = true;
             look();
         });

@@ -65,6 +65,7 @@ async function draw({ isNew }) {
         },
         /** Notes in the address what is shown, so that the link leads to it. */
         setQuery(values) {
+            if (signal.aborted) return;
             for (const [name, value] of Object.entries(values)) {
                 if (value === '' || value === null || value === undefined) query.delete(name);
                 else query.set(name, value);
