@@ -121,9 +121,10 @@ let rest: [Target.Dependency] = [
 let gateway: [Target.Dependency] =
     rest + [
         "RESTCore", "MartletClient", "HTTPListening", "KafkaTLS", "MartletConsole",
-        "RegistryService", "SchemaRegistry", "SchemaLanguages", "SharedFetching",
+        "RegistryService", "SchemaRegistry", "SchemaLanguages", "SharedFetching", "CThreadCalls",
         .product(name: "NIOSSL", package: "swift-nio-ssl"),
         .product(name: "NIOCore", package: "swift-nio"),
+        .product(name: "NIOPosix", package: "swift-nio"),
         .product(name: "Logging", package: "swift-log"),
         .product(name: "Hummingbird", package: "hummingbird"),
     ]
@@ -300,6 +301,7 @@ let package = Package(
         target("Gateway", "MartletConsole", console + ["CConsolePage"], shell),
         target("Gateway", "SharedFetching", sharing, shell),
         target("Gateway", "RESTCore", rest, core),
+        .target(name: "CThreadCalls", path: "Sources/Gateway/CThreadCalls"),
         target("Gateway", "MartletGateway", gateway, shell),
         target("Gateway", "RegistryService", registry, shell),
         target("Gateway", "RegistryRequests", ["KafkaSecurity", "KafkaText"], shell),

@@ -19,6 +19,8 @@ from topics import acknowledged, create
 
 READERS = pathlib.Path(__file__).parent / "http_readers.py"
 INSTANCES, FOLLOWERS = 1000, 200
+# A shorter look misses the commits of the instances, which come at the node's clients' cost.
+COMMIT_SECONDS = 5
 SCHEMA = {"type": "record", "name": "Order", "fields": [{"name": name, "type": "long"} for name in ("id", "count")]}
 # Posts 100 records of 100 bytes each time.
 PRODUCE = """
@@ -31,7 +33,7 @@ wrk.body = '{"records":[' .. string.rep('{"value":"' .. string.rep("A", 136) .. 
 
 def flood(port: int, path: str, seconds: int, script: pathlib.Path | None = None) -> float:
     """Answers a second to 32 connections that ask without a pause."""
-    command = ["wrk", "-t1", "-c32", f"-d{seconds}", f"http://127.0.0.1:{port}{path}"]
+    command = ["wrk", "-t1", "-c32", f"-d{seconds}", address(port) + path]
     done = subprocess.run(
         command + (["-s", script] if script else []), check=True, stdout=subprocess.PIPE, text=True)
     if "Non-2xx" in done.stdout:
@@ -44,11 +46,15 @@ def resident_megabytes(process: subprocess.Popen) -> float:
     return int(re.search(r"VmRSS:\s+(\d+)", status)[1]) / 1024
 
 
-def give_way(process: subprocess.Popen) -> None:
-    """As if it had been started by `chrt --idle 0`."""
-    for thread in os.listdir(f"/proc/{process.pid}/task"):
-        with contextlib.suppress(ProcessLookupError):
-            os.sched_setscheduler(int(thread), os.SCHED_IDLE, os.sched_param(0))
+def address(port: int) -> str:
+    return f"http://127.0.0.1:{port}"
+
+
+def start(server: Server) -> None:
+    server.start()
+    create(server.bootstrap, ["read", "written"], 1)
+    for topic in ("read", "written"):
+        acknowledged(server.port, topic, 0)
 
 
 @contextlib.contextmanager
@@ -66,12 +72,12 @@ def halted(*processes: subprocess.Popen) -> Iterator[None]:
 def running(server: Server) -> Iterator[tuple[int, subprocess.Popen]]:
     port = free_port()
     process = subprocess.Popen([
-        BINARY, "gateway", "--bootstrap-server", server.bootstrap, "--listener", f"http://127.0.0.1:{port}"],
+        BINARY, "gateway", "--bootstrap-server", server.bootstrap, "--listener", address(port)],
         stdout=subprocess.DEVNULL)
 
     def answers() -> bool:
         try:
-            urllib.request.urlopen(f"http://127.0.0.1:{port}/subjects").close()
+            urllib.request.urlopen(f"{address(port)}/subjects").close()
             return True
         except OSError:
             return False
@@ -87,51 +93,58 @@ def running(server: Server) -> Iterator[tuple[int, subprocess.Popen]]:
 def measure(folder: pathlib.Path, load: Callable, rounds: int, seconds: int) -> Iterator[tuple]:
     """Lines for the table: what, unit, goal, figures."""
     server = Server(folder / "gateway", **{"martlet.durability": "replicated"})
-    server.start()
-    create(server.bootstrap, ["read", "written"], 1)
-    for topic in ("read", "written"):
-        acknowledged(server.port, topic, 0)
+    start(server)
     frame = wire.produce("written", 0, wire.record_batch([bytes(100)]))
     script = folder / "produce.lua"
     script.write_text(PRODUCE)
 
-    def slowest() -> float:
-        return load("roundtrip", server.port, 1000, 1000 * seconds, input=frame)[1]
+    def slowest(node: Server) -> float:
+        return load("roundtrip", node.port, 1000, 1000 * max(seconds, COMMIT_SECONDS), input=frame)[1]
 
-    def by_turns(when: str, *others: subprocess.Popen) -> Iterator[tuple]:
-        """What else the machine does falls on both figures."""
+    def by_turns(when: str, node: Server, *others: subprocess.Popen) -> Iterator[tuple]:
+        """Beside the node that has no gateway. What else the machine does falls on both figures."""
         alone, beside = [], []
         for _ in range(rounds):
             with halted(*others):
-                alone.append(slowest())
+                alone.append(slowest(server))
             time.sleep(1)  # What they make up for is not measured.
-            beside.append(slowest())
+            beside.append(slowest(node))
         return compared(beside, alone, when, goal=1.2)
 
-    with running(server) as (port, process):
-        urllib.request.urlopen(urllib.request.Request(
-            f"http://127.0.0.1:{port}/subjects/orders/versions", json.dumps({"schema": json.dumps(SCHEMA)}).encode(),
-            {"Content-Type": "application/json"})).close()
-        yield ("schemas by their id, by HTTP", "/s", "> 20000",
-               [flood(port, "/schemas/ids/1", seconds) for _ in range(rounds)])
-        yield ("records by HTTP, 100 of 100 B a request", "/s", "> 50000",
-               [100 * flood(port, "/topics/written", seconds, script) for _ in range(rounds)])
-    with running(server) as (port, process):
+    def with_readers(where: str, node: Server, port: int, process: subprocess.Popen) -> Iterator[tuple]:
         readers = subprocess.Popen(
             [sys.executable, READERS, str(port), "read", str(INSTANCES), str(FOLLOWERS)],
             stdin=subprocess.PIPE, stdout=subprocess.PIPE, bufsize=0)
         try:
             if not readers.stdout.readline():
                 raise AssertionError("the readers have ended")
-            yield from by_turns("while readers wait at the gateway", process, readers)
+            yield from by_turns(f"while readers wait at {where}", node, process, readers)
             readers.stdin.write(b"\n")
-            yield from by_turns("while each gets a record a second", process, readers)
-            give_way(process)
-            give_way(readers)
-            yield from by_turns("while they do so at idle priority", process, readers)
-            yield (f"memory of a gateway with {INSTANCES} consumer instances and {FOLLOWERS} followers", "MB",
-                   "< 300", [resident_megabytes(process)])
+            yield from by_turns("while each gets a record a second", node, process, readers)
+            # Real ones are on other machines, and take no core from the node.
+            os.sched_setscheduler(readers.pid, os.SCHED_IDLE, os.sched_param(0))
+            yield from by_turns("while those readers have idle priority", node, process, readers)
+            yield (f"memory with {INSTANCES} consumer instances and {FOLLOWERS} followers", "MB", "< 300",
+                   [resident_megabytes(process)])
         finally:
             readers.kill()
-            readers.wait()
+            seconds_each = readers.communicate()[0].split()
+        yield "until all of them have a record", "ms", "", [1000 * float(one) for one in seconds_each]
+
+    with running(server) as (port, process):
+        urllib.request.urlopen(urllib.request.Request(
+            f"{address(port)}/subjects/orders/versions", json.dumps({"schema": json.dumps(SCHEMA)}).encode(),
+            {"Content-Type": "application/json"})).close()
+        yield ("schemas by their id, by HTTP", "/s", "> 20000",
+               [flood(port, "/schemas/ids/1", seconds) for _ in range(rounds)])
+        yield ("records by HTTP, 100 of 100 B a request", "/s", "> 50000",
+               [100 * flood(port, "/topics/written", seconds, script) for _ in range(rounds)])
+    with running(server) as (port, process):
+        yield from with_readers("a gateway", server, port, process)
+    port = free_port()
+    both = Server(folder / "both", martlet_durability="replicated", martlet_gateway_listener=address(port))
+    start(both)
+    wait_for(lambda: "The REST API is at" in both.tail(), "gateway")
+    yield from with_readers("a node's own gateway", both, port, both.process)
+    both.stop()
     server.stop()

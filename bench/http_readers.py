@@ -1,6 +1,7 @@
 """Consumer instances and followers of a topic at a gateway, until it is killed; prints a line once all are there.
 
-They wait for records. Once a line comes in, the topic gets one each second, which all of them read.
+They wait for records. Once a line comes in, the topic gets one each second, which all of them read; a line
+gives the seconds until the last of them had it.
 
 http_readers.py PORT TOPIC INSTANCES FOLLOWERS
 """
@@ -43,18 +44,22 @@ def main() -> None:
         waiting.register(connection, selectors.EVENT_READ, b"")
     print("ready", flush=True)
     waiting.register(sys.stdin, selectors.EVENT_READ)
-    due = None
+    due, lacking = None, set()
     while True:
         if due and time.monotonic() >= due:
-            due = time.monotonic() + 1
+            due, lacking = time.monotonic() + 1, set(waiting.get_map())
             post(port, f"/topics/{topic}", {"records": [{"value": "cm9iaW4="}]}, BINARY)
         for key, _ in waiting.select(due and max(0, due - time.monotonic())):
             if key.fileobj is sys.stdin:
                 waiting.unregister(sys.stdin)
                 due = time.monotonic()
                 continue
-            if not key.fileobj.recv(1 << 16):
+            if not (answer := key.fileobj.recv(1 << 16)):
                 sys.exit("the gateway closed a connection")
+            if b'"offset"' in answer and key.fd in lacking:
+                lacking.remove(key.fd)
+                if not lacking:
+                    print(time.monotonic() - (due - 1), flush=True)
             key.fileobj.sendall(key.data)
 
 

@@ -3,9 +3,11 @@ that node, events for browsers, and a tool that makes requests out of the OpenAP
 
 import base64
 import concurrent.futures
+import contextlib
 import http.client
 import json
 import os
+import pathlib
 import re
 import shutil
 import socket
@@ -387,6 +389,26 @@ def test_a_node_without_a_file_has_it(tmp_path):
     finally:
         node.terminate()
         assert node.wait(30) == 0
+
+
+def niceness(process):
+    """Of its event loops, by the names of their groups; over that of the process."""
+    found = {}
+    for thread in pathlib.Path(f"/proc/{process.pid}/task").iterdir():
+        with contextlib.suppress(FileNotFoundError, ProcessLookupError):
+            if (name := (thread / "comm").read_text()).startswith("NIO-"):
+                found.setdefault(name.rsplit("-", 1)[0], set()).add(
+                    os.getpriority(os.PRIO_PROCESS, int(thread.name)) - os.getpriority(os.PRIO_PROCESS, process.pid))
+    return found
+
+
+def test_the_node_goes_first(gateway, new_server):
+    wait_for(lambda: list(niceness(gateway.process).values()) == [{5}, {5}], "nice threads of listener and clients")
+    node = new_server(martlet_gateway_listener=f"http://127.0.0.1:{free_port()}")
+    node.start()
+    # The third is the one that accepts connections.
+    wait_for(lambda: list(niceness(node.process).values()).count({5}) == 3, "nice threads in a node")
+    assert niceness(node.process)["NIO-ELT-1"] == {0}
 
 
 def test_a_renewed_certificate_is_used_at_once(server, tmp_path):

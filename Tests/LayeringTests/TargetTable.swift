@@ -134,7 +134,7 @@ struct TargetRule {
             rest.union([
                 "RESTCore", "MartletClient", "HTTPListening", "KafkaTLS", "NIOSSL", "NIOCore",
                 "MartletConsole", "RegistryService", "SchemaRegistry", "SchemaLanguages",
-                "SharedFetching", "Logging", "Hummingbird",
+                "SharedFetching", "Logging", "Hummingbird", "NIOPosix", "CThreadCalls",
             ])),
         "RegistryService": shell([
             "SchemaRegistry", "SchemaLanguages", "KafkaText", "MartletClient", "NIOCore", "Logging",

@@ -2,7 +2,7 @@ package import Hummingbird
 import HummingbirdCore
 package import Logging
 import NIOCore
-import NIOPosix
+package import NIOPosix
 package import NIOSSL
 
 /// Accepts HTTP connections and has a responder answer them, on threads of its own: what is asked
@@ -11,7 +11,8 @@ package import NIOSSL
 /// Of Hummingbird it takes the router and the handling of a connection. Its `Application` would
 /// bring signal handlers and a task that wakes every second.
 package final class HTTPListener: Sendable {
-    private let group: MultiThreadedEventLoopGroup
+    /// Its threads.
+    package let group: MultiThreadedEventLoopGroup
     private let channel: any Channel
     private let executors: [ObjectIdentifier: LoopExecutor]
     private let connections = ConnectionTasks()

@@ -11,8 +11,8 @@ import RESTCore
 ///     print(gateway.url)
 ///     await gateway.stop()
 public final class Gateway: Sendable {
-    private let listener: HTTPListener
-    private let api: RESTService
+    let listener: HTTPListener
+    let api: RESTService
     private let parts: [GatewayPart]
     private let address: HTTPAddress
 

@@ -59,6 +59,7 @@ enum GatewayTool: Tool {
         LoggingSystem.bootstrap { StreamLogHandler.standardError(label: $0) }
         let signals = StopSignals()
         let gateway = try Gateway(settings, log: Logger(label: "martlet.gateway"))
+        gateway.giveWay()
         signals.nodeServes()
         _ = signals.wait {
             console.print("Martlet's gateway to \(servers) is ready: \(gateway.url)")

@@ -48,6 +48,7 @@ struct GatewayPlan {
                 }
             }
             let gateway = try Gateway(settings, fallsBack: isDefault, log: log)
+            gateway.giveWay()
             console.print("The REST API is at \(gateway.url)")
             return gateway
         } catch {
