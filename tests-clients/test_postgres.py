@@ -320,8 +320,8 @@ def test_the_manuals_commands_lead_from_a_table_to_an_index(server, postgres, tm
             env=os.environ | {"PATH": f"{tmp_path}/bin:{os.environ['PATH']}"})
 
     def index():
-        return {key: document["name"] for key, (_, document) in search.documents["shop_index.public.goods"].items()
-                if document}
+        goods = search.documents["shop_index.public.goods"].copy()
+        return {key: document["name"] for key, (_, document) in goods.items() if document}
 
     try:
         wait_for(lambda: index() == {"1": "bread", "2": "salt"}, f"rows {(tmp_path / 'output').read_text()}", 60)
