@@ -108,11 +108,15 @@ final class LoopShell: @unchecked Sendable {
 
     /// Does what the memory budget says; from any thread.
     func obey(_ order: MemoryBudget.Order) {
-        execute { [self] in
-            switch order {
-            case .pause(let id): handlers[id]?.pause(.memory)
-            case .resume(let id): handlers[id]?.resume(.memory)
-            case .close(let id):
+        switch order {
+        case .pause(let id):
+            // It answers the connection's own `holds`. Any later, the next read would be asked for
+            // already, and another thread's `resume` could overtake it.
+            eventLoop.assertInEventLoop()
+            handlers[id]?.pause(.memory)
+        case .resume(let id): execute { [self] in handlers[id]?.resume(.memory) }
+        case .close(let id):
+            execute { [self] in
                 log.connectionClosed(id, "it held memory that is short and made no progress")
                 handlers[id]?.close()
             }
