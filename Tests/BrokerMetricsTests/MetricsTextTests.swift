@@ -110,6 +110,15 @@ import Testing
         #expect(lines.last == "kafka_log_log_size{partition=\"9999\"} 9999")
     }
 
+    @Test func aHeadThatFillsAPieceIsWrittenOnce() {
+        let help = String(repeating: "x", count: MetricsText.pieceBytes)
+        let family = MetricFamily(MetricName("a"), .gauge, help, 1)
+        let pieces = Array(MetricsText([family], .text, .strimzi).prefix(5))
+        let text = String(decoding: pieces.joined(), as: UTF8.self)
+        #expect(
+            text.split(separator: "\n").map { $0.prefix(8) } == ["# HELP a", "# TYPE a", "a 1"])
+    }
+
     @Test(arguments: [
         ("", false), ("text/plain", false), ("application/openmetrics-text", true),
         ("application/openmetrics-text;version=1.0.0,text/plain;version=0.0.4;q=0.5", true),

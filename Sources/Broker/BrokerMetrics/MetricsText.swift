@@ -33,11 +33,11 @@ public struct MetricsText: Sendable, Sequence, IteratorProtocol {
         return piece
     }
 
-    /// Writes a family from `row` on, as far as the piece has room.
+    /// Writes a family from `row` on, as far as the piece has room; its head never without a row.
     private mutating func write(_ family: MetricFamily, to piece: inout [UInt8]) {
         let name = Array(family.name.text(scheme).utf8)
         if row == 0, family.labels.count > 0 { writeHead(of: family, name, to: &piece) }
-        while row < family.labels.count, piece.count < Self.pieceBytes {
+        while row < family.labels.count {
             let labels = family.labels[row]
             switch family.values {
             case .whole(let values):
@@ -51,6 +51,7 @@ public struct MetricsText: Sendable, Sequence, IteratorProtocol {
             case .summaries(let values): Self.write(values[row], name, labels, &piece)
             }
             row += 1
+            if piece.count >= Self.pieceBytes { break }
         }
         guard row >= family.labels.count else { return }
         self.family += 1
