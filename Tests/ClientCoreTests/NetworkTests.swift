@@ -43,6 +43,22 @@ import Testing
         }
     }
 
+    @Test func theLastFailureIsToldWhileABrokerIsTriedAgain() throws {
+        let cluster = ScriptedCluster()
+        cluster.on(MetadataRequest.self) { _, _ in nil }
+        let driver = ConsumerDriver(cluster) {
+            $0.network.requestTimeout = .seconds(3)
+            $0.apiTimeout = .seconds(11)
+        }
+        let end = try partitions(of: "t", driver)
+        #expect(driver.core.network.nodes.values.contains { $0.isReady })
+        guard case .failure(.timedOut(let what)) = end else {
+            Issue.record("\(end)")
+            return
+        }
+        #expect(what.hasPrefix("metadata of t; bootstrap server"), "\(what)")
+    }
+
     /// KIP-1102: a broker that is none of the cluster's any more says so.
     @Test(arguments: [true, false])
     func aBrokerMaySendItsClientsBackToTheBeginning(rebootstraps: Bool) throws {

@@ -143,7 +143,7 @@ package struct Network<Tag> {
     /// Why there is no broker to ask, as far as that is known.
     var trouble: String? {
         let keys = generalNodes
-        guard !keys.contains(where: { nodes[$0]?.isReady == true }) else { return nil }
+        guard !keys.contains(where: { nodes[$0]?.isSound == true }) else { return nil }
         for key in keys {
             if let trouble = nodes[key]?.trouble { return "\(key): \(trouble)" }
         }
@@ -334,7 +334,7 @@ package struct Network<Tag> {
                 api: first.apiKey, duration: .nanoseconds(now.nanoseconds &- first.sent),
                 node: key.broker))
         guard let purpose = first.purpose else { return takeOwn(frame, to: first, from: key, now) }
-        nodes[key]?.lastUsed = now
+        nodes[key]?.answered(now)
         switch purpose {
         case .metadata(let asked):
             takeMetadata(frame, from: key, version: first.version, asked: asked, now)
@@ -449,7 +449,6 @@ package struct Network<Tag> {
         nodes[key]?.refusal = nil
         nodes[key]?.failures = 0
         nodes[key]?.setupFailures = 0
-        nodes[key]?.trouble = nil
         nodes[key]?.retryAt = nil
     }
 

@@ -39,7 +39,7 @@ struct NetworkNode<Tag> {
     var setupTimeout = Duration.zero
     /// When the connection was made, or last used.
     var lastUsed: ClientInstant?
-    /// Why the last connection could not be made, or ended.
+    /// Why the last connection could not be made, or ended; until a request is answered again.
     var trouble: String?
     /// No attempt before this moment.
     var retryAt: ClientInstant?
@@ -57,6 +57,8 @@ struct NetworkNode<Tag> {
         }
     }
     var isReady: Bool { if case .ready = state { true } else { false } }
+    /// A broker that fails each request is ready for a moment between two of them.
+    var isSound: Bool { isReady && trouble == nil }
     /// Requests that wait for their answers, which come in the same order.
     var inFlight: [Dialogue.InFlight] { dialogue?.inFlight ?? [] }
     private var answerDeadline: ClientInstant? {
@@ -76,6 +78,12 @@ struct NetworkNode<Tag> {
         case .authenticating(_, let deadline): earlier(deadline, answerDeadline)
         case .idle, .negotiating, .ready: answerDeadline
         }
+    }
+
+    /// A request was answered that is not one of the connection's own.
+    mutating func answered(_ now: ClientInstant) {
+        lastUsed = now
+        trouble = nil
     }
 
     /// Forgets the connection and what belonged to it.
