@@ -99,21 +99,24 @@ def test_thirty_members_and_a_node_that_is_killed(node, new_group):
 @pytest.mark.parametrize("client", ["confluent", "java"])
 def test_static_members_restart_without_a_rebalance(client, new_group, node):
     group, feed = new_group(f"static-{client}", 4)
-    instance = "group_instance_id"
-    stays = group.start(client, **{instance: "a"})
-    goes = group.start(client, **{instance: "b"})
+
+    def start(instance):
+        """The session has to outlast the start of a JVM."""
+        return group.start(client, group_instance_id=instance, session_timeout_ms=30_000)
+
+    stays, goes = start("a"), start("b")
     group.settle()
     told = len([event for event in stays.events() if event["do"] != "read"
                 and event["do"] not in ("committing", "committed")])
     goes.crash()
-    returns = group.start(client, **{instance: "b"})
+    returns = start("b")
     wait_for(lambda: returns.owned(), "assignment after the restart")
     group.settle()
     now = len([event for event in stays.events() if event["do"] != "read"
                and event["do"] not in ("committing", "committed")])
     assert now == told, "the other member was disturbed"
     # A second process under the same name fences the first.
-    twin = group.start(client, **{instance: "b"})
+    twin = start("b")
     wait_for(lambda: twin.owned(), "assignment of the twin")
     returns.crash()
     ends = feed.stop()
