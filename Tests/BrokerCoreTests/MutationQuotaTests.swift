@@ -12,13 +12,7 @@ import Testing
     init() throws {
         node = try TestNode()
         client = node.connect()
-        let response = try client.call(
-            AlterClientQuotasRequest(entries: [
-                .init(
-                    entity: [.init(entityType: "client-id", entityName: "test")],
-                    ops: [.init(key: "controller_mutation_rate", value: 1)])
-            ]))
-        #expect(response.entries.map(\.errorCode) == [0])
+        try client.setQuota("controller_mutation_rate", to: 1)
     }
 
     private func create(

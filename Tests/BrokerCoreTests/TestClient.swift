@@ -99,6 +99,17 @@ final class TestClient {
     ) throws -> Request.Response {
         try exchange(request, version: version, sourceLocation: sourceLocation).message
     }
+
+    /// Sets a quota for the client id that all of these connections have.
+    func setQuota(_ key: String, to value: Double) throws {
+        let response = try call(
+            AlterClientQuotasRequest(entries: [
+                .init(
+                    entity: [.init(entityType: "client-id", entityName: "test")],
+                    ops: [.init(key: key, value: value)])
+            ]))
+        #expect(response.entries.map(\.errorCode) == [0])
+    }
 }
 
 /// Batches for tests.

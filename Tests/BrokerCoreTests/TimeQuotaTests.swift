@@ -7,14 +7,7 @@ import Testing
 @Suite struct TimeQuotaTests {
     @Test func aStalledRequestCostsNoMoreThanTheWindows() throws {
         let node = try TestNode()
-        let client = node.connect()
-        let response = try client.call(
-            AlterClientQuotasRequest(entries: [
-                .init(
-                    entity: [.init(entityType: "client-id", entityName: "test")],
-                    ops: [.init(key: "request_percentage", value: 0.1)])
-            ]))
-        #expect(response.entries.map(\.errorCode) == [0])
+        try node.connect().setQuota("request_percentage", to: 0.1)
         func pause(afterMs idle: Int64 = 0, takingMs: Int64 = 0) throws -> Int32 {
             node.clock.advance(ms: idle)
             let answer = try node.connect().call(MetadataRequest())
