@@ -118,6 +118,10 @@ class DistributedWorker(ConnectWorker):
     def id(self):
         return f"127.0.0.1:{self.port}"
 
+    def has_joined(self):
+        """It is healthy before that."""
+        return any(f"this worker {role}" in self.output.read_text() for role in ("leads", "follows"))
+
     def states(self, name):
         # Nobody has told any before the connector runs.
         status, _, _ = self.request("GET", f"/connectors/{name}/status")

@@ -10,11 +10,6 @@ from connect_worker import DELAY, ConnectWorker, DistributedWorker, source
 from martlet_server import wait_for
 
 
-def has_joined(worker):
-    """It is healthy before that."""
-    return any(f"this worker {role}" in worker.output.read_text() for role in ("leads", "follows"))
-
-
 @pytest.fixture
 def new_workers(tmp_path, server, new_topic):
     group = new_topic()
@@ -28,7 +23,7 @@ def new_workers(tmp_path, server, new_topic):
             worker.spawn()
         for worker in new:
             wait_for(worker.is_healthy, f"healthy worker:\n{worker.tail()}")
-            wait_for(lambda worker=worker: has_joined(worker), f"member of the group:\n{worker.tail()}")
+            wait_for(worker.has_joined, f"member of the group:\n{worker.tail()}")
         return new
 
     make.group = group

@@ -10,7 +10,6 @@ from confluent_kafka import KafkaException
 from confluent_kafka.admin import AdminClient, NewTopic
 from connect_worker import DistributedWorker, source
 from martlet_server import wait_for
-from test_connect_distributed import has_joined
 
 LINES = 3000
 KILLS = 3
@@ -105,7 +104,7 @@ def impostor(node, transactional_id, topic):
 
 def test_producers_of_earlier_tasks_are_fenced(node, new_worker, tmp_path):
     workers = [new_worker(), new_worker()]
-    wait_for(lambda: all(map(has_joined, workers)), f"two members:\n{workers[1].tail()}")
+    wait_for(lambda: all(worker.has_joined() for worker in workers), f"two members:\n{workers[1].tail()}")
     names = ["one", "two"]
     create(node, *names)
     (tmp_path / "lines").write_text("line\n")
