@@ -155,38 +155,27 @@ extension LogSegment {
         return (end, next)
     }
 
-    /// Where the last batch ends that begins at or after `start` and ends at or before `limit`, and
-    /// the offset after it. `first` is the batch at `start`, and does end before `limit`.
+    /// Where the last batch ends that ends at or before `limit`, as `first` does, and the offset
+    /// after it.
     func lastEnd(
         from first: Found, limit: Int
     ) throws(FileError) -> (position: Int, nextOffset: Offset) {
-        let index = try loadedIndexes().offset
-        let entry = try index.entry(atOrBefore: limit)
-        let near = entry < 0 ? 0 : try index.position(entry)
-        // From a batch that the index knows, if it lies beyond the first one.
         var next = first.header.nextOffset
-        if near > first.position, let header = try header(at: near),
-            near + header.sizeInBytes <= limit
-        {
-            next = header.nextOffset
-            let end = try walk(from: near, to: limit) { header, _ in
+        func end(from start: Int) throws(FileError) -> Int {
+            try walk(from: start, to: limit) { header, _ in
                 next = header.nextOffset
                 return true
             }
-            return (end, next)
         }
-        if near > first.position {
-            // The batch at `near` reaches beyond the limit: what is before it ends there.
-            let end = try walk(from: first.position, to: near) { header, _ in
-                next = header.nextOffset
-                return true
-            }
-            return (end, next)
+        let index = try loadedIndexes().offset
+        // The batch of the last entry may reach beyond the limit; that of the one before does not.
+        let entry = try index.entry(atOrBefore: limit) - 1
+        if entry >= 0, case let near = try index.position(entry), near > first.position {
+            let position = try end(from: near)
+            // No batch begins where a wrong entry points.
+            if position > near { return (position, next) }
         }
-        let end = try walk(from: first.position, to: limit) { header, _ in
-            next = header.nextOffset
-            return true
-        }
-        return (end, next)
+        let position = try end(from: first.end)
+        return (position, next)
     }
 }
