@@ -53,22 +53,24 @@ extension RecordBatchHeader {
     }
 
     /// The caller has checked that the header's 61 bytes are there.
-    private init(version2 bytes: RawSpan, at position: Int) {
+    private init(version2 batches: RawSpan, at start: Int) {
+        // Of a span of known size, the fields need no checks of their own.
+        let bytes = batches.extracting(start..<start + Self.byteCount)
         self.init(
-            baseOffset: Offset(bytes.load(Int64.self, at: position)),
-            batchLength: bytes.load(Int32.self, at: position + BatchLayout.length),
+            baseOffset: Offset(bytes.load(Int64.self, at: 0)),
+            batchLength: bytes.load(Int32.self, at: BatchLayout.length),
             partitionLeaderEpoch: LeaderEpoch(
-                bytes.load(Int32.self, at: position + BatchLayout.partitionLeaderEpoch)),
+                bytes.load(Int32.self, at: BatchLayout.partitionLeaderEpoch)),
             magic: 2,
-            crc: bytes.load(UInt32.self, at: position + BatchLayout.crc),
-            attributes: bytes.load(Int16.self, at: position + BatchLayout.attributes),
-            lastOffsetDelta: bytes.load(Int32.self, at: position + BatchLayout.lastOffsetDelta),
-            baseTimestamp: bytes.load(Int64.self, at: position + BatchLayout.baseTimestamp),
-            maxTimestamp: bytes.load(Int64.self, at: position + BatchLayout.maxTimestamp),
-            producerID: ProducerID(bytes.load(Int64.self, at: position + BatchLayout.producerID)),
-            producerEpoch: bytes.load(Int16.self, at: position + BatchLayout.producerEpoch),
-            baseSequence: bytes.load(Int32.self, at: position + BatchLayout.baseSequence),
-            recordCount: bytes.load(Int32.self, at: position + BatchLayout.recordCount))
+            crc: bytes.load(UInt32.self, at: BatchLayout.crc),
+            attributes: bytes.load(Int16.self, at: BatchLayout.attributes),
+            lastOffsetDelta: bytes.load(Int32.self, at: BatchLayout.lastOffsetDelta),
+            baseTimestamp: bytes.load(Int64.self, at: BatchLayout.baseTimestamp),
+            maxTimestamp: bytes.load(Int64.self, at: BatchLayout.maxTimestamp),
+            producerID: ProducerID(bytes.load(Int64.self, at: BatchLayout.producerID)),
+            producerEpoch: bytes.load(Int16.self, at: BatchLayout.producerEpoch),
+            baseSequence: bytes.load(Int32.self, at: BatchLayout.baseSequence),
+            recordCount: bytes.load(Int32.self, at: BatchLayout.recordCount))
     }
 
     /// A message of format 0 or 1: offset 8, size 4, CRC-32 4 (from the magic to the end), magic 1,

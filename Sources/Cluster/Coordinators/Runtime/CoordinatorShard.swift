@@ -106,8 +106,8 @@ public final class CoordinatorShard<Machine: CoordinatorMachine> {
         var output = Output()
         let items = machine.outbox.takeItems()
         var refused: KafkaError?
-        for (index, item) in items.enumerated() {
-            guard let error = take(item, machine, &log, now, &refused) else { continue }
+        for index in 0..<items.count {
+            guard let error = take(items[index], machine, &log, now, &refused) else { continue }
             sometimes(.coordinatorCannotAppend)
             machine.unload(.notCoordinator)
             lose(.notCoordinator, items[index...] + machine.outbox.takeItems(), &output)
