@@ -2,13 +2,14 @@ import BrokerCore
 import Dispatch
 import Foundation
 import KafkaProtocol
+import KafkaWire
 import Replication
 
 /// Runs the node's controller: one thread, one thing after another, and its timers.
 final class ControllerThread: @unchecked Sendable {
     // Sendable: `queue` and `stopping` are reached only with `condition` held; `controller` is used
     // on this thread alone.
-    private let condition = NSCondition()
+    private let condition = TimedCondition()
     private var queue: [@Sendable (NodeController) -> Void] = []
     private var stopping = false
     private let controller: NodeController
@@ -97,13 +98,8 @@ final class ControllerThread: @unchecked Sendable {
         defer { condition.unlock() }
         while queue.isEmpty {
             if stopping { return nil }
-            guard let deadline else {
-                condition.wait()
-                continue
-            }
-            let left = deadline - clock.monotonicMs
-            guard left > 0 else { return [] }
-            _ = condition.wait(until: Date(timeIntervalSinceNow: Double(min(left, 1000)) / 1000))
+            if let deadline, deadline <= clock.monotonicMs { return [] }
+            condition.wait(until: deadline?.saturatingProduct(1_000_000))
         }
         defer { queue.removeAll(keepingCapacity: true) }
         return queue
