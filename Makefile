@@ -19,7 +19,10 @@ STRICT := --scratch-path $(TESTS) -Xswiftc -warnings-as-errors \
     --explicit-target-dependency-import-check error $(LINES_ONLY) $(THRIFTY)
 # With Swift's libraries inside: the binary runs where there is no Swift, starts in half the time and needs less memory.
 # Debug builds and fuzzing look for overlapping accesses, releases do not (ADR 17).
-RELEASE := -c release --static-swift-stdlib -Xswiftc -enforce-exclusivity=unchecked $(LINES_ONLY)
+RELEASE = -c release --static-swift-stdlib -Xswiftc -enforce-exclusivity=unchecked $(LINES_ONLY) $(LAYOUT)
+# What nothing calls is left out, and what a node runs stands together (ADR 24).
+LAYOUT := -Xswiftc -Xfrontend -Xswiftc -function-sections -Xswiftc -use-ld=lld -Xlinker --no-export-dynamic \
+    -Xlinker --symbol-ordering-file=$(CURDIR)/packaging/link-order.txt -Xlinker --no-warn-symbol-ordering
 SWIFT_SOURCES = $(shell git ls-files 'Package.swift' 'Sources/*.swift' 'Tests/*.swift' \
     'Examples/*.swift' | grep -v /Generated/)
 MINUTES ?= 3
@@ -36,7 +39,7 @@ CLIENT_TESTS ?= -m "not slow" -n 3 --dist worksteal
 .DEFAULT_GOAL := build
 MAKEFLAGS += --no-print-directory
 .PHONY: build start cluster test test-swift test-clients verify format lint generate \
-    check-generated check-docs check-released bench chaos coverage docs simulate simulate-seeds \
+    check-generated check-docs check-released bench link-order chaos coverage docs simulate simulate-seeds \
     planted marks power-cuts fuzz fuzz-smoke soak install package package-test clean libraries \
     all-libraries clients programs build-tests tests-meanwhile seeds-meanwhile
 
@@ -125,6 +128,13 @@ bench: build all-libraries clients
 	scripts/install-packages gcc libc6-dev librdkafka-dev wrk
 	swift build $(RELEASE) --product imagescale
 	$(VENV)/bin/python bench/bench.py
+
+## link-order: find out anew which functions a node runs, and link them together (ADR 24)
+link-order: build clients
+	scripts/install-packages valgrind
+	$(VENV)/bin/python scripts/link-order
+	rm $(BINARY)
+	$(MAKE) build
 
 ## simulate: clusters under faults by seed, for so many minutes
 simulate: libraries
