@@ -180,14 +180,15 @@ actor ConsumerInstance {
         return try await consumer.committed(partitions ?? consumer.assignment)
     }
 
-    /// Each instance has a time of its own, for one record may wake thousands.
+    /// Each instance has a time of its own, for one record may wake thousands. All are late in
+    /// the interval: each commit holds up other clients of the node.
     private func commitSoon() {
         handled = read
         guard options.commitsAutomatically, committer == nil, !read.isEmpty else { return }
         let interval = settings.group?.commitInterval ?? .zero
         committer = Task {
             // It fails for an instance that has ended, and has committed at its end.
-            try? await Task.sleep(for: interval * Double.random(in: 0.5...1))
+            try? await Task.sleep(for: interval * Double.random(in: 0.8...1))
             committer = nil
             if !Task.isCancelled { await commitAutomatically(handled) }
         }
