@@ -249,7 +249,8 @@ let package = Package(
             "Broker", "BrokerCore",
             cluster + heap + deque + ["BrokerMetrics", "KafkaConnection", "KafkaSecurity"], core),
         target("Broker", "HTTPListening", listening, shell),
-        target("Broker", "MartletServer", server, shell),
+        .target(name: "CThreadCalls", path: "Sources/Broker/CThreadCalls"),
+        target("Broker", "MartletServer", server + ["CThreadCalls"], shell),
         target(
             "Simulation", "ClusterSimulator",
             cluster + ["BrokerCore", "ClientCore", "StreamsCore"] + heap, core),
@@ -301,7 +302,6 @@ let package = Package(
         target("Gateway", "MartletConsole", console + ["CConsolePage"], shell),
         target("Gateway", "SharedFetching", sharing, shell),
         target("Gateway", "RESTCore", rest, core),
-        .target(name: "CThreadCalls", path: "Sources/Gateway/CThreadCalls"),
         target("Gateway", "MartletGateway", gateway, shell),
         target("Gateway", "RegistryService", registry, shell),
         target("Gateway", "RegistryRequests", ["KafkaSecurity", "KafkaText"], shell),

@@ -177,11 +177,19 @@ final class TestNode {
 
     /// Delivers a frame, without its length prefix.
     func deliver(_ frame: [UInt8], on id: ConnectionID, loop: Int) {
-        var bytes = frame
-        var span = bytes.mutableSpan
-        var raw = span.mutableBytes
+        deliver([frame], on: id, loop: loop)
+    }
+
+    /// Delivers frames that came in one read.
+    func deliver(_ frames: [[UInt8]], on id: ConnectionID, loop: Int) {
         loops[loop].heard(from: id, now: clock.now)
-        loops[loop].received(&raw, on: id, now: clock.now)
+        for index in frames.indices {
+            var bytes = frames[index]
+            var span = bytes.mutableSpan
+            var raw = span.mutableBytes
+            loops[loop].received(
+                &raw, on: id, isFollowed: index < frames.count - 1, now: clock.now)
+        }
         settle()
     }
 

@@ -15,10 +15,10 @@ import Testing
         }
     }
 
-    /// Seed 127 kills a node in a round of the cleaner whose later logs grew while it cleaned the
+    /// Seed 2352 kills a node in a round of the cleaner whose later logs grew while it cleaned the
     /// earlier ones: recovery that takes their gaps for losses deletes what was acknowledged.
     @Test func aWorldFindsGapsThatAreTakenForLosses() {
-        let options = SimulationOptions(seed: 127, shape: .alone)
+        let options = SimulationOptions(seed: 2352, shape: .alone)
         #expect(Simulation.run(options).violations == [])
         #expect(Simulation.run(options, planted: .unexplainedGap).violations != [])
     }

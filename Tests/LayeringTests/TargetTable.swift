@@ -70,7 +70,7 @@ struct TargetRule {
                 "HeapModule", "DequeModule", "BrokerMetrics", "KafkaConnection", "KafkaSecurity",
             ])),
         "HTTPListening": shell(listening),
-        "MartletServer": shell(server.union(["HTTPListening"])),
+        "MartletServer": shell(server.union(["HTTPListening", "CThreadCalls"])),
         "ClusterSimulator": core(
             cluster.union(["BrokerCore", "ClientCore", "HeapModule", "StreamsCore"])),
         "HistoryChecker": core([]),

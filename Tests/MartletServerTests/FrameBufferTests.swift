@@ -23,7 +23,9 @@ import Testing
             let largest = Bool.random(using: &random) ? 6 : 40_000
             var piece = Array(rest.prefix(Int.random(in: 1...largest, using: &random)))
             rest = rest.dropFirst(piece.count)
-            try piece.withUnsafeMutableBytes { bytes in try buffer.add(bytes) { take($0.bytes) } }
+            try piece.withUnsafeMutableBytes { bytes in
+                try buffer.add(bytes) { frame, _ in take(frame.bytes) }
+            }
             try buffer.complete(
                 by: { room in
                     let more = rest.prefix(min(room.count, .random(in: 0...50_000, using: &random)))
@@ -31,7 +33,7 @@ import Testing
                     rest = rest.dropFirst(more.count)
                     readInPlace += more.count
                     return more.count
-                }, { take($0.bytes) })
+                }, { frame, _ in take(frame.bytes) })
         }
         return (frames, readInPlace)
     }
@@ -58,11 +60,26 @@ import Testing
         }
     }
 
+    @Test func aFrameKnowsWhetherMoreCameWithIt() throws {
+        var buffer = FrameBuffer(limit: 100)
+        var followed: [Bool] = []
+        let frame = framed([1, 2])
+        for var piece in [frame + frame, frame + frame.prefix(5), frame.suffix(1) + frame] {
+            try piece.withUnsafeMutableBytes { bytes in
+                try buffer.add(bytes) { _, isFollowed in
+                    followed.append(isFollowed)
+                    return true
+                }
+            }
+        }
+        #expect(followed == [true, false, true, true, false])
+    }
+
     @Test func aLengthAloneTakesNoMemory() throws {
         var buffer = FrameBuffer(limit: 1 << 30)
         var length: [UInt8] = [0x10, 0, 0, 0]
-        try length.withUnsafeMutableBytes { try buffer.add($0) { _ in true } }
-        try buffer.complete(by: { _ in 0 }, { _ in true })
+        try length.withUnsafeMutableBytes { try buffer.add($0) { _, _ in true } }
+        try buffer.complete(by: { _ in 0 }, { _, _ in true })
         let capacity = buffer.capacity
         #expect(capacity <= 16_384)
     }

@@ -7,9 +7,13 @@ extension BrokerLoop {
     ///
     /// `frame` is what follows the length prefix; handlers may patch record batches in it in place.
     /// Whatever cannot be understood closes that connection and disturbs nobody else.
+    ///
+    /// - Parameter isFollowed: the read that it came in has more bytes (`awaitsNextFrame`).
     public func received(
-        _ frame: inout MutableRawSpan, on connection: ConnectionID, now: ClockReading
+        _ frame: inout MutableRawSpan, on connection: ConnectionID, isFollowed: Bool = false,
+        now: ClockReading
     ) {
+        joinedWrites.isFollowed = false
         guard let client = connections[connection] else { return }
         if hasParked || charge != nil { worked(until: now.monotonicNs) }
         do {
@@ -20,6 +24,7 @@ extension BrokerLoop {
             var (api, context, bodyStart) = try admit(frame.bytes, client, now)
             if unfit(context) { return }
             if view.clientQuotas != nil { context.throttleMs = beginCharge(context) }
+            joinedWrites.isFollowed = isFollowed && api.key == .produce
             try api.handle(self, &frame, bodyStart, context)
         } catch {
             close(connection, error.reason)

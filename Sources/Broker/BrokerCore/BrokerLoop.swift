@@ -51,7 +51,8 @@ public final class BrokerLoop {
     /// and go.
     var traffic = Traffic()
     /// Requests that have begun to wait since the clock was read.
-    var parked: [UInt64] = []
+    var parked: [PendingRequest] = []
+    var joinedWrites = JoinedWrites()
     private var nextRequest: UInt64 = 1
     /// When a connection may have been idle for too long (monotonic, ns); `nil` without any.
     private var nextIdleCheck: Int64?
@@ -121,9 +122,11 @@ public final class BrokerLoop {
     /// Delayed requests may have become ready.
     public func woken(_ tickets: [WaitTicket], now: ClockReading) {
         worked(until: now.monotonicNs)
-        var seen: Set<UInt64> = []
-        for ticket in tickets where ticket.loop == index && seen.insert(ticket.request).inserted {
-            retry(ticket.request, now: now, expired: false)
+        // Each partition of a request names it.
+        var last: UInt64?
+        for request in tickets.lazy.filter({ $0.loop == self.index }).map(\.request).sorted() {
+            if request != last { retry(request, now: now, expired: false) }
+            last = request
         }
     }
 
@@ -201,11 +204,18 @@ public final class BrokerLoop {
 
     /// The same, in the room of `taken`, whose elements are dropped.
     public func takeEffects(into taken: inout [LoopEffect]) {
-        taken.removeAll(keepingCapacity: true)
+        writeJoined()
+        deadlines.prune { pending[$0] != nil || resumptions[$0] != nil }
+        while taken.popLast() != nil {}
         swap(&taken, &effects)
     }
 
     func emit(_ effect: LoopEffect) { effects.append(effect) }
+
+    /// Drops the answers to a client that the shell has not taken yet.
+    func withdrawAnswers(to connection: ConnectionID) {
+        effects.removeAll { if case .send(connection, _) = $0 { true } else { false } }
+    }
 
     // MARK: Answers
 
@@ -274,7 +284,7 @@ public final class BrokerLoop {
     /// Keeps `request` until it is answered, woken or due.
     func delay(_ request: PendingRequest, ticket: WaitTicket, deadline: Int64?) {
         pending[ticket.request] = request
-        if request.context.times.isTimed { parked.append(ticket.request) }
+        if request.context.times.isTimed { parked.append(request) }
         if let deadline { deadlines.add(ticket.request, at: deadline) }
     }
 
@@ -335,7 +345,7 @@ public struct LoopLimits: Sendable {
 }
 
 /// A request that waits for a partition, a timer, the controller or background work.
-struct PendingRequest {
+final class PendingRequest {
     enum Kind {
         case produce(PendingProduce)
         case fetch(PendingFetch)
@@ -346,4 +356,9 @@ struct PendingRequest {
     }
     var context: RequestContext
     let kind: Kind
+
+    init(context: RequestContext, kind: Kind) {
+        self.context = context
+        self.kind = kind
+    }
 }

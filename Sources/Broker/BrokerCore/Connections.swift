@@ -3,10 +3,11 @@ struct Connections {
     private var all: [ConnectionID: ConnectionCore] = [:]
     /// A request looks for its client several times.
     private var last: ConnectionCore?
+    /// How many there are of each kind, so that a report need not visit them.
+    private(set) var kinds: [LoopReport.ClientKind: Int] = [:]
 
     var count: Int { all.count }
     var ids: [ConnectionID] { Array(all.keys) }
-    var values: [ConnectionID: ConnectionCore].Values { all.values }
 
     subscript(id: ConnectionID) -> ConnectionCore? {
         mutating get {
@@ -17,10 +18,31 @@ struct Connections {
         }
     }
 
-    mutating func add(_ connection: ConnectionCore) { all[connection.id] = connection }
+    mutating func add(_ connection: ConnectionCore) {
+        all[connection.id] = connection
+        count(connection, by: 1)
+    }
 
     mutating func remove(_ id: ConnectionID) -> ConnectionCore? {
         if last?.id == id { last = nil }
-        return all.removeValue(forKey: id)
+        guard let connection = all.removeValue(forKey: id) else { return nil }
+        count(connection, by: -1)
+        return connection
+    }
+
+    /// Notes what a client says it is.
+    mutating func setSoftware(of id: ConnectionID, name: String, version: String) {
+        guard let connection = self[id] else { return }
+        count(connection, by: -1)
+        connection.software = (name, version)
+        count(connection, by: 1)
+    }
+
+    private mutating func count(_ connection: ConnectionCore, by difference: Int) {
+        let kind = LoopReport.ClientKind(
+            listener: connection.listener, software: connection.software?.name ?? "unknown",
+            version: connection.software?.version ?? "unknown")
+        let count = kinds[kind, default: 0] + difference
+        kinds[kind] = count > 0 ? count : nil
     }
 }

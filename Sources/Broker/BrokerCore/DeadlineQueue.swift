@@ -2,7 +2,8 @@ import HeapModule
 
 /// Requests by the instant at which they are due, equal instants in order of number.
 ///
-/// A request that was answered earlier stays until its instant and is then ignored by its owner.
+/// A request that was answered earlier stays until `prune` or its instant, and is then ignored by
+/// its owner.
 struct DeadlineQueue {
     private struct Entry: Comparable {
         var instant: Int64
@@ -12,12 +13,26 @@ struct DeadlineQueue {
         }
     }
     private var heap = Heap<Entry>()
+    /// So many entries are not worth pruning.
+    private static let leastPruned = 64
+    /// How many entries there may be before the next pruning.
+    private var room = leastPruned
+
+    var count: Int { heap.count }
 
     /// The earliest instant.
     var next: Int64? { heap.min?.instant }
 
     mutating func add(_ request: UInt64, at instant: Int64) {
         heap.insert(Entry(instant: instant, request: request))
+    }
+
+    /// Drops the requests that no longer wait, whenever the queue has doubled. Most are answered
+    /// long before their timeout: each would take memory until then, and then wake the loop.
+    mutating func prune(keeping isWaiting: (UInt64) -> Bool) {
+        guard heap.count > room else { return }
+        heap = Heap(heap.unordered.filter { isWaiting($0.request) })
+        room = Self.leastPruned + 2 * heap.count
     }
 
     /// Removes and returns a request that is due by `instant`.

@@ -6,6 +6,8 @@ import LogStorage
 import Replication
 
 /// What an event loop's core asks of its shell.
+///
+/// Large cases are indirect, so that those of each request are cheap to move.
 public enum LoopEffect {
     /// Send on this connection, in this order.
     case send(ConnectionID, OutgoingResponse)
@@ -16,30 +18,30 @@ public enum LoopEffect {
     /// Wake delayed requests, of this loop or of others.
     case wake([WaitTicket])
     /// Ask the node's controller thread; the answer comes back as `completed`.
-    case controller(ControllerJob)
+    indirect case controller(ControllerJob)
     /// Do slow work on a partition or directory; the answer comes back as `completed`.
-    case background(BackgroundJob)
+    indirect case background(BackgroundJob)
     /// Bring these records into memory off the loop; the ticket comes back as `warmed`.
     case warm([FileSlice], WaitTicket)
     /// Send this to another node; the outcome comes back as `peerAnswered`.
-    case peer(PeerRequest)
+    indirect case peer(PeerRequest)
     /// Ask the controller for another in-sync set.
-    case isr(IsrProposal)
+    indirect case isr(IsrProposal)
     /// The connection broke over which a broker sent its heartbeats.
     case brokerDisconnected(Int32, epoch: Int64)
     /// Answer a delayed request of another loop.
-    case complete(WaitTicket, any KafkaMessage)
+    indirect case complete(WaitTicket, any KafkaMessage)
     /// A coordinator's log did not take a write: load the coordinator anew.
     case reloadCoordinator(PartitionCell)
     /// A log directory answered with an error: serve no more from it.
-    case directoryFailed(path: String, FileError)
+    indirect case directoryFailed(path: String, FileError)
     /// Tell the operator.
-    case report(NodeEvent)
+    indirect case report(NodeEvent)
     /// Take in no more of this connection until `resumeReading` for the same reason.
     case pauseReading(ConnectionID, ReadingPause)
     case resumeReading(ConnectionID, ReadingPause)
     /// Look at what a client shows who logs in; the verdict comes back as `loginChecked`.
-    case checkLogin(ConnectionID, listener: String, LoginEvidence)
+    indirect case checkLogin(ConnectionID, listener: String, LoginEvidence)
     /// The client has logged in: its frames may be as large as others'.
     case loggedIn(ConnectionID)
     /// Requests of this connection that are not answered yet hold so many bytes.

@@ -4,9 +4,10 @@ public import KafkaSecurity
 import KafkaWire
 
 /// Names a client's connection on its event loop; never used twice.
-public struct ConnectionID: Hashable, Sendable {
+public struct ConnectionID: RawRepresentable, Hashable, Sendable {
     public var rawValue: UInt64
     public init(_ rawValue: UInt64) { self.rawValue = rawValue }
+    public init(rawValue: UInt64) { self.rawValue = rawValue }
 }
 
 /// What a handler knows of a request besides its body.

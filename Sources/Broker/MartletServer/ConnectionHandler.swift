@@ -38,6 +38,9 @@ final class ConnectionHandler: ChannelInboundHandler, ChannelOutboundHandler {
     private var requestBytes = 0
     private var answerBytes = 0
     private var usedSinceSweep = true
+    private var isAwaitingSweep = false
+    /// So much room for answers is not worth a sweep.
+    private static let keptJoined = 1024
     private var slices = SlicesInFlight()
     /// Frames are being handed out, and the buffer is not to be touched otherwise.
     private var isReading = false
@@ -99,23 +102,26 @@ final class ConnectionHandler: ChannelInboundHandler, ChannelOutboundHandler {
         do {
             try bytes.withUnsafeReadableBytes { raw throws(FrameBuffer.Fault) in
                 // Nobody looks at what was read once this returns, so it may be changed.
-                try buffer.add(UnsafeMutableRawBufferPointer(mutating: raw)) { take(&$0) }
+                try buffer.add(UnsafeMutableRawBufferPointer(mutating: raw)) { take(&$0, $1) }
             }
             // A read that has filled its buffer has left more behind.
             if let socket, bytes.writableBytes == 0, pauses.isEmpty, !isClosing {
-                try buffer.complete(by: socket.read) { take(&$0) }
+                try buffer.complete(by: socket.read) { take(&$0, $1) }
             }
         } catch {
+            // The requests before it are answered.
+            loop.drain()
             loop.log.connectionClosed(id, "malformed frame: \(error)")
             close()
         }
         isReading = false
         tellMemory()
+        if buffer.capacity > 0 { awaitSweep() }
     }
 
     /// Whether to go on.
-    private func take(_ frame: inout MutableRawSpan) -> Bool {
-        loop.received(&frame, on: self)
+    private func take(_ frame: inout MutableRawSpan, _ isFollowed: Bool) -> Bool {
+        loop.received(&frame, on: self, isFollowed: isFollowed)
         return !isClosing
     }
 
@@ -188,14 +194,23 @@ final class ConnectionHandler: ChannelInboundHandler, ChannelOutboundHandler {
         loop.holds(id, bytes)
     }
 
-    /// Gives back the buffer of a connection that has sent nothing since the last sweep.
+    /// Only connections with buffers are swept: thousands of others would hold up the loop.
+    private func awaitSweep() {
+        guard !isAwaitingSweep else { return }
+        isAwaitingSweep = true
+        loop.sweepLater(id)
+    }
+
+    /// Gives back the buffers of a connection that has sent nothing since the last sweep.
     func sweep() {
-        if !usedSinceSweep {
-            buffer.release()
-            joined = ByteBuffer()
-            tellMemory()
+        isAwaitingSweep = false
+        guard !usedSinceSweep else {
+            usedSinceSweep = false
+            return awaitSweep()
         }
-        usedSinceSweep = false
+        buffer.release()
+        joined = ByteBuffer()
+        tellMemory()
     }
 
     // MARK: Out
@@ -315,6 +330,7 @@ final class ConnectionHandler: ChannelInboundHandler, ChannelOutboundHandler {
     func flush() {
         guard hasUnflushed, let context else { return }
         hasUnflushed = false
+        if joined.capacity > Self.keptJoined { awaitSweep() }
         if let socket, queued == 0 {
             joined.readWithUnsafeReadableBytes { $0.isEmpty ? 0 : socket.write($0) }
             guard joined.readableBytes > 0 else { return }

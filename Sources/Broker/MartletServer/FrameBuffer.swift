@@ -25,23 +25,24 @@ struct FrameBuffer: ~Copyable {
         case badLength(Int32, limit: Int)
     }
 
-    /// Hands every frame that `bytes` have or complete to `body`, which may change it in place and
-    /// returns whether to go on.
-    mutating func add(
-        _ bytes: UnsafeMutableRawBufferPointer, _ body: (inout MutableRawSpan) -> Bool
-    ) throws(Fault) {
+    /// Takes a frame, which it may change in place, and whether more bytes came with it; returns
+    /// whether to go on.
+    typealias Taker = (inout MutableRawSpan, _ isFollowed: Bool) -> Bool
+
+    /// Hands every frame that `bytes` have or complete to `body`.
+    mutating func add(_ bytes: UnsafeMutableRawBufferPointer, _ body: Taker) throws(Fault) {
         var rest = bytes
         while !rest.isEmpty {
             if used == 0, rest.count >= 4, case let size = try size(of: rest), size <= rest.count {
                 var frame = UnsafeMutableRawBufferPointer(rebasing: rest[4..<size]).mutableBytes
-                guard body(&frame) else { return }
+                guard body(&frame, size < rest.count) else { return }
                 rest = UnsafeMutableRawBufferPointer(rebasing: rest[size...])
                 continue
             }
             let count = min(rest.count, try missing)
             reserve(count)
             room(count).copyMemory(from: UnsafeRawBufferPointer(rebasing: rest[..<count]))
-            guard try took(count, body) else { return }
+            guard try took(count, isFollowed: count < rest.count, body) else { return }
             rest = UnsafeMutableRawBufferPointer(rebasing: rest[count...])
         }
     }
@@ -49,11 +50,11 @@ struct FrameBuffer: ~Copyable {
     /// Has `read` put more of a large frame where it belongs, which saves a copy; it says how many
     /// bytes it had. Only room that is there already is used.
     mutating func complete(
-        by read: (UnsafeMutableRawBufferPointer) -> Int, _ body: (inout MutableRawSpan) -> Bool
+        by read: (UnsafeMutableRawBufferPointer) -> Int, _ body: Taker
     ) throws(Fault) {
         let count = min(try missing, memory.count - used)
         guard count >= Self.leastRead else { return }
-        _ = try took(read(room(count)), body)
+        _ = try took(read(room(count)), isFollowed: false, body)
     }
 
     /// Bytes of the frame that `bytes` begin with, its length included.
@@ -74,12 +75,12 @@ struct FrameBuffer: ~Copyable {
 
     /// Notes bytes that were put into `room`; whether to go on.
     private mutating func took(
-        _ count: Int, _ body: (inout MutableRawSpan) -> Bool
+        _ count: Int, isFollowed: Bool, _ body: Taker
     ) throws(Fault) -> Bool {
         used += count
         guard try missing == 0 else { return true }
         var frame = UnsafeMutableRawBufferPointer(rebasing: memory[4..<used]).mutableBytes
-        let goesOn = body(&frame)
+        let goesOn = body(&frame, isFollowed)
         used = 0
         if memory.count > Self.keptBytes { release() }
         return goesOn

@@ -1,4 +1,5 @@
 import BrokerCore
+import CThreadCalls
 import KafkaProtocol
 import KafkaSecurity
 import KafkaWire
@@ -18,6 +19,7 @@ final class LoopShell: @unchecked Sendable {
     private let clock: Clock
     private var handlers: [ConnectionID: ConnectionHandler] = [:]
     private var unflushed: [ConnectionHandler] = []
+    private var unswept: [ConnectionID] = []
     private var timer: Scheduled<Void>?
     private var timerInstant = Int64.max
     private var isDraining = false
@@ -28,6 +30,8 @@ final class LoopShell: @unchecked Sendable {
     private var isArrivalFresh = false
     private var isWatchingSlices = false
     private let peers: PeerShell
+    /// A thread that wakes takes the core from one with longer slices than its own (ADR 22).
+    private static let sliceNs: UInt64 = 100_000
 
     init(
         core: BrokerLoop, eventLoop: any EventLoop, node: NodeShell, clock: Clock,
@@ -45,6 +49,8 @@ final class LoopShell: @unchecked Sendable {
             core.peerAnswered(id, outcome, now: clock.now)
             drain()
         }
+        // Where the system does not grant it, the thread is one like the others.
+        eventLoop.execute { _ = mt_schedule_thread(0, Self.sliceNs) }
     }
 
     // MARK: Events of connections
@@ -79,12 +85,12 @@ final class LoopShell: @unchecked Sendable {
         core.heard(from: handler.id, now: arrival)
     }
 
-    func received(_ frame: inout MutableRawSpan, on handler: ConnectionHandler) {
+    func received(_ frame: inout MutableRawSpan, on handler: ConnectionHandler, isFollowed: Bool) {
         // What comes in one read comes at one time, as far as records' timestamps go.
         if !isArrivalFresh, core.wantsInstant { arrival.monotonicNs = clock.monotonicNs }
         isArrivalFresh = false
-        core.received(&frame, on: handler.id, now: arrival)
-        carryOut()
+        core.received(&frame, on: handler.id, isFollowed: isFollowed, now: arrival)
+        if !core.awaitsNextFrame { carryOut() }
     }
 
     // MARK: Events of others
@@ -123,10 +129,15 @@ final class LoopShell: @unchecked Sendable {
         }
     }
 
+    /// The connection has buffers that the next `sweep` is to look at.
+    func sweepLater(_ connection: ConnectionID) { unswept.append(connection) }
+
     /// Gives back what connections keep that are not used; from any thread.
     func sweep() {
         execute { [self] in
-            for handler in handlers.values { handler.sweep() }
+            let due = unswept
+            unswept = []
+            for id in due { handlers[id]?.sweep() }
         }
     }
 

@@ -18,7 +18,7 @@ extension Gateway {
         for group in [listener.group, .singleton] {
             for loop in group.makeIterator() {
                 loop.execute { [log = api.log] in
-                    let error = mt_give_way(Self.niceness, Self.sliceNs)
+                    let error = mt_schedule_thread(Self.niceness, Self.sliceNs)
                     guard error != 0 else { return }
                     let failure = IOError(errnoCode: error, reason: "sched_setattr")
                     log.warning("a thread of the gateway keeps its priority: \(failure)")

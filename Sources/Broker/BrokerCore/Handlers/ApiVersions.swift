@@ -17,9 +17,9 @@ extension BrokerLoop {
                     ApiVersionsResponse(errorCode: KafkaError.invalidRequest.rawValue),
                     to: context)
             }
-            connections[context.connection]?.software = (
-                request.clientSoftwareName, request.clientSoftwareVersion
-            )
+            connections.setSoftware(
+                of: context.connection, name: request.clientSoftwareName,
+                version: request.clientSoftwareVersion)
         }
         if let error = misrouted(request, context) {
             return answer(ApiVersionsResponse(errorCode: error.rawValue), to: context)

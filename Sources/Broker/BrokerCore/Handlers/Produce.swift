@@ -114,10 +114,15 @@ extension BrokerLoop {
                 "\(replica.inSyncCount) replicas of \(cell.topicPartition) are in sync, "
                     + "\(replica.leastInSync) are asked for")
         }
+        // An answer that waits for the sync waits for the write, too.
+        let awaitsSync = acks == -1 && view.settings.durability == .flushed
         do {
             let info = try replica.log.append(
                 &batches, origin: .client, leaderEpoch: epoch, now: context.now.wallMs,
-                check: check)
+                check: check, mayDeferWrite: awaitsSync || joinedWrites.isOpen)
+            if !awaitsSync, replica.log.hasDeferredWrite {
+                joinedWrites.add(cell, of: context.connection)
+            }
             countProduced(info, bytes: range.count, in: cell)
             let wakes = replica.appended(durability: view.settings.durability)
             if !wakes.isEmpty { emit(.wake(wakes)) }

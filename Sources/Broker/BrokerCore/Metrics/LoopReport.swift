@@ -46,11 +46,9 @@ extension BrokerLoop {
     public func worked(until now: Int64) {
         meter.read(now: now)
         if charge != nil { endCharge(now) }
-        guard !parked.isEmpty else { return }
-        for request in parked where pending[request]?.context.times.parked == 0 {
-            pending[request]?.context.times.parked = now
+        while let request = parked.popLast() {
+            if request.context.times.parked == 0 { request.context.times.parked = now }
         }
-        parked.removeAll(keepingCapacity: true)
     }
 
     /// Sockets have taken the answers that were handed to them.
@@ -67,12 +65,7 @@ extension BrokerLoop {
         report.fetchSessions = sessions.count
         report.evictedFetchSessions = sessions.evictions
         report.replicaLag = fetchers.values.map(\.lag).max() ?? 0
-        for connection in connections.values {
-            let kind = LoopReport.ClientKind(
-                listener: connection.listener, software: connection.software?.name ?? "unknown",
-                version: connection.software?.version ?? "unknown")
-            report.connections[kind, default: 0] += 1
-        }
+        report.connections = connections.kinds
         for request in pending.values {
             switch request.kind {
             case .produce: report.delayedProduces += 1

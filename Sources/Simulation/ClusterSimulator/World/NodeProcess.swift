@@ -186,7 +186,9 @@ final class NodeProcess {
         var span = bytes.mutableSpan
         // Bytes have no padding.
         var raw = unsafe span.mutableBytes
-        loops[connection.loop].received(&raw, on: connection.id, now: node.now)
+        // Any frame may have come with the first bytes of the next.
+        loops[connection.loop].received(
+            &raw, on: connection.id, isFollowed: frame.count.isMultiple(of: 2), now: node.now)
         settle(connection.loop)
     }
 

@@ -17,6 +17,7 @@ private struct AppendRules {
     var origin: AppendOrigin
     var check: TransactionCheck
     var transactionVersion: Int16
+    var mayDeferWrite: Bool
     /// `nil` when the records have been checked, or are a coordinator's.
     var records: RecordCheck?
 }
@@ -33,15 +34,18 @@ extension PartitionLog {
     ///   - now: milliseconds since the epoch.
     ///   - check: what transactional records have to show.
     ///   - transactionVersion: of the coordinator that writes markers (KIP-890).
+    ///   - mayDeferWrite: small batches may stay in memory until `writeDeferred`, a read, a flush
+    ///     or another write: the end of the process loses them before that.
     public func append(
         _ batches: inout MutableRawSpan, origin: AppendOrigin, leaderEpoch: LeaderEpoch,
-        now: Int64, check: TransactionCheck = .none, transactionVersion: Int16 = 0
+        now: Int64, check: TransactionCheck = .none, transactionVersion: Int16 = 0,
+        mayDeferWrite: Bool = false
     ) throws(AppendError) -> AppendInfo {
         if let failure { throw .io(failure) }
         self.now = now
         var rules = AppendRules(
             config: appendConfig, origin: origin, check: check,
-            transactionVersion: transactionVersion,
+            transactionVersion: transactionVersion, mayDeferWrite: mayDeferWrite,
             records: origin == .client ? RecordCheck(config: appendConfig, now: now) : nil)
         if let records = rules.records, let compression = appendConfig.compressionType,
             var rewritten = try BatchRewriting(records, as: compression).rewritten(batches.bytes)
@@ -54,6 +58,12 @@ extension PartitionLog {
         }
         return try appendInPlace(&batches, leaderEpoch, now, rules)
     }
+
+    /// Whether batches were appended that the file does not have yet.
+    public var hasDeferredWrite: Bool { active.hasUnwritten }
+
+    /// Writes those. After a failure they still count as appended.
+    public func writeDeferred() throws(FileError) { try active.writeDeferred() }
 
     private func appendInPlace(
         _ batches: inout MutableRawSpan, _ leaderEpoch: LeaderEpoch, _ now: Int64,
@@ -81,7 +91,8 @@ extension PartitionLog {
         var info = AppendInfo(
             baseOffset: baseOffset, lastOffset: staged.nextOffset + -1,
             logAppendTime: config.timestampType == .logAppendTime ? now : -1)
-        info.rolled = try write(batches.bytes, from: baseOffset, staged, now)
+        info.rolled = try write(
+            batches.bytes, from: baseOffset, staged, now, mayDefer: rules.mayDeferWrite)
         if epochs.assign(leaderEpoch, at: baseOffset) { unsynced.epochs = true }
         return info
     }
@@ -227,7 +238,8 @@ extension PartitionLog {
     /// Writes checked batches and takes over what they change. Whether a segment was begun for
     /// them.
     private func write(
-        _ bytes: RawSpan, from first: Offset, _ staged: borrowing StagedAppend, _ now: Int64
+        _ bytes: RawSpan, from first: Offset, _ staged: borrowing StagedAppend, _ now: Int64,
+        mayDefer: Bool = false
     ) throws(AppendError) -> Bool {
         let nextOffset = staged.nextOffset
         let segmentBase = baseOfSegment(from: first, to: nextOffset + -1)
@@ -240,7 +252,7 @@ extension PartitionLog {
         do throws(FileError) {
             let rolled = try rollIfNeeded(
                 bytes.byteCount, at: segmentBase, nextOffset + -1, staged.maxTimestamp, now)
-            try active.append(bytes, isIntact: &isIntact)
+            try active.append(bytes, mayDefer: mayDefer, isIntact: &isIntact)
             isIntact = false
             logEndOffset = nextOffset
             appendedBytes += bytes.byteCount

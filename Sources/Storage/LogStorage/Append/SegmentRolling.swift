@@ -39,6 +39,7 @@ extension PartitionLog {
         precondition(
             baseOffset > active.baseOffset || active.size > 0, "a segment of that name exists")
         if active.size > 0 {
+            try active.writeDeferred()
             try active.finishIndexes()
             try writeSnapshot(at: logEndOffset)
         }

@@ -13,7 +13,7 @@ final class LogSegment {
     private(set) var directory: String
     private(set) var state: SegmentFileName.State
     let fileSystem: any FileSystem
-    /// Bytes of the `.log` file.
+    /// Bytes of its batches: of the `.log` file, and `unwritten`.
     private(set) var size: Int
     /// `index.interval.bytes` at the time of opening.
     let indexIntervalBytes: Int
@@ -25,6 +25,10 @@ final class LogSegment {
     private(set) var isChanged = false
     private var bytesSinceIndexEntry = 0
     private var log: (any StorageFile)?
+    /// The last batches, whose write was deferred (ADR 23).
+    private var unwritten: [UInt8] = []
+    /// Most bytes of those: to copy more would cost more than the calls that it saves.
+    static let mostUnwritten = 16_384
     private var indexes: Indexes?
     /// What lookups may wait for.
     var access = ReadAccess.any { didSet { setIndexAccess() } }
@@ -88,8 +92,24 @@ final class LogSegment {
         return directory + "/" + name.text
     }
 
-    /// The `.log` file, opened.
+    /// The `.log` file, opened and with all batches.
     func file() throws(FileError) -> any StorageFile {
+        if hasUnwritten { try writeDeferred() }
+        return try openFile()
+    }
+
+    var hasUnwritten: Bool { !unwritten.isEmpty }
+
+    /// After a failure the next call writes the same bytes to the same place.
+    func writeDeferred() throws(FileError) {
+        guard hasUnwritten else { return }
+        let (file, position, bytes) = (try openFile(), size - unwritten.count, unwritten)
+        // Bytes have no padding.
+        try unsafe file.write(bytes.span.bytes, at: position)
+        unwritten = []
+    }
+
+    private func openFile() throws(FileError) -> any StorageFile {
         if let log { return log }
         let file = try fileSystem.open(path(.log), .readWrite)
         log = file
@@ -286,21 +306,19 @@ final class LogSegment {
 
     /// Writes batches at the end, and indexes them. When the write fails the file is cut back to
     /// what it was; `isIntact` tells whether that worked.
-    func append(_ bytes: RawSpan, isIntact: inout Bool) throws(FileError) {
-        let file = try file()
+    ///
+    /// - Parameter mayDefer: small batches may stay in memory until the file is next used.
+    func append(
+        _ bytes: RawSpan, mayDefer: Bool = false, isIntact: inout Bool
+    ) throws(FileError) {
         let indexes = try loadedIndexes()
         _ = try maxTimestamp()
         try makeIndexRoom(indexes)
         let start = size
-        do throws(FileError) {
-            try file.write(bytes, at: start)
-        } catch {
-            do throws(FileError) {
-                try file.truncate(to: start)
-            } catch {
-                isIntact = false
-            }
-            throw error
+        if mayDefer, unwritten.count + bytes.byteCount <= Self.mostUnwritten {
+            unsafe bytes.withUnsafeBytes { unsafe unwritten.append(contentsOf: $0) }
+        } else {
+            try write(bytes, isIntact: &isIntact)
         }
         size = start + bytes.byteCount
         isChanged = true
@@ -316,6 +334,20 @@ final class LogSegment {
                 throw error
             }
             position += header.sizeInBytes
+        }
+    }
+
+    private func write(_ bytes: RawSpan, isIntact: inout Bool) throws(FileError) {
+        let file = try file()
+        do throws(FileError) {
+            try file.write(bytes, at: size)
+        } catch {
+            do throws(FileError) {
+                try file.truncate(to: size)
+            } catch {
+                isIntact = false
+            }
+            throw error
         }
     }
 

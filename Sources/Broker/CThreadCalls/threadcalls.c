@@ -19,7 +19,7 @@ struct scheduling {
     uint64_t period;
 };
 
-int mt_give_way(int steps, uint64_t slice_ns) {
+int mt_schedule_thread(int steps, uint64_t slice_ns) {
     if (sched_getscheduler(0) != SCHED_OTHER) return 0;
     // The system takes what is beyond 19 for 19.
     struct scheduling wanted = {

@@ -8,6 +8,6 @@
 // Makes the calling thread nicer than its process by `steps`, and asks for time slices of `slice_ns`
 // (Linux 6.12 and later). A thread under another policy than the normal one stays as it is.
 // Returns 0, or the system's error.
-int mt_give_way(int steps, uint64_t slice_ns);
+int mt_schedule_thread(int steps, uint64_t slice_ns);
 
 #endif

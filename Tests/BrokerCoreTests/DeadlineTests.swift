@@ -1,0 +1,22 @@
+import KafkaProtocol
+import Testing
+
+@testable import BrokerCore
+
+/// Timeouts of requests that wait.
+@Suite struct DeadlineTests {
+    @Test func thoseOfAnsweredRequestsAreForgottenAndOthersStay() throws {
+        let node = try TestNode()
+        let (writer, reader) = (node.connect(), node.connect())
+        try writer.createTopic("words", partitions: 2)
+        try reader.send(TestClient.fetchRequest("words", partition: 1, maxWaitMs: 500), version: 12)
+        for _ in 0..<500 {
+            try writer.produce(["word"], to: "words")
+            #expect(node.loops[0].deadlines.count < 100)
+        }
+        node.advance(ms: 499)
+        #expect(try reader.receive(FetchResponse.self, version: 12) == nil)
+        node.advance(ms: 1)
+        #expect(try reader.receive(FetchResponse.self, version: 12) != nil)
+    }
+}

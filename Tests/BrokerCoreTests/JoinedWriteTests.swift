@@ -1,0 +1,81 @@
+import KafkaProtocol
+import KafkaRecords
+import KafkaWire
+import LogStorage
+import Testing
+
+@testable import BrokerCore
+
+/// Small produce requests share a write, and none is answered before it.
+@Suite struct JoinedWriteTests {
+    private let node: TestNode
+    private let client: TestClient
+
+    init() throws {
+        node = try TestNode(directories: ["/a", "/b"])
+        client = node.connect()
+        try client.createTopic("words")
+        try client.produce(["old"], to: "words")
+        node.holdsFlushes = true
+    }
+
+    private func frame(
+        _ value: String, acks: Int16, _ options: RecordBatchBuilder.Options = .init()
+    ) throws -> [UInt8] {
+        let batch = try TestRecords.batch([value], options)
+        return try TestClient.frame(
+            TestClient.produceRequest(batch, to: "words", acks: acks), version: 12, correlation: 1)
+    }
+
+    private func failWrites(after count: Int) throws {
+        let cell = try #require(node.view.topic(named: "words")?[0])
+        node.fileSystem.fail(
+            .init(
+                after: count, operation: "write", suffix: ".log",
+                prefix: cell.logDirectory + "/words-0", isPermanent: true))
+    }
+
+    private func answeredOffsets() throws -> [Int64] {
+        var offsets: [Int64] = []
+        while let answer = try client.receive(ProduceResponse.self, version: 12) {
+            offsets.append(answer.message.responses[0].partitionResponses[0].baseOffset)
+        }
+        return offsets
+    }
+
+    private func textsAfterKill() throws -> [String?] {
+        try node.restartedAfterKill().connect().fetch("words").map(\.text)
+    }
+
+    @Test func requestsOfOneRead() throws {
+        try failWrites(after: 1)
+        node.deliver(try ["a", "b", "c"].map { try frame($0, acks: 1) }, on: client.id, loop: 0)
+        #expect(try answeredOffsets() == [1, 2, 3])
+        #expect(try textsAfterKill() == ["old", "a", "b", "c"])
+    }
+
+    @Test func requestsOfOneSync() throws {
+        try failWrites(after: 1)
+        for value in ["a", "b", "c"] { client.send(raw: try frame(value, acks: -1)) }
+        #expect(try answeredOffsets().isEmpty)
+        node.flush()
+        #expect(try answeredOffsets() == [1, 2, 3])
+        #expect(try textsAfterKill() == ["old", "a", "b", "c"])
+    }
+
+    @Test func nothingIsAcknowledgedOfAWriteThatFails() throws {
+        try failWrites(after: 0)
+        node.deliver(try ["a", "b"].map { try frame($0, acks: 1) }, on: client.id, loop: 0)
+        #expect(try answeredOffsets().isEmpty)
+        #expect(client.closeReason?.hasPrefix("the log directory failed") == true)
+    }
+
+    @Test func aRetryThatWaitsForNoSyncHasItsOriginalWritten() throws {
+        var options = RecordBatchBuilder.Options()
+        (options.producerID, options.producerEpoch, options.baseSequence) = (ProducerID(7), 0, 0)
+        node.connect().send(raw: try frame("a", acks: -1, options))
+        client.send(raw: try frame("a", acks: 1, options))
+        #expect(try answeredOffsets() == [1])
+        #expect(try textsAfterKill() == ["old", "a"])
+    }
+}

@@ -1,0 +1,102 @@
+import KafkaRecords
+import KafkaWire
+import Testing
+
+@testable import LogStorage
+
+/// Small batches may stay in memory, but nothing that uses the file finds it without them.
+@Suite struct DeferredWriteTests {
+    private let files: MemoryFileSystem
+    private let log: PartitionLog
+
+    init() throws {
+        files = try TestLog.fileSystem()
+        var config = TestLog.config
+        config.segmentBytes = 4 * LogSegment.mostUnwritten
+        log = try TestLog.open(files, config)
+    }
+
+    private func appendDeferred(_ value: String) throws {
+        var bytes = try testBatch([TestRecord(nil, value)])
+        var span = bytes.mutableSpan
+        // Bytes have no padding.
+        var raw = unsafe span.mutableBytes
+        _ = try log.append(
+            &raw, origin: .client, leaderEpoch: LeaderEpoch(1), now: 1000, mayDeferWrite: true)
+    }
+
+    private func values(of log: PartitionLog) throws -> [String?] {
+        try log.allRecords().map { TestRecord($0).value }
+    }
+
+    private func valuesAfterKill() throws -> [String?] {
+        try values(of: TestLog.open(files.afterKill(), log.config))
+    }
+
+    @Test func severalBatchesGetOneWrite() throws {
+        files.fail(.init(after: 1, operation: "write", suffix: ".log", isPermanent: true))
+        for value in ["a", "b", "c"] { try appendDeferred(value) }
+        #expect(log.logEndOffset == Offset(3) && log.hasDeferredWrite)
+        #expect(try valuesAfterKill().isEmpty)
+        try log.writeDeferred()
+        #expect(!log.hasDeferredWrite)
+        #expect(try valuesAfterKill() == ["a", "b", "c"])
+    }
+
+    @Test func aReadFindsThem() throws {
+        try appendDeferred("a")
+        #expect(try values(of: log) == ["a"])
+    }
+
+    @Test func aFlushMakesThemDurable() throws {
+        try appendDeferred("a")
+        log.closeIdleFiles()
+        try log.flush()
+        #expect(try values(of: TestLog.open(files.afterPowerCut(), log.config)) == ["a"])
+    }
+
+    @Test func aLaterWriteComesBehindThem() throws {
+        try appendDeferred("a")
+        try log.append(testBatch([TestRecord(nil, "b")]))
+        #expect(try valuesAfterKill() == ["a", "b"])
+    }
+
+    @Test func aNewSegmentLeavesNoGap() throws {
+        try appendDeferred("a")
+        log.config.segmentBytes = 100
+        try log.append(testBatch([TestRecord(nil, "b")]))
+        #expect(log.segmentCount == 2)
+        #expect(try valuesAfterKill() == ["a", "b"])
+    }
+
+    @Test func aTruncationCutsThem() throws {
+        for value in ["a", "b"] { try appendDeferred(value) }
+        try log.truncate(to: Offset(1))
+        try log.append(testBatch([TestRecord(nil, "c")]))
+        #expect(try valuesAfterKill() == ["a", "c"])
+    }
+
+    @Test(arguments: [0, 1]) func onlySoManyBytesStayInMemory(beyond: Int) throws {
+        let sample = String(repeating: "x", count: LogSegment.mostUnwritten)
+        let overhead = try testBatch([TestRecord(nil, sample)]).count - sample.count
+        try appendDeferred(String(sample.dropFirst(overhead - beyond)))
+        #expect(log.sizeInBytes == LogSegment.mostUnwritten + beyond)
+        #expect(log.hasDeferredWrite == (beyond == 0))
+    }
+
+    @Test func aWriteThatFailedHalfWayIsRepeated() throws {
+        for value in ["a", "b"] { try appendDeferred(value) }
+        files.fail(.init(operation: "write", suffix: ".log", partialBytes: 80))
+        #expect(throws: FileError.self) { try log.writeDeferred() }
+        #expect(try valuesAfterKill() == ["a"])
+        try log.append(testBatch([TestRecord(nil, "c")]))
+        #expect(try valuesAfterKill() == ["a", "b", "c"])
+    }
+
+    @Test func aFailedWriteFailsTheFlush() throws {
+        try appendDeferred("a")
+        files.fail(.init(operation: "write", suffix: ".log"))
+        #expect(throws: LogError.self) { try log.flush() }
+        #expect(log.flushedOffset == .zero && log.failure != nil)
+    }
+}
