@@ -266,7 +266,7 @@ def idle(folder):
 
 
 def cold_reader(folder):
-    for line in quiet.cold_reader(folder, LOAD, load, GB, ROUNDS):
+    for line in quiet.cold_reader(folder, LOAD, LEAST, load, GB, ROUNDS):
         row(*line)
 
 

@@ -5,12 +5,14 @@ that what else the machine does falls on all of them.
 PEER_BOOTSTRAP=host:port and PEER_PID=number name another broker on this machine to measure, too.
 """
 
+import contextlib
 import dataclasses
 import os
 import pathlib
 import shutil
 import subprocess
 import tomllib
+from collections.abc import Iterator
 
 import wire
 from martlet_server import Server, cpu_seconds, free_port, wait_for
@@ -60,22 +62,36 @@ def make_topics(bootstrap, names, partitions):
             acknowledged(port, name, partition)
 
 
+@contextlib.contextmanager
+def least_server(
+        program: pathlib.Path, folder: pathlib.Path, files: int = 1, synced: bool = False) -> Iterator[tuple[int, int]]:
+    """Its port and its process."""
+    folder.mkdir()
+    port = free_port()
+    process = subprocess.Popen([program, str(port), folder, str(files), str(int(synced))])
+    try:
+        wait_for(lambda: can_connect(port), "least server")
+        yield port, process.pid
+    finally:
+        process.kill()
+        process.wait()
+        shutil.rmtree(folder)
+
+
 def measure(folder, least, load, workload, rounds):
     """The figures of each server by name, in the order of the rounds."""
-    files = folder / "files"
-    files.mkdir()
     server = Server(
         folder / "node", **{"martlet.durability": "flushed" if workload.synced else "replicated"})
     server.start()
-    port = free_port()
-    floor = subprocess.Popen(
-        [least, str(port), files, str(workload.topics * workload.partitions), str(int(workload.synced))])
-    try:
-        wait_for(lambda: can_connect(port), "least server")
+    with contextlib.ExitStack() as stack:
+        stack.callback(shutil.rmtree, server.folder)
+        stack.callback(server.stop)
+        floor = stack.enter_context(
+            least_server(least, folder / "files", workload.topics * workload.partitions, workload.synced))
         # A peer has those of earlier workloads.
-        topics = workload.names(f"load-{os.getpid()}-{port}")
+        topics = workload.names(f"load-{os.getpid()}-{server.port}")
         make_topics(server.bootstrap, topics, workload.partitions)
-        servers = {"least": (port, floor.pid), "node": (server.port, server.process.pid)}
+        servers = {"least": floor, "node": (server.port, server.process.pid)}
         if "PEER_BOOTSTRAP" in os.environ:
             make_topics(os.environ["PEER_BOOTSTRAP"], topics, workload.partitions)
             peer = int(os.environ["PEER_BOOTSTRAP"].rsplit(":", 1)[1])
@@ -87,12 +103,6 @@ def measure(folder, least, load, workload, rounds):
                 if turn:  # The first warms up.
                     figures[name].append(figure)
         return figures
-    finally:
-        floor.kill()
-        floor.wait()
-        server.stop()
-        shutil.rmtree(files)
-        shutil.rmtree(server.folder)
 
 
 def can_connect(port):

@@ -10,10 +10,12 @@ from collections.abc import Callable, Iterator
 import wire
 from confluent_kafka import Producer
 from confluent_kafka.admin import AdminClient, AlterConfigOpType, ConfigEntry, ConfigResource
+from floors import least_server
 from martlet_server import Server
 from topics import acknowledged, create
 
 PARTITIONS, SIZE, RATE = 1000, 1024, 1000
+FRAME = wire.produce("new", 0, wire.record_batch([bytes(100)]))
 
 
 def running_ns(pid: int) -> int:
@@ -55,8 +57,11 @@ def start(folder: pathlib.Path, load: Callable, **settings: object) -> tuple[Ser
     create(server.bootstrap, ["old"], 4)
     create(server.bootstrap, ["new"], 1)
     acknowledged(server.port, "new", 0)
-    frame = wire.produce("new", 0, wire.record_batch([bytes(100)]))
-    return server, lambda: load("roundtrip", server.port, RATE, RATE, input=frame)[1]
+    return server, slowest_at(server.port, load)
+
+
+def slowest_at(port: int, load: Callable) -> Callable[[], float]:
+    return lambda: load("roundtrip", port, RATE, RATE, input=FRAME)[1]
 
 
 def meanwhile(slowest: Callable[[], float], has_ended: Callable[[], bool]) -> float:
@@ -74,21 +79,31 @@ def compared(beside: list[float], alone: list[float], when: str = "meanwhile", g
 
 
 def cold_reader(
-        folder: pathlib.Path, program: pathlib.Path, load: Callable, gigabytes: float, rounds: int) -> Iterator[tuple]:
-    """The same for a client of new records, alone and while another reads from the disk."""
+        folder: pathlib.Path, program: pathlib.Path, least: pathlib.Path, load: Callable, gigabytes: float,
+        rounds: int) -> Iterator[tuple]:
+    """The p99 of a client of new records, alone and while another reads from the disk.
+
+    Its floor is that of the least server in C meanwhile, which has no part in the reading.
+    """
     server, slowest = start(folder / "cold", load)
     count = int(gigabytes * 1e9 / SIZE)
     load("produce", server.bootstrap, "old", 4, count, SIZE, 1)
-    alone, beside, rates = [], [], []
-    for _ in range(rounds):
+    rates = []
+
+    def turn(slowest: Callable[[], float]) -> tuple[float, float]:
         evict(server.folder / "data")
-        alone.append(statistics.median(slowest() for _ in range(3)))
+        alone = statistics.median(slowest() for _ in range(3))
         reader = subprocess.Popen([program, "consume", server.bootstrap, "old", "4", str(count)], stdout=subprocess.PIPE)
-        beside.append(meanwhile(slowest, lambda reader=reader: reader.poll() is not None))
+        beside = meanwhile(slowest, lambda: reader.poll() is not None)
         rates.append(gigabytes * 1000 / float(reader.communicate()[0]))
+        return beside, alone
+
+    with least_server(least, folder / "bystander") as (port, _):
+        node, floor = zip(*((turn(slowest), turn(slowest_at(port, load))) for _ in range(rounds)), strict=True)
     server.stop()
     yield f"a reader of {gigabytes:g} GB from disk", "MB/s", "", rates
-    yield from compared(beside, alone)
+    yield from compared(*zip(*node, strict=True))
+    yield from compared(*zip(*floor, strict=True), "to the least server in C meanwhile")
 
 
 def compaction(folder: pathlib.Path, load: Callable, gigabytes: float) -> Iterator[tuple]:
