@@ -71,6 +71,18 @@ def test_lines_pass_from_file_to_file(new_worker, server, new_topic):
     assert b'["from-file",{"filename":"in.txt"}]' in offsets and b'{"position":22}' in offsets
 
 
+@pytest.mark.parametrize("left", ["one\ntw", "one\ntw\n"])
+def test_half_a_line_spoils_no_record(new_worker, server, new_topic, left):
+    topic = new_topic()
+    produce(server, topic, b'{"schema":{"type":"string"},"payload":"two"}')
+    worker = new_worker()
+    out = worker.folder / "out.txt"
+    out.write_text(left)
+    worker.start(sink(f"to-{topic}", topic))
+    wait_for(lambda: out.read_text().endswith("two\n"), f"record:\n{worker.tail()}")
+    assert lines(out) == ["one", "tw", "two"]
+
+
 def test_files_may_be_rotated(new_worker, new_topic):
     topic = new_topic()
     worker = new_worker()

@@ -1,5 +1,6 @@
 import ConnectCore
 import ConnectWorker
+import Synchronization
 
 #if canImport(Glibc)
     import Glibc
@@ -34,7 +35,24 @@ actor FileSink: SinkConnector {
         guard let texts = try ConnectPlugins.converters[name]?.make(["converter.type": "value"])
         else { throw RunFailure("there is no \(name)") }
         self.texts = texts
-        if let path { descriptor = try Self.open(path) }
+        guard let path else { return }
+        descriptor = try Self.open(path)
+        let descriptor = descriptor
+        Self.begunPaths.withLock { paths in
+            if paths.insert(path).inserted { Self.endLastLine(of: path, descriptor) }
+        }
+    }
+
+    /// The files that a task of this process has opened, and may be writing a line to.
+    private static let begunPaths = Mutex<Set<String>>([])
+
+    /// A process that is killed may leave half a line, which would spoil the next record. A file
+    /// that cannot be read stays as it is; one that cannot be written says so with that record.
+    private static func endLastLine(of path: String, _ descriptor: Int32) {
+        guard let file = FileState(descriptor: descriptor), file.isRegular, file.size > 0,
+            let last = systemByte(of: path, at: file.size - 1), last != UInt8(ascii: "\n")
+        else { return }
+        _ = systemWrite(descriptor, "\n", 1)
     }
 
     private static func open(_ path: String) throws(RunFailure) -> Int32 {
@@ -111,6 +129,14 @@ actor FileSink: SinkConnector {
 
 private func systemOpen(_ path: String) -> Int32 {
     open(path, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0o644)
+}
+
+private func systemByte(of path: String, at position: Int64) -> UInt8? {
+    let descriptor = open(path, O_RDONLY | O_CLOEXEC)
+    guard descriptor >= 0 else { return nil }
+    defer { close(descriptor) }
+    var byte: UInt8 = 0
+    return pread(descriptor, &byte, 1, off_t(position)) == 1 ? byte : nil
 }
 
 // A sink has a `close` of its own.
