@@ -1,5 +1,5 @@
 import BrokerCore
-import Glibc
+import CThreadCalls
 import HTTPListening
 import KafkaProtocol
 import NIOConcurrencyHelpers
@@ -73,7 +73,7 @@ final class Acceptor: @unchecked Sendable {
         self.logins = logins
         acceptGroup.next().execute {
             // Where the system does not grant it, the thread is one like the others.
-            _ = setpriority(Int32(PRIO_PROCESS.rawValue), 0, Self.niceness)
+            _ = mt_schedule_thread(Self.niceness, 0)
         }
     }
 
