@@ -17,12 +17,7 @@ import Testing
     }
 
     private func appendDeferred(_ value: String) throws {
-        var bytes = try testBatch([TestRecord(nil, value)])
-        var span = bytes.mutableSpan
-        // Bytes have no padding.
-        var raw = unsafe span.mutableBytes
-        _ = try log.append(
-            &raw, origin: .client, leaderEpoch: LeaderEpoch(1), now: 1000, mayDeferWrite: true)
+        try log.append(testBatch([TestRecord(nil, value)]), mayDeferWrite: true)
     }
 
     private func values(of log: PartitionLog) throws -> [String?] {
@@ -31,6 +26,13 @@ import Testing
 
     private func valuesAfterKill() throws -> [String?] {
         try values(of: TestLog.open(files.afterKill(), log.config))
+    }
+
+    @Test func aDeletedLogWritesNothing() throws {
+        try appendDeferred("a")
+        log.retire()
+        try log.writeDeferred()
+        #expect(try valuesAfterKill().isEmpty)
     }
 
     @Test func severalBatchesGetOneWrite() throws {

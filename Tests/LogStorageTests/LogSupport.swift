@@ -117,13 +117,16 @@ func testMarker(commit: Bool, of producer: TestProducer, at timestamp: Int64 = 1
 extension PartitionLog {
     @discardableResult
     func append(
-        _ batch: [UInt8], origin: AppendOrigin = .client, epoch: Int32 = 1, now: Int64 = 1000
+        _ batch: [UInt8], origin: AppendOrigin = .client, epoch: Int32 = 1, now: Int64 = 1000,
+        mayDeferWrite: Bool = false
     ) throws -> AppendInfo {
         var bytes = batch
         var span = bytes.mutableSpan
         // Bytes have no padding.
         var raw = unsafe span.mutableBytes
-        return try append(&raw, origin: origin, leaderEpoch: LeaderEpoch(epoch), now: now)
+        return try append(
+            &raw, origin: origin, leaderEpoch: LeaderEpoch(epoch), now: now,
+            mayDeferWrite: mayDeferWrite)
     }
 
     /// The batches from `offset` to the end, as a reader gets them.

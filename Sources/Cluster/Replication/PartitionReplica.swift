@@ -55,10 +55,11 @@ public final class PartitionReplica {
         if case .leader(let epoch) = role { epoch } else { nil }
     }
 
-    /// The leader epoch that this replica knows of, leading or following; `nil` offline.
+    /// The leader epoch that this replica knows of, leading or following; `nil` offline, and once
+    /// its log is deleted.
     public var currentEpoch: LeaderEpoch? {
         switch role {
-        case .leader(let epoch), .follower(of: _, let epoch): epoch
+        case .leader(let epoch), .follower(of: _, let epoch): log.isRetired ? nil : epoch
         case .offline: nil
         }
     }

@@ -136,6 +136,14 @@ public final class PartitionLog {
     /// Closes the log to everything: the disk has failed it.
     public func markFailed(_ error: FileError) { failure = failure ?? error }
 
+    /// Closes the log to everything: its directory may be gone at any moment, or be that of a new
+    /// topic with the same name. What is under way off the lock is to end.
+    public func retire() {
+        isRetired = true
+        markFailed(
+            FileError(operation: "use", path: directory, code: 9, message: "the log is deleted"))
+    }
+
     /// Lets go of all file descriptors; they are opened again when they are needed.
     public func closeIdleFiles() { for segment in segments { segment.closeFiles() } }
 

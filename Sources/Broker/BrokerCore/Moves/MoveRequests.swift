@@ -100,7 +100,7 @@ extension ReplicaMoves {
 extension PartitionReplica {
     /// Whether there is a partition to move.
     var isServing: Bool {
-        if case .offline = role { false } else { !log.isRetired && log.failure == nil }
+        if case .offline = role { false } else { log.failure == nil }
     }
 }
 

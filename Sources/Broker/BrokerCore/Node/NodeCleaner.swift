@@ -169,7 +169,11 @@ public final class NodeCleaner: @unchecked Sendable {
             round.cleaning = nil
             guard schedule.finish(partition) else { return }
             report.cleaned += 1
-            round.view.directories.noteCleaned(partition, to: end, in: directory)
+            cleaning.cell.locked { replica in
+                // Its name may be another log's by now.
+                guard !replica.log.isRetired else { return }
+                round.view.directories.noteCleaned(partition, to: end, in: directory)
+            }
         } catch {
             round.cleaning = nil
             schedule.finish(partition)
@@ -182,6 +186,7 @@ public final class NodeCleaner: @unchecked Sendable {
     private func step(
         _ cleaning: Cleaning, _ now: Int64, _ outcome: inout NodeMaintenance.Outcome
     ) throws(CleanerError) -> Offset? {
+        if cleaning.cell.locked({ $0.log.isRetired }) { throw .superseded }
         switch try cleaning.work.step() {
         case .again(let bytes):
             pace(bytes)
@@ -203,14 +208,14 @@ public final class NodeCleaner: @unchecked Sendable {
         let cell = cleaning.cell
         var error = error
         do throws(CleanerError) { try cleaning.work.cancel() } catch let other { error = other }
+        // Its files are gone by now, or are those of a new topic.
+        if cell.locked({ $0.log.isRetired }) { return }
         switch error {
-        // Its directory has another name by now.
-        case .io where cell.locked({ $0.log.isRetired }): break
         case .io(let cause): outcome.failures.append((cell.logDirectory, cause))
         case .corrupt(let path, let reason):
             surroundings.report(.log(.compactionEnded(path: path, reason: reason)))
             schedule.markUncleanable(cell.topicPartition, reason: reason)
-        // The log was truncated or deleted meanwhile: the next round looks at it anew.
+        // The log was truncated or moved meanwhile: the next round looks at it anew.
         case .superseded: break
         }
     }
@@ -230,6 +235,7 @@ public final class NodeCleaner: @unchecked Sendable {
         for cell in cells where schedule.isIdle(cell.topicPartition) {
             let replica = cell.enter()
             defer { cell.leave() }
+            guard !replica.log.isRetired else { continue }
             do throws(LogError) {
                 let range = try replica.log.cleanableRange(
                     checkpoint: view.directories.cleanedOffset(

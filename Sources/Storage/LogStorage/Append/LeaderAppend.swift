@@ -63,7 +63,9 @@ extension PartitionLog {
     public var hasDeferredWrite: Bool { active.hasUnwritten }
 
     /// Writes those. After a failure they still count as appended.
-    public func writeDeferred() throws(FileError) { try active.writeDeferred() }
+    public func writeDeferred() throws(FileError) {
+        if !isRetired { try active.writeDeferred() }
+    }
 
     private func appendInPlace(
         _ batches: inout MutableRawSpan, _ leaderEpoch: LeaderEpoch, _ now: Int64,

@@ -67,7 +67,7 @@ extension PartitionLog {
     public func swap(_ work: CleanerWork, now: Int64) throws(CleanerError) -> [String] {
         let ready = work.readySegment
         let first = segments.firstIndex { $0.baseOffset == ready.replaced.first?.baseOffset }
-        guard let first, failure == nil, moving == nil, !isRetired,
+        guard let first, failure == nil, moving == nil,
             work.input.directory == directory,
             work.input.generation == unsynced.generation,
             matches(ready.replaced, at: first)

@@ -94,7 +94,7 @@ final class LogSegment {
 
     /// The `.log` file, opened and with all batches.
     func file() throws(FileError) -> any StorageFile {
-        if hasUnwritten { try writeDeferred() }
+        try writeDeferred()
         return try openFile()
     }
 

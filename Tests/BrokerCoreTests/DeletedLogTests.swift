@@ -1,0 +1,86 @@
+import KafkaProtocol
+import KafkaWire
+import LogStorage
+import Testing
+
+@testable import BrokerCore
+
+/// Other threads still know a topic for a while after it is deleted. Its directory has another name
+/// by then, or is that of a new topic.
+@Suite struct DeletedLogTests {
+    private let node: TestNode
+    private let client: TestClient
+
+    init() throws {
+        node = try TestNode()
+        client = node.connect()
+    }
+
+    /// Deletes the topic, and maybe makes one of the same name; the view before that.
+    @discardableResult
+    private func delete(madeAnew: Bool) throws -> BrokerView {
+        let view = node.view
+        let answer = try client.call(
+            DeleteTopicsRequest(topics: [.init(name: "words")], timeoutMs: 1000), version: 6)
+        #expect(answer.responses.map(\.errorCode) == [0])
+        if madeAnew {
+            try client.createTopic("words")
+            try client.produce(["new"], to: "words")
+        }
+        return view
+    }
+
+    private func expectNoHarm(madeAnew: Bool) throws {
+        #expect(node.failure == nil)
+        #expect(
+            node.reports.all.filter { $0.contains("retention") || $0.contains("compact") } == [])
+        let next = try node.restartedAfterKill()
+        if madeAnew { #expect(try next.connect().fetch("words").map(\.text) == ["new"]) }
+    }
+
+    @Test(arguments: [false, true]) func retentionLeavesItAlone(madeAnew: Bool) throws {
+        try client.createTopic("words", configs: ["retention.ms": "1000"])
+        try client.produce(["old"], to: "words")
+        let view = try delete(madeAnew: madeAnew)
+        let maintenance = NodeMaintenance(view: view, surroundings: node.controller.surroundings)
+        let outcome = maintenance.applyRetention(now: node.clock.now.wallMs + 60_000)
+        #expect(outcome.failures.isEmpty && outcome.deletions.isEmpty)
+        node.carryOut(outcome)
+        try expectNoHarm(madeAnew: madeAnew)
+    }
+
+    @Test(arguments: [false, true]) func itsReadersAreSentElsewhere(madeAnew: Bool) throws {
+        try client.createTopic("words")
+        try client.produce(["old"], to: "words")
+        try #require(node.view.topic(named: "words")?[0]).locked { $0.log.closeIdleFiles() }
+        node.loops[0].published(try delete(madeAnew: madeAnew))
+        let answer = try client.call(TestClient.fetchRequest("words"), version: 12)
+        let error = KafkaError(rawValue: answer.responses[0].partitions[0].errorCode)
+        #expect(error == .notLeaderOrFollower)
+        try expectNoHarm(madeAnew: madeAnew)
+    }
+
+    @Test(arguments: 1...14, [false, true])
+    func itsCompactionEnds(afterSteps steps: Int, madeAnew: Bool) throws {
+        try client.createTopic(
+            "words", configs: ["cleanup.policy": "compact", "segment.ms": "1000"])
+        for _ in 0..<3 {
+            node.advance(ms: 2000)
+            let batch = try TestRecords.batch(
+                [(key: "k", value: "old")], timestamp: node.clock.now.wallMs)
+            _ = try client.call(TestClient.produceRequest(batch, to: "words"), version: 12)
+        }
+        let cleaner = NodeCleaner(surroundings: node.controller.surroundings, seed: 1)
+        var outcome = NodeMaintenance.Outcome()
+        #expect(cleaner.begin(node.view, now: node.clock.now.wallMs))
+        for _ in 0..<steps { _ = cleaner.step(&outcome) }
+        try delete(madeAnew: madeAnew)
+        let files = { madeAnew ? try node.fileSystem.list("/data/words-0").sorted() : [] }
+        let before = try files()
+        while cleaner.step(&outcome) { #expect(try files() == before) }
+        node.carryOut(outcome)
+        let name = TopicPartition(topic: "words", partition: 0)
+        #expect(node.view.directories.cleanedOffset(of: name, in: "/data") == nil)
+        try expectNoHarm(madeAnew: madeAnew)
+    }
+}
