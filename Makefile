@@ -184,7 +184,7 @@ fuzz: libraries
 fuzz-smoke: libraries
 	scripts/fuzz --runs 20000
 
-## soak: what takes too long for every change: nodes killed while they compact, and while applications and connectors run
+## soak: what takes too long for every change: nodes killed while they compact, and while applications and connectors run; wild requests
 soak: build clients fuzz-smoke .build/seaweedfs
 	for seed in 1 2 3 4 5 6; do SEED=$$seed ROUNDS=$(or $(ROUNDS),50) $(VENV)/bin/python -m pytest -s \
 	    tests-clients/test_compaction_kill.py || exit 1; done
@@ -194,7 +194,7 @@ soak: build clients fuzz-smoke .build/seaweedfs
 	RECORDS=1000000 KILLS=50 NODE_KILLS=20 $(VENV)/bin/python -m pytest -s -m slow \
 	    tests-clients/test_streams.py
 	RECORDS=1000000 SECONDS=600 $(VENV)/bin/python -m pytest -s -m slow \
-	    tests-clients/test_{connector_soak,jms_amqp,connect_distributed,odd_text}.py
+	    tests-clients/test_{connector_soak,jms_amqp,connect_distributed,odd_text,frames}.py
 
 ## chaos: a cluster of real nodes under faults and load; SEED=, ROUNDS=, NODES=, LONGEST_PAUSE=, TLS=1
 chaos: build clients

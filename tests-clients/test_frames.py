@@ -5,6 +5,7 @@ FRAMES=1000000 .build/venv/bin/python -m pytest tests-clients/test_frames.py sen
 """
 
 import base64
+import concurrent.futures
 import os
 import random
 import socket
@@ -16,13 +17,15 @@ import confluent_kafka
 import confluent_kafka.admin
 import pytest
 import wire
-from frames import PEER_NAMES, PEER_NUMBERS, Shape, malformed, wild
+from frames import NAMES, PEER_NAMES, PEER_NUMBERS, Shape, malformed, wild
 from martlet_server import free_port
 
 FRAMES = int(os.environ.get("FRAMES", "20000"))
 MOST_GROWTH = 64 << 20
 # Requests that, when they happen to be valid, are meant to change or stop the node.
 LEFT_OUT = {4, 5, 6, 7, 57, 58, 64}
+# Produce, Fetch, Metadata, CreateTopics, DeleteTopics, DeleteRecords, AlterReplicaLogDirs, IncrementalAlterConfigs.
+OF_LOGS = {0, 1, 3, 19, 20, 21, 34, 44}
 ALONE = {f"{name}.replication.factor": 1 for name in (
     "offsets.topic", "transaction.state.log", "default")} | {"min.insync.replicas": 1}
 
@@ -110,6 +113,8 @@ def disturb(server, chance, draw, port=None, prepare=lambda _: None):
             sent += len(frames)
             if before is None and sent >= FRAMES // 10:
                 before = server.resident_bytes()
+    except ConnectionRefusedError as error:
+        raise AssertionError(f"the node has ended:\n{server.tail()}") from error
     finally:
         steady.ending.set()
         steady.join()
@@ -155,28 +160,51 @@ def test_malformed_frames_where_clients_log_in(new_server, shapes, prepare):
     server.stop()
 
 
-def test_numbers_of_any_size_disturb_nobody(new_server, shapes):
-    """What they leave behind on disk does not keep the node from starting again, either."""
-    chance = random.Random(os.environ.get("SEED", "frames"))
-    often = {name: 50 for name in (
+def start_busy(new_server, interval_ms, **settings):
+    """A node that does often what it does by the clock, and the ids of its topics for wild requests."""
+    often = {name: interval_ms for name in (
         "producer_id_expiration_check_interval_ms", "offsets_retention_check_interval_ms",
         "transaction_abort_timed_out_transaction_cleanup_interval_ms", "log_cleaner_backoff_ms",
         "transaction_remove_expired_transaction_cleanup_interval_ms",
         "log_retention_check_interval_ms", "group_initial_rebalance_delay_ms")}
-    server = new_server(num_partitions=1, producer_id_expiration_ms=1000, **often)
+    server = new_server(num_partitions=1, producer_id_expiration_ms=1000, **often, **settings)
     server.start()
     for topic in "steady", "wild-0", "wild-1":
         create(server, topic)
     admin = confluent_kafka.admin.AdminClient({"bootstrap.servers": server.bootstrap})
     names = confluent_kafka.TopicCollection(["wild-0", "wild-1"])
     ids = [described.result(30).topic_id for described in admin.describe_topics(names).values()]
-    ids = [struct.pack(">qq", one.get_most_significant_bits(), one.get_least_significant_bits())
-           for one in ids]
+    return server, [
+        struct.pack(">qq", one.get_most_significant_bits(), one.get_least_significant_bits()) for one in ids]
+
+
+def test_numbers_of_any_size_disturb_nobody(new_server, shapes):
+    """What they leave behind on disk does not keep the node from starting again, either."""
+    chance = random.Random(os.environ.get("SEED", "frames"))
+    server, ids = start_busy(new_server, 50)
     written = disturb(server, chance, lambda: wild(shapes, chance, ids))
     server.stop()
     server.start()
     assert watermarks(server, "steady") == (0, 1 + written)  # the first one created the topic
     server.stop()
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("seed", range(40))
+def test_logs_come_and_go_under_all_threads(new_server, shapes, tmp_path, seed):
+    """Topics are made, written, read, moved and deleted at the same time; no disk is blamed for it."""
+    chance = random.Random(seed)
+    paths = [str(tmp_path / name) for name in "ab"]
+    server, ids = start_busy(new_server, 5, log_dirs=",".join(paths))
+    shapes += 4 * [shape for shape in shapes if shape.key in OF_LOGS]
+    names = {"path": paths} | NAMES
+    connections = [[wild(shapes, chance, ids, names) for _ in range(4)] for _ in range(FRAMES // 4)]
+    with concurrent.futures.ThreadPoolExecutor(4) as senders:
+        list(senders.map(lambda frames: send(server.port, frames), connections))
+    server.stop()
+    server.start()
+    server.stop()
+    assert [line for line in server.output.read_text(errors="replace").splitlines() if " error " in line] == []
 
 
 def test_what_nodes_tell_each_other_may_be_anything(new_cluster, shapes):
