@@ -111,14 +111,14 @@ def measure(folder: pathlib.Path, load: Callable, rounds: int, seconds: int) -> 
             beside.append(slowest(node))
         return compared(beside, alone, when, goal=1.2)
 
-    def with_readers(where: str, node: Server, port: int, process: subprocess.Popen) -> Iterator[tuple]:
+    def with_readers(where: str, node: Server, port: int, process: subprocess.Popen, groups: int) -> Iterator[tuple]:
         readers = subprocess.Popen(
-            [sys.executable, READERS, str(port), "read", str(INSTANCES), str(FOLLOWERS)],
+            [sys.executable, READERS, str(port), "read", str(INSTANCES), str(FOLLOWERS), str(groups)],
             stdin=subprocess.PIPE, stdout=subprocess.PIPE, bufsize=0)
         try:
             if not readers.stdout.readline():
                 raise AssertionError("the readers have ended")
-            yield from by_turns(f"while readers wait at {where}", node, process, readers)
+            yield from by_turns(f"while readers wait at {where}, groups: {groups}", node, process, readers)
             readers.stdin.write(b"\n")
             yield from by_turns("while each gets a record a second", node, process, readers)
             # Real ones are on other machines, and take no core from the node.
@@ -139,12 +139,15 @@ def measure(folder: pathlib.Path, load: Callable, rounds: int, seconds: int) -> 
                [flood(port, "/schemas/ids/1", seconds) for _ in range(rounds)])
         yield ("records by HTTP, 100 of 100 B a request", "/s", "> 50000",
                [100 * flood(port, "/topics/written", seconds, script) for _ in range(rounds)])
-    with running(server) as (port, process):
-        yield from with_readers("a gateway", server, port, process)
-    port = free_port()
-    both = Server(folder / "both", martlet_durability="replicated", martlet_gateway_listener=address(port))
-    start(both)
-    wait_for(lambda: "The REST API is at" in both.tail(), "gateway")
-    yield from with_readers("a node's own gateway", both, port, both.process)
-    both.stop()
+    # The instances of one group commit together, those of a group each one by one.
+    for groups in (1, INSTANCES):
+        with running(server) as (port, process):
+            yield from with_readers("a gateway", server, port, process, groups)
+        port = free_port()
+        both = Server(
+            folder / f"both-{groups}", martlet_durability="replicated", martlet_gateway_listener=address(port))
+        start(both)
+        wait_for(lambda both=both: "The REST API is at" in both.tail(), "gateway")
+        yield from with_readers("a node's own gateway", both, port, both.process, groups)
+        both.stop()
     server.stop()

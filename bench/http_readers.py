@@ -3,7 +3,7 @@
 They wait for records. Once a line comes in, the topic gets one each second, which all of them read; a line
 gives the seconds until the last of them had it.
 
-http_readers.py PORT TOPIC INSTANCES FOLLOWERS
+http_readers.py PORT TOPIC INSTANCES FOLLOWERS GROUPS
 """
 
 import json
@@ -31,11 +31,13 @@ def ask(port: int, path: str, accept: str) -> tuple[socket.socket, bytes]:
 
 
 def main() -> None:
-    port, topic, instances, followers = int(sys.argv[1]), sys.argv[2], int(sys.argv[3]), int(sys.argv[4])
+    port, topic = int(sys.argv[1]), sys.argv[2]
+    instances, followers, groups = map(int, sys.argv[3:])
     waiting = selectors.DefaultSelector()
     for number in range(instances):
-        post(port, "/consumers/readers", {"name": f"reader-{number}", "format": "binary"})
-        instance = f"/consumers/readers/instances/reader-{number}"
+        group = f"/consumers/readers-{number % groups}"
+        post(port, group, {"name": f"reader-{number}", "format": "binary"})
+        instance = f"{group}/instances/reader-{number}"
         post(port, f"{instance}/assignments", {"partitions": [{"topic": topic, "partition": 0}]})
         connection, request = ask(port, f"{instance}/records?timeout=10000", BINARY)
         waiting.register(connection, selectors.EVENT_READ, request)

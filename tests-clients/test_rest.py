@@ -257,13 +257,17 @@ def test_readers_of_a_quiet_topic_share_one_fetch(new_server, tmp_path):
     gateway.stop()
 
 
-def test_what_was_read_is_committed_once_more_is_asked_for(server, new_topic, tmp_path):
+@pytest.mark.parametrize("member", [False, True], ids=["assigned", "subscribed"])
+def test_what_was_read_is_committed_once_more_is_asked_for(server, new_topic, tmp_path, member):
     topic = new_topic()
     gateway = Gateway(tmp_path, server.bootstrap, auto_commit_interval_ms="100")
     path = f"/consumers/{topic}/instances/one"
     gateway.ask("POST", f"/consumers/{topic}", {
         "name": "one", "format": "json", "auto.offset.reset": "earliest"}, Content_Type=V2)
-    gateway.ask("POST", f"{path}/assignments", {"partitions": [{"topic": topic, "partition": 0}]}, Content_Type=V2)
+    if member:
+        gateway.ask("POST", f"{path}/subscription", {"topics": [topic]}, Content_Type=V2)
+    else:
+        gateway.ask("POST", f"{path}/assignments", {"partitions": [{"topic": topic, "partition": 0}]}, Content_Type=V2)
 
     def committed():
         return [one["offset"] for one in gateway.ask("GET", f"{path}/offsets")[1]["offsets"]]
@@ -275,6 +279,42 @@ def test_what_was_read_is_committed_once_more_is_asked_for(server, new_topic, tm
     assert gateway.ask("DELETE", path)[0] == 204
     lag = f"{gateway.cluster()}/consumer-groups/{topic}/lags/{topic}/partitions/0"
     assert gateway.ask("GET", lag)[1]["current_offset"] == 3
+    gateway.stop()
+
+
+def test_assigned_instances_of_a_group_commit_together(new_server, tmp_path):
+    metrics, partitions = free_port(), range(8)
+    node = new_server(martlet_admin_listener=f"127.0.0.1:{metrics}")
+    node.start()
+    gateway = Gateway(tmp_path, node.bootstrap, auto_commit_interval_ms="3000")
+    topic = {"topic_name": "shared", "partitions_count": len(partitions)}
+    assert gateway.ask("POST", f"{gateway.cluster()}/topics", topic)[0] == 201
+    paths = [f"/consumers/readers/instances/{number}" for number in partitions]
+
+    def committed():
+        asked = {"partitions": [{"topic": "shared", "partition": number} for number in partitions]}
+        offsets = gateway.ask("GET", f"{paths[0]}/offsets", asked, Content_Type=V2)[1]["offsets"]
+        return {one["partition"]: one["offset"] for one in offsets}
+
+    def commits():
+        counts = re.findall(r'requests_total\{.*request="OffsetCommit".*\} (\d+)', get(metrics, "/metrics")[2])
+        return sum(map(int, counts))
+
+    for number, path in zip(partitions, paths):
+        produce(gateway, "shared", *[{"value": value, "partition": number} for value in range(3)])
+        gateway.ask("POST", "/consumers/readers", {
+            "name": str(number), "format": "json", "auto.offset.reset": "earliest"}, Content_Type=V2)
+        own = {"partitions": [{"topic": "shared", "partition": number}]}
+        assert gateway.ask("POST", f"{path}/assignments", own, Content_Type=V2)[0] == 204
+        assert len(gateway.ask("GET", f"{path}/records?timeout=30000")[1]) == 3
+    for path in paths:
+        assert gateway.ask("GET", f"{path}/records?timeout=0")[1] == []
+    # What one commits by hand meanwhile stays.
+    by_hand = {"offsets": [{"topic": "shared", "partition": 0, "offset": 0}]}
+    assert gateway.ask("POST", f"{paths[0]}/offsets", by_hand, Content_Type=V2)[0] == 200
+    wait_for(lambda: committed() == {**dict.fromkeys(partitions, 3), 0: 1}, "offsets of all")
+    # A stall of the machine may split them, but not into one each.
+    assert 2 <= commits() < len(partitions)
     gateway.stop()
 
 

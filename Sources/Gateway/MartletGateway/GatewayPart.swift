@@ -70,7 +70,9 @@ final class GatewayPart: Sendable {
         SchemaSource(topic: RegistrySettings.usualTopic) {
             let registry: RegistryResponder
             do {
-                registry = try await api.acting(for: login) { try await api.schemas($0).registry }
+                registry = try await api.users.acting(for: login) {
+                    try await api.schemas($0).registry
+                }
             } catch ClientError.broker(.topicAuthorizationFailed, _) {
                 // Who may not read schemas sees bytes.
                 return nil

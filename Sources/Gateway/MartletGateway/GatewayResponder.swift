@@ -45,7 +45,9 @@ final class GatewayResponder: HTTPResponder {
         do {
             let login = part.isShared ? nil : try request.login()
             if let login {
-                try await api.acting(for: login) { try await part.admit($0, request.uri.path) }
+                try await api.users.acting(for: login) {
+                    try await part.admit($0, request.uri.path)
+                }
             } else {
                 try api.access.check(nil)
             }

@@ -27,13 +27,14 @@ actor ConsumerInstance {
     }
 
     nonisolated let options: Options
-    nonisolated let login: Login?
+    nonisolated let group: JointCommits.Group
     private let settings: ConsumerSettings
     private let log: Logger
     /// From the first subscription or assignment on.
     private var reader: SharingConsumer?
     private var consumer: Consumer? { reader?.consumer }
     private let fetch: SharedFetch
+    private let commits: JointCommits
     private(set) var topics: [String] = []
     /// Records that were fetched and did not fit into the last reply.
     private var rest: ConsumerBatch?
@@ -41,14 +42,21 @@ actor ConsumerInstance {
     private var read: [TopicPartition: CommittedOffset] = [:]
     /// The same as it was when the last read began: whoever asks for more is done with that.
     private var handled: [TopicPartition: CommittedOffset] = [:]
-    /// Commits what is handled, in a while.
+    /// Commits what a member has handled, in a while.
     private var committer: Task<Void, Never>?
+    /// It is no member, and takes part in the next joint commit.
+    private var awaitsJointCommit = false
     private var isReading = false
 
-    init(_ settings: ConsumerSettings, _ options: Options, _ user: UserClients, log: Logger) {
+    init(
+        _ settings: ConsumerSettings, _ options: Options, _ user: UserClients,
+        _ commits: JointCommits, log: Logger
+    ) {
         self.settings = settings
         self.options = options
-        (login, fetch) = (user.login, user.fetch)
+        group = .init(id: settings.group?.id ?? "", login: user.login)
+        fetch = user.fetch
+        self.commits = commits
         self.log = log
     }
 
@@ -112,7 +120,7 @@ actor ConsumerInstance {
 
     private func rebalance(_ event: RebalanceEvent) async {
         do { try reader?.move() } catch {
-            log.warning("a consumer instance of \(settings.group?.id ?? "") cannot go on: \(error)")
+            log.warning("a consumer instance of \(group.id) cannot go on: \(error)")
         }
         switch event {
         case .assigned: return
@@ -169,7 +177,20 @@ actor ConsumerInstance {
         guard !offsets.isEmpty else { return }
         // An automatic commit must not follow this one with what is older.
         for id in offsets.keys { handled[id] = nil }
+        await commits.settle(group)
         try await consumer.commit(offsets)
+        noteCommitted(offsets)
+    }
+
+    /// What the joint commit that begins is to have of this instance.
+    func takePartInCommit() -> [TopicPartition: CommittedOffset] {
+        awaitsJointCommit = false
+        guard topics.isEmpty else { return [:] }
+        defer { handled = [:] }
+        return handled
+    }
+
+    func noteCommitted(_ offsets: [TopicPartition: CommittedOffset]) {
         for (id, offset) in offsets where read[id] == offset { read[id] = nil }
     }
 
@@ -180,15 +201,21 @@ actor ConsumerInstance {
         return try await consumer.committed(partitions ?? consumer.assignment)
     }
 
-    /// Each instance has a time of its own, for one record may wake thousands. All are late in
-    /// the interval: each commit holds up other clients of the node.
-    private func commitSoon() {
+    /// Each member and group has a time of its own, for one record may wake thousands. All are late
+    /// in the interval: each commit holds up other clients of the node.
+    private func commitSoon() async {
         handled = read
-        guard options.commitsAutomatically, committer == nil, !read.isEmpty else { return }
-        let interval = settings.group?.commitInterval ?? .zero
+        guard options.commitsAutomatically, !read.isEmpty else { return }
+        var delay: Duration { (settings.group?.commitInterval ?? .zero) * .random(in: 0.8...1) }
+        if topics.isEmpty {
+            guard !awaitsJointCommit else { return }
+            awaitsJointCommit = true
+            return await commits.add(self, after: delay)
+        }
+        guard committer == nil else { return }
         committer = Task {
             // It fails for an instance that has ended, and has committed at its end.
-            try? await Task.sleep(for: interval * Double.random(in: 0.8...1))
+            try? await Task.sleep(for: delay)
             committer = nil
             if !Task.isCancelled { await commitAutomatically(handled) }
         }
@@ -198,7 +225,7 @@ actor ConsumerInstance {
         guard options.commitsAutomatically, consumer != nil else { return }
         do { try await commit(offsets) } catch {
             // Another member gets the records again.
-            log.info("a consumer instance of \(settings.group?.id ?? "") did not commit: \(error)")
+            log.info("a consumer instance of \(group.id) did not commit: \(error)")
         }
     }
 
@@ -216,7 +243,7 @@ actor ConsumerInstance {
         }
         isReading = true
         defer { isReading = false }
-        commitSoon()
+        await commitSoon()
         var records = ConsumedRecords(options.format)
         let end = ContinuousClock.now + (timeout ?? options.timeout)
         while records.isEmpty || records.bytes.count < maxBytes {

@@ -20,7 +20,7 @@ extension RESTService {
         }
         defer { instances.leave(name) }
         // Somebody else's is none of the user's business.
-        guard instance.login == call.clients.login else {
+        guard instance.group.login == call.clients.login else {
             throw RESTError.noConsumer(name.instance, in: name.group)
         }
         switch operation {
@@ -69,7 +69,7 @@ extension RESTService {
                 "There are \(Self.instanceLimit) consumer instances, the most that the gateway "
                     + "keeps: delete those that are not needed")
         }
-        let instance = ConsumerInstance(settings, options, call.clients, log: log)
+        let instance = ConsumerInstance(settings, options, call.clients, commits, log: log)
         guard instances.add(ConsumerName(group: group, instance: name), instance) else {
             throw RESTError.consumerExists(name, in: group)
         }

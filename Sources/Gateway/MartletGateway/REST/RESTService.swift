@@ -12,7 +12,8 @@ final class RESTService: Sendable {
     let settings: GatewaySettings
     let access: ClientAccess
     let log: Logger
-    let users: IdleTable<Login?, UserClients>
+    let users: Users
+    let commits: JointCommits
     let instances: IdleTable<ConsumerName, ConsumerInstance>
     private let registry: GatewayPart
     /// Once it was asked for.
@@ -25,7 +26,8 @@ final class RESTService: Sendable {
         self.settings = settings
         self.access = access
         self.log = log
-        users = IdleTable(timeout: settings.idleTimeout) { await $0.close() }
+        users = Users(access, idleTimeout: settings.idleTimeout)
+        commits = JointCommits(users, log: log)
         instances = IdleTable(timeout: settings.idleTimeout) { await $0.close() }
     }
 
@@ -92,30 +94,8 @@ final class RESTService: Sendable {
             return Answer(OpenAPI.page(base: base, version: settings.version))
         }
         if request.route.operation == .proxy(.root) { return Answer(.map([:])) }
-        return try await acting(for: try http.login()) { clients in
+        return try await users.acting(for: try http.login()) { clients in
             try await self.answer(Call(request: request, http: http, clients: clients, base: base))
-        }
-    }
-
-    /// Lends the clients of a user, which stay at least as long.
-    func acting<Value: Sendable>(
-        for login: Login?, _ body: (UserClients) async throws -> Value
-    ) async throws -> Value {
-        try access.check(login)
-        var clients = users.enter(login)
-        while clients == nil {
-            // Another request may have been faster.
-            guard users.add(login, UserClients(access, login)) || users.count > 0 else {
-                throw RESTError(503, "The gateway is stopping")
-            }
-            clients = users.enter(login)
-        }
-        guard let clients else { throw RESTError(503, "The gateway is stopping") }
-        defer { users.leave(login) }
-        do { return try await body(clients) } catch {
-            // Nobody comes back to clients that cannot log in.
-            if Self.refusal(error).status == 401 { _ = await users.remove(login) }
-            throw error
         }
     }
 

@@ -159,7 +159,7 @@ extension RESTService {
         let body = ResponseBody { writer in
             var output = writer
             // The clients must stay for as long as records come.
-            try await self.acting(for: call.clients.login) { clients in
+            try await self.users.acting(for: call.clients.login) { clients in
                 let producer = try clients.producer()
                 let queue = AnswerQueue<Reply>(limit: Self.openRecords)
                 async let reading: Void = self.read(
