@@ -35,9 +35,9 @@ import Testing
                 prefix: cell.logDirectory + "/words-0", isPermanent: true))
     }
 
-    private func answeredOffsets() throws -> [Int64] {
+    private func answeredOffsets(of other: TestClient? = nil) throws -> [Int64] {
         var offsets: [Int64] = []
-        while let answer = try client.receive(ProduceResponse.self, version: 12) {
+        while let answer = try (other ?? client).receive(ProduceResponse.self, version: 12) {
             offsets.append(answer.message.responses[0].partitionResponses[0].baseOffset)
         }
         return offsets
@@ -54,6 +54,16 @@ import Testing
         #expect(try textsAfterKill() == ["old", "a", "b", "c"])
     }
 
+    @Test func requestsOfOneWake() throws {
+        let other = node.connect()
+        try failWrites(after: 1)
+        node.deliver(
+            try [client, other, client].map { (try frame("a", acks: 1), $0.id) }, loop: 0)
+        #expect(try answeredOffsets() == [1, 3])
+        #expect(try answeredOffsets(of: other) == [2])
+        #expect(try textsAfterKill() == ["old", "a", "a", "a"])
+    }
+
     @Test func requestsOfOneSync() throws {
         try failWrites(after: 1)
         for value in ["a", "b", "c"] { client.send(raw: try frame(value, acks: -1)) }
@@ -64,10 +74,14 @@ import Testing
     }
 
     @Test func nothingIsAcknowledgedOfAWriteThatFails() throws {
+        let other = node.connect()
         try failWrites(after: 0)
-        node.deliver(try ["a", "b"].map { try frame($0, acks: 1) }, on: client.id, loop: 0)
-        #expect(try answeredOffsets().isEmpty)
-        #expect(client.closeReason?.hasPrefix("the log directory failed") == true)
+        node.deliver(
+            try [client, client, other].map { (try frame("a", acks: 1), $0.id) }, loop: 0)
+        for one in [client, other] {
+            #expect(try answeredOffsets(of: one).isEmpty)
+            #expect(one.closeReason?.hasPrefix("the log directory failed") == true)
+        }
     }
 
     @Test func aRetryThatWaitsForNoSyncHasItsOriginalWritten() throws {

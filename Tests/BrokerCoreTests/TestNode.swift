@@ -182,9 +182,14 @@ final class TestNode {
 
     /// Delivers frames that came in one read.
     func deliver(_ frames: [[UInt8]], on id: ConnectionID, loop: Int) {
-        loops[loop].heard(from: id, now: clock.now)
+        deliver(frames.map { ($0, id) }, loop: loop)
+    }
+
+    /// Delivers frames that came in one wake.
+    func deliver(_ frames: [(bytes: [UInt8], connection: ConnectionID)], loop: Int) {
         for index in frames.indices {
-            var bytes = frames[index]
+            var (bytes, id) = frames[index]
+            loops[loop].heard(from: id, now: clock.now)
             var span = bytes.mutableSpan
             var raw = span.mutableBytes
             loops[loop].received(

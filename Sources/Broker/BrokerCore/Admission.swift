@@ -8,7 +8,7 @@ extension BrokerLoop {
     /// `frame` is what follows the length prefix; handlers may patch record batches in it in place.
     /// Whatever cannot be understood closes that connection and disturbs nobody else.
     ///
-    /// - Parameter isFollowed: the read that it came in has more bytes (`awaitsNextFrame`).
+    /// - Parameter isFollowed: more may come before the answer has to leave (`awaitsNextFrame`).
     public func received(
         _ frame: inout MutableRawSpan, on connection: ConnectionID, isFollowed: Bool = false,
         now: ClockReading
@@ -23,13 +23,13 @@ extension BrokerLoop {
             }
             var (api, context, bodyStart) = try admit(frame.bytes, client, now)
             if unfit(context) { return }
-            if view.clientQuotas != nil { context.throttleMs = beginCharge(context) }
             joinedWrites.isFollowed = isFollowed && api.key == .produce
+            if view.clientQuotas != nil { context.throttleMs = beginCharge(context) }
             try api.handle(self, &frame, bodyStart, context)
         } catch {
             close(connection, error.reason)
         }
-        if isLoaded(client) { emit(.pauseReading(connection, .outstanding)) }
+        if isLoaded(client) { pauseReading(connection, .outstanding) }
     }
 
     /// Reads the header; nothing of the body is looked at.

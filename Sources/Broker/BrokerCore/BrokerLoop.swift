@@ -212,6 +212,12 @@ public final class BrokerLoop {
 
     func emit(_ effect: LoopEffect) { effects.append(effect) }
 
+    /// The shell has to know before it asks for the connection's next read.
+    func pauseReading(_ connection: ConnectionID, _ reason: ReadingPause) {
+        emit(.pauseReading(connection, reason))
+        joinedWrites.isFollowed = false
+    }
+
     /// Drops the answers to a client that the shell has not taken yet.
     func withdrawAnswers(to connection: ConnectionID) {
         effects.removeAll { if case .send(connection, _) = $0 { true } else { false } }

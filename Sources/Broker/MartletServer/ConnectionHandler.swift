@@ -126,7 +126,7 @@ final class ConnectionHandler: ChannelInboundHandler, ChannelOutboundHandler {
     }
 
     func channelReadComplete(context: ChannelHandlerContext) {
-        loop.drain()
+        loop.readEnded(on: self)
         context.fireChannelReadComplete()
     }
 

@@ -28,6 +28,10 @@ final class LoopShell: @unchecked Sendable {
     /// When the last bytes came. The clock is read again for requests in them that are timed.
     private var arrival = ClockReading(wallMs: 0, monotonicNs: 0)
     private var isArrivalFresh = false
+    private var lastReader: ConnectionID?
+    /// Since when the answers of this wake wait for each other (monotonic, ns).
+    private var gatheringSince: Int64?
+    private static let longestGatheringNs: Int64 = 500_000
     private var isWatchingSlices = false
     private let peers: PeerShell
     /// A thread that wakes takes the core from one with longer slices than its own (ADR 22).
@@ -89,8 +93,30 @@ final class LoopShell: @unchecked Sendable {
         // What comes in one read comes at one time, as far as records' timestamps go.
         if !isArrivalFresh, core.wantsInstant { arrival.monotonicNs = clock.monotonicNs }
         isArrivalFresh = false
-        core.received(&frame, on: handler.id, isFollowed: isFollowed, now: arrival)
+        core.received(
+            &frame, on: handler.id, isFollowed: isFollowed || gatheringSince != nil, now: arrival)
         if !core.awaitsNextFrame { carryOut() }
+    }
+
+    /// The first read of a wake is answered at once, the others together at its end (ADR 23).
+    func readEnded(on handler: ConnectionHandler) {
+        // A wake reads a connection once. Twice in a row it is alone, or about to close.
+        guard handler.id != lastReader else { return drain() }
+        lastReader = handler.id
+        if let since = gatheringSince {
+            guard arrival.monotonicNs - since >= Self.longestGatheringNs else {
+                if core.isTiming { core.worked(until: clock.monotonicNs) }
+                return
+            }
+        } else {
+            // Tasks run once all that woke the loop is read.
+            eventLoop.execute { [self] in
+                gatheringSince = nil
+                drain()
+            }
+        }
+        gatheringSince = arrival.monotonicNs
+        drain()
     }
 
     // MARK: Events of others

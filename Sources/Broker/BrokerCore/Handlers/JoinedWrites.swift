@@ -1,9 +1,9 @@
 import LogStorage
 import Replication
 
-/// Small batches of produce requests that came in one read get one write a partition (ADR 23).
+/// Small batches of produce requests that came in one wake get one write a partition (ADR 23).
 struct JoinedWrites {
-    /// Another frame follows the produce request that came last.
+    /// Another frame may follow the produce request that came last.
     var isFollowed = false
     /// Where batches wait for their write, and whose they are.
     fileprivate var waiting: [(cell: PartitionCell, connection: ConnectionID)] = []

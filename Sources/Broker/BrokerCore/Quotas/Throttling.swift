@@ -71,7 +71,7 @@ extension BrokerLoop {
         guard let client = connections[context.connection] else { return 0 }
         meter.throttled(context.times.kind, milliseconds: pauseMs)
         client.restsUntil = max(client.restsUntil, context.now.deadline(afterMs: pauseMs))
-        emit(.pauseReading(client.id, .quota))
+        pauseReading(client.id, .quota)
         after(pauseMs, now: context.now) { loop, now in
             // A later request may have made it longer.
             if client.restsUntil <= now.monotonicNs { loop.emit(.resumeReading(client.id, .quota)) }
