@@ -1,5 +1,4 @@
 import BrokerCore
-import CThreadCalls
 import HTTPListening
 import KafkaProtocol
 import NIOConcurrencyHelpers
@@ -71,10 +70,7 @@ final class Acceptor: @unchecked Sendable {
         self.group = group
         self.frameLimit = frameLimit
         self.logins = logins
-        acceptGroup.next().execute {
-            // Where the system does not grant it, the thread is one like the others.
-            _ = mt_schedule_thread(Self.niceness, 0)
-        }
+        acceptGroup.next().askForScheduling(nicerBy: Self.niceness, log: log)
     }
 
     /// Connections may come from now on.

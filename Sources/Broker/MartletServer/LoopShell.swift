@@ -1,5 +1,4 @@
 import BrokerCore
-import CThreadCalls
 import KafkaProtocol
 import KafkaSecurity
 import KafkaWire
@@ -53,8 +52,7 @@ final class LoopShell: @unchecked Sendable {
             core.peerAnswered(id, outcome, now: clock.now)
             drain()
         }
-        // Where the system does not grant it, the thread is one like the others.
-        eventLoop.execute { _ = mt_schedule_thread(0, Self.sliceNs) }
+        eventLoop.askForScheduling(sliceNs: Self.sliceNs, log: log)
     }
 
     // MARK: Events of connections

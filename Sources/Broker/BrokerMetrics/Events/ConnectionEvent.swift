@@ -10,6 +10,8 @@ public enum ConnectionEvent: Sendable {
     case auditNotWritten(path: String, reason: String)
     /// Whoever reaches them is let in.
     case openListeners([String])
+    /// The system refuses a thread that serves connections the scheduling that it asks for.
+    case priorityKept(reason: String)
 
     var words: EventWords {
         switch self {
@@ -40,6 +42,10 @@ public enum ConnectionEvent: Sendable {
                 "anybody who reaches \(names.joined(separator: ", ")) is let in: there is neither TLS "
                     + "nor a login. Bind to localhost, or see 'martlet secure init'",
                 [("listeners", names.joined(separator: ","))])
+        case .priorityKept(let reason):
+            Self.words(
+                "priority-kept", "a thread that serves connections keeps its priority: \(reason)",
+                [("reason", reason)], level: .info)
         case .certificateRenewed(let listener):
             Self.words(
                 "certificate-renewed",
