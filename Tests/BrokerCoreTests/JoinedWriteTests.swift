@@ -84,6 +84,18 @@ import Testing
         }
     }
 
+    @Test func aPauseDoesNotWaitForOtherRequests() throws {
+        let loop = node.loops[0]
+        let awaits = try (0..<loop.limits.outstandingPerConnection).map { _ in
+            var bytes = try frame("a", acks: -1)
+            var span = bytes.mutableSpan
+            var raw = span.mutableBytes
+            loop.received(&raw, on: client.id, isFollowed: true, now: node.clock.now)
+            return loop.awaitsNextFrame
+        }
+        #expect(awaits == Array(repeating: true, count: awaits.count - 1) + [false])
+    }
+
     @Test func aRetryThatWaitsForNoSyncHasItsOriginalWritten() throws {
         var options = RecordBatchBuilder.Options()
         (options.producerID, options.producerEpoch, options.baseSequence) = (ProducerID(7), 0, 0)
