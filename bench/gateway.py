@@ -109,7 +109,7 @@ def measure(folder: pathlib.Path, load: Callable, rounds: int, seconds: int) -> 
                 alone.append(slowest(server))
             time.sleep(1)  # What they make up for is not measured.
             beside.append(slowest(node))
-        return compared(beside, alone, when, goal=1.2)
+        return compared(beside, alone, when, goal="<= 1.2")
 
     def with_readers(where: str, node: Server, port: int, process: subprocess.Popen, groups: int) -> Iterator[tuple]:
         readers = subprocess.Popen(

@@ -72,10 +72,10 @@ def meanwhile(slowest: Callable[[], float], has_ended: Callable[[], bool]) -> fl
     return statistics.median(seconds[:-1] or seconds)
 
 
-def compared(beside: list[float], alone: list[float], when: str = "meanwhile", goal: float = 2) -> Iterator[tuple]:
+def compared(beside: list[float], alone: list[float], when: str = "meanwhile", goal: str = "<= 2") -> Iterator[tuple]:
     yield f"produce round trip {when}, p99", "us", "", beside
     yield "the same, alone", "us", "", alone
-    yield "ratio of the two", "", f"<= {goal}", [slow / fast for slow, fast in zip(beside, alone, strict=True)]
+    yield "ratio of the two", "", goal, [slow / fast for slow, fast in zip(beside, alone, strict=True)]
 
 
 def cold_reader(
@@ -103,7 +103,7 @@ def cold_reader(
     server.stop()
     yield f"a reader of {gigabytes:g} GB from disk", "MB/s", "", rates
     yield from compared(*zip(*node, strict=True))
-    yield from compared(*zip(*floor, strict=True), "to the least server in C meanwhile")
+    yield from compared(*zip(*floor, strict=True), "to the least server in C meanwhile", goal="")
 
 
 def compaction(folder: pathlib.Path, load: Callable, gigabytes: float) -> Iterator[tuple]:
