@@ -296,8 +296,8 @@ def test_assigned_instances_of_a_group_commit_together(new_server, tmp_path):
         offsets = gateway.ask("GET", f"{paths[0]}/offsets", asked, Content_Type=V2)[1]["offsets"]
         return {one["partition"]: one["offset"] for one in offsets}
 
-    def commits():
-        counts = re.findall(r'requests_total\{.*request="OffsetCommit".*\} (\d+)', get(metrics, "/metrics")[2])
+    def requests(name):
+        counts = re.findall(rf'requests_total{{.*request="{name}".*}} (\d+)', get(metrics, "/metrics")[2])
         return sum(map(int, counts))
 
     for number, path in zip(partitions, paths):
@@ -313,8 +313,11 @@ def test_assigned_instances_of_a_group_commit_together(new_server, tmp_path):
     by_hand = {"offsets": [{"topic": "shared", "partition": 0, "offset": 0}]}
     assert gateway.ask("POST", f"{paths[0]}/offsets", by_hand, Content_Type=V2)[0] == 200
     wait_for(lambda: committed() == {**dict.fromkeys(partitions, 3), 0: 1}, "offsets of all")
+    # Metrics are up to a second old: once they have a later request, they have the commits.
+    assert gateway.ask("GET", f"{gateway.cluster()}/consumer-groups")[0] == 200
+    wait_for(lambda: requests("ListGroups"), "metrics of the last request", interval=0.05)
     # A stall of the machine may split them, but not into one each.
-    assert 2 <= commits() < len(partitions)
+    assert 2 <= requests("OffsetCommit") < len(partitions)
     gateway.stop()
 
 
