@@ -136,13 +136,6 @@ class Node(Server):
         assert not self.is_up()
         self.spawn()
 
-    def pause(self):
-        self.process.send_signal(signal.SIGSTOP)
-
-    def resume(self):
-        if self.is_up():
-            self.process.send_signal(signal.SIGCONT)
-
     def kill(self):
         super().kill()
 

@@ -117,6 +117,14 @@ class Server:
             self.process.kill()
             self.process.wait()
 
+    def pause(self):
+        self.process.send_signal(signal.SIGSTOP)
+
+    def resume(self):
+        """Does nothing for a node that has ended."""
+        if self.process is not None:
+            self.process.send_signal(signal.SIGCONT)
+
     def tail(self, lines=30):
         text = self.output.read_text(errors="replace") if self.output.exists() else ""
         return "\n".join(text.splitlines()[-lines:])

@@ -4,7 +4,6 @@ import contextlib
 import os
 import pathlib
 import re
-import signal
 import socket
 
 import pytest
@@ -35,7 +34,7 @@ def one_wake(node, after_sending=lambda _: None):
         for connection in connections:
             connection.sendall(wire.request(18, 0, 1, b""))
             wire.read_frame(connection)
-        node.process.send_signal(signal.SIGSTOP)
+        node.pause()
         try:
             wait_for(lambda: os.waitid(os.P_PID, node.process.pid, os.WSTOPPED | os.WNOHANG), "halt of the node")
             before = writes(node)
@@ -43,7 +42,7 @@ def one_wake(node, after_sending=lambda _: None):
                 connection.sendall(frame)
                 after_sending(connection)
         finally:
-            node.process.send_signal(signal.SIGCONT)
+            node.resume()
         results = sorted(wire.produce_result(wire.read_frame(connection)) for connection in connections)
         return results, writes(node) - before
 
