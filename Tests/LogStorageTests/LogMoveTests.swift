@@ -130,9 +130,9 @@ import Testing
             Issue.record("\(action)")
             return
         }
-        #expect(!slice.file.isCached(at: slice.position, count: slice.count))
+        #expect(try !slice.file.isCached(at: slice.position, count: slice.count))
         try move.perform(action, now: 1000)
-        #expect(slice.file.isCached(at: slice.position, count: slice.count))
+        #expect(try slice.file.isCached(at: slice.position, count: slice.count))
         try finish(move, log, files)
     }
 

@@ -40,18 +40,19 @@ long mf_read_cached(int file, int64_t position, void *bytes, size_t count) {
     return preadv2(file, &target, 1, position, RWF_NOWAIT);
 }
 
-// One byte of the file, if it is at hand. A page may be in the cache and still be on its way from
-// the disk; Linux 5.9 and 5.10 then read 0 bytes, as at the end of the file.
+// Whether one byte of the file is at hand; -1 when the read fails. A page may be in the cache and
+// still be on its way from the disk; Linux 5.9 and 5.10 then read 0 bytes, as at the end of the file.
 static int is_at_hand(int file, int64_t position) {
     char byte;
     long count = mf_read_cached(file, position, &byte, 1);
-    return count > 0 || (count < 0 && errno != EAGAIN);
+    return count < 0 && errno != EAGAIN ? -1 : count > 0;
 }
 
 int mf_is_cached(int file, int64_t position, size_t count) {
     if (count == 0) return 1;
     int64_t last = position + (int64_t)count - 1;
-    if (!is_at_hand(file, last)) return 0;
+    int has_last = is_at_hand(file, last);
+    if (has_last != 1) return has_last;
     int64_t page = sysconf(_SC_PAGESIZE);
     int64_t pages = last / page - position / page + 1;
     if (pages == 1) return 1;

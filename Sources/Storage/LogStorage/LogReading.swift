@@ -68,7 +68,7 @@ extension PartitionLog {
             switch found {
             case .success(var read):
                 if let slice = read.slice,
-                    !slice.file.isCached(at: slice.position, count: slice.count)
+                    try !slice.file.isCached(at: slice.position, count: slice.count)
                 {
                     read.cold = slice
                 }
@@ -87,12 +87,12 @@ extension PartitionLog {
         var index = segmentIndex(of: offset)
         while index < segments.count {
             let segment = segments[index]
-            guard let first = try segment.batch(holding: offset) else {
+            guard let first = try segment.extent(holding: offset) else {
                 // Nothing at or above `offset` is left in this segment (the cleaner was here).
                 index += 1
                 continue
             }
-            guard first.header.lastOffset < end else { return nothing }
+            guard first.lastOffset < end else { return nothing }
             let segmentEnd =
                 index + 1 < segments.count ? segments[index + 1].baseOffset : logEndOffset
             return try slice(
@@ -102,19 +102,19 @@ extension PartitionLog {
     }
 
     private func slice(
-        _ segment: LogSegment, _ segmentEnd: Offset, from first: LogSegment.Found,
+        _ segment: LogSegment, _ segmentEnd: Offset, from first: BatchExtent,
         _ offset: Offset, _ maxBytes: Int, _ end: Offset, _ atLeastOneBatch: Bool
     ) throws(FileError) -> LogRead {
         var limit = segment.size
         var nextOffset = segmentEnd
         if end < segmentEnd {
-            if let bound = try segment.batch(holding: end) { limit = bound.position }
+            if let bound = try segment.extent(holding: end) { limit = bound.position }
             nextOffset = end
         }
-        if first.header.sizeInBytes > maxBytes {
+        if first.end - first.position > maxBytes {
             guard atLeastOneBatch else { return LogRead(slice: nil, nextOffset: offset) }
             limit = first.end
-            nextOffset = first.header.nextOffset
+            nextOffset = first.nextOffset
         } else if limit - first.position > maxBytes {
             (limit, nextOffset) = try segment.lastEnd(
                 from: first, limit: first.position + maxBytes)

@@ -60,8 +60,11 @@ final class PosixFile: StorageFile {
         return try position + count >= size ? count : nil
     }
 
-    func isCached(at position: Int, count: Int) -> Bool {
-        mf_is_cached(number.load(ordering: .relaxed), Int64(position), count) == 1
+    func isCached(at position: Int, count: Int) throws(FileError) -> Bool {
+        let answer = mf_is_cached(number.load(ordering: .relaxed), Int64(position), count)
+        // Either the file system cannot tell, or the disk has failed.
+        if answer < 0 { _ = try readBytes(at: position, count: 1) }
+        return answer != 0
     }
 
     func prefetch(at position: Int, count: Int) throws(FileError) {

@@ -19,7 +19,7 @@ long mf_read_cached(int file, int64_t position, void *bytes, size_t count);
 void mf_read_ahead(int file, int64_t position, size_t count);
 
 // Whether reading `count` bytes from `position` on would not wait for the disk: 1 or 0. Where the
-// system cannot tell, 1.
+// system cannot tell, or the file cannot be read, -1.
 int mf_is_cached(int file, int64_t position, size_t count);
 
 #pragma clang assume_nonnull end

@@ -93,7 +93,9 @@ public protocol StorageFile: AnyObject, Sendable {
         at position: Int, into buffer: UnsafeMutableRawBufferPointer
     ) throws(FileError) -> Int?
     /// Whether reading these bytes would not wait for the disk.
-    func isCached(at position: Int, count: Int) -> Bool
+    ///
+    /// - Throws: where it shows that they cannot be read at all.
+    func isCached(at position: Int, count: Int) throws(FileError) -> Bool
     /// Brings these bytes, as many of them as the file has, into memory; blocks.
     func prefetch(at position: Int, count: Int) throws(FileError)
     /// Writes all of the bytes at `position`. After a failure any prefix may have been written.

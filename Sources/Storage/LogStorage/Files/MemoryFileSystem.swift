@@ -368,7 +368,11 @@ private final class MemoryFile: StorageFile, @unchecked Sendable {
         if fileSystem.isCold(node) { return nil }
         return try unsafe fileSystem.read(node, path, at: position, into: buffer)
     }
-    func isCached(at position: Int, count: Int) -> Bool { !fileSystem.isCold(node) }
+    func isCached(at position: Int, count: Int) throws(FileError) -> Bool {
+        if fileSystem.isCold(node) { return false }
+        _ = try readBytes(at: position, count: 1)
+        return true
+    }
     func prefetch(at position: Int, count: Int) { fileSystem.prefetch(node) }
     func write(_ bytes: RawSpan, at position: Int) throws(FileError) {
         let copy = unsafe bytes.withUnsafeBytes { unsafe Array($0) }

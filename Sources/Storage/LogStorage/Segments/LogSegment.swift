@@ -29,6 +29,7 @@ final class LogSegment {
     private var unwritten: [UInt8] = []
     /// Most bytes of those: to copy more would cost more than the calls that it saves.
     static let mostUnwritten = 16_384
+    private(set) var recent = RecentBatches()
     private var indexes: Indexes?
     /// What lookups may wait for.
     var access = ReadAccess.any { didSet { setIndexAccess() } }
@@ -116,9 +117,10 @@ final class LogSegment {
         return file
     }
 
-    /// Lets go of all descriptors.
+    /// Lets go of all descriptors, and of what only a segment in use needs.
     func closeFiles() {
         log = nil
+        recent = RecentBatches()
         closeIndexFiles()
     }
 
@@ -333,6 +335,7 @@ final class LogSegment {
                 isIntact = false
                 throw error
             }
+            recent.add(BatchExtent(header, at: start + position))
             position += header.sizeInBytes
         }
     }
@@ -361,6 +364,7 @@ final class LogSegment {
 
     /// Cuts off the batches from the one that holds `offset` on.
     func truncate(to offset: Offset, now: Int64) throws(FileError) {
+        recent = RecentBatches()
         let found = try batch(holding: offset)
         let indexes = try loadedIndexes()
         try indexes.offset.truncate(to: offset)
@@ -386,6 +390,7 @@ final class LogSegment {
     /// Cuts the `.log` file to its valid bytes, durably, after a recovery scan that has filled the
     /// indexes.
     func cut(to validBytes: Int) throws(FileError) {
+        recent = RecentBatches()
         let file = try file()
         if try file.size != validBytes {
             try file.truncate(to: validBytes)

@@ -133,6 +133,14 @@ extension LogSegment {
         return found
     }
 
+    /// The same for those who need no more of it than where it lies.
+    ///
+    /// A reader that may wait for the disk looks at the file, and so learns whether it can be read.
+    func extent(holding offset: Offset) throws(FileError) -> BatchExtent? {
+        if case .cachedOnly = access, let known = recent.batch(holding: offset) { return known }
+        return try batch(holding: offset).map { BatchExtent($0.header, at: $0.position) }
+    }
+
     /// The offset after the last batch.
     func nextOffset() throws(FileError) -> Offset { try end().nextOffset }
 
@@ -158,9 +166,9 @@ extension LogSegment {
     /// Where the last batch ends that ends at or before `limit`, as `first` does, and the offset
     /// after it.
     func lastEnd(
-        from first: Found, limit: Int
+        from first: BatchExtent, limit: Int
     ) throws(FileError) -> (position: Int, nextOffset: Offset) {
-        var next = first.header.nextOffset
+        var next = first.nextOffset
         func end(from start: Int) throws(FileError) -> Int {
             try walk(from: start, to: limit) { header, _ in
                 next = header.nextOffset
