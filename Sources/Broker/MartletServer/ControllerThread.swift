@@ -24,9 +24,10 @@ final class ControllerThread: @unchecked Sendable {
     ) {
         self.controller = controller
         self.carryOut = carryOut
-        let thread = Thread { [self] in run() }
-        thread.name = "controller"
-        thread.start()
+        Thread.detachNewThread { [self] in
+            Thread.current.name = "controller"
+            run()
+        }
     }
 
     /// Runs `work` after what was submitted before.

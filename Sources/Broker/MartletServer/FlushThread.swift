@@ -31,9 +31,11 @@ final class FlushThread: @unchecked Sendable {
         self.durability = durability
         self.wake = wake
         self.failed = failed
-        let thread = Thread { [self] in run() }
-        thread.name = name
-        thread.start()
+        Thread.detachNewThread { [self] in
+            // The system learns only of a name that is given to a running thread.
+            Thread.current.name = name
+            run()
+        }
     }
 
     /// Asks for a sync of all that is in the partition's log now.
