@@ -19,4 +19,16 @@ import Testing
         node.advance(ms: 1)
         #expect(try reader.receive(FetchResponse.self, version: 12) != nil)
     }
+
+    @Test func oneTimerIsEnoughForAllThatWereAnswered() throws {
+        let node = try TestNode()
+        let client = node.connect()
+        try client.createTopic("words")
+        for _ in 0..<10 {
+            try client.produce(["word"], to: "words")
+            node.advance(ms: 10)
+        }
+        node.advance(ms: 900)
+        #expect(node.loops[0].deadlines.count == 0)
+    }
 }

@@ -22,4 +22,15 @@ import Testing
         #expect(try pause(afterMs: 9500) == 501)
         #expect(try pause(afterMs: 600) == 0)
     }
+
+    @Test func aConsumerIsToldToo() throws {
+        let node = try TestNode()
+        try node.connect().createTopic("words")
+        try node.connect().setQuota("request_percentage", to: 0.1)
+        _ = try node.connect().call(MetadataRequest())
+        node.clock.advance(ms: 2000)
+        node.loops[0].worked(until: node.clock.now.monotonicNs)
+        let answer = try node.connect().call(TestClient.fetchRequest("words"), version: 12)
+        #expect(answer.throttleTimeMs == 1000)
+    }
 }

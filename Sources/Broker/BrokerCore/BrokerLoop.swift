@@ -2,6 +2,7 @@ import BrokerMetrics
 import KafkaProtocol
 public import KafkaSecurity
 import KafkaWire
+import LogStorage
 import Replication
 
 /// The core of one event loop: the connections it serves and the requests that wait on it.
@@ -20,10 +21,10 @@ public final class BrokerLoop {
     var nonces: Nonces
     var view: BrokerView { didSet { lastTopic = nil } }
     /// Most requests name the topic of the one before.
-    var lastTopic: TopicCells?
+    var lastTopic: FoundTopic.Known?
     var connections = Connections()
     var newcomers: Newcomers
-    var pending: [UInt64: PendingRequest] = [:]
+    var pending: [WaitTicket: PendingRequest] = [:]
     var sessions: FetchSessionCache
     var random: SplitMix64
     var deadlines = DeadlineQueue()
@@ -36,7 +37,9 @@ public final class BrokerLoop {
     /// Markers for other brokers.
     var markerOutbox = MarkerOutbox()
     /// Fetches of followers that wait for an append, by session.
-    var sessionPolls: [Int32: UInt64] = [:]
+    var sessionPolls: [Int32: WaitTicket] = [:]
+    /// What is watched of the sessions of followers, by session.
+    var watches: [Int32: FollowerWatch] = [:]
     /// Fetchers of the partitions that this node follows.
     var fetchers: [FetcherID: ReplicaFetcher] = [:]
     /// Transactional produce requests that wait for an earlier one of their connection.
@@ -53,10 +56,13 @@ public final class BrokerLoop {
     /// Requests that have begun to wait since the clock was read.
     var parked: [PendingRequest] = []
     var joinedWrites = JoinedWrites()
+    var spareExchanges = SpareExchanges()
     private var nextRequest: UInt64 = 1
     /// When a connection may have been idle for too long (monotonic, ns); `nil` without any.
     private var nextIdleCheck: Int64?
     private var effects: [LoopEffect] = []
+    /// Whom to wake, in one effect behind the others.
+    private var wakes: [WaitTicket] = []
 
     public init(
         index: Int32, view: BrokerView, limits: LoopLimits, random: SplitMix64,
@@ -115,8 +121,8 @@ public final class BrokerLoop {
         }
         produceLines[id] = nil
         newcomers.left(id)
-        let gone = pending.filter { $0.value.context.connection == id }.keys.sorted()
-        for request in gone { forget(request) }
+        let gone = pending.filter { $0.value.context.connection == id }.keys
+        for ticket in gone.sorted(by: { $0.request < $1.request }) { forget(ticket) }
     }
 
     /// Delayed requests may have become ready.
@@ -137,7 +143,7 @@ public final class BrokerLoop {
         if let body = continuations.removeValue(forKey: ticket.request) {
             return body(message, now)
         }
-        guard let request = pending.removeValue(forKey: ticket.request) else { return }
+        guard let request = pending.removeValue(forKey: ticket) else { return }
         if case .part(let gathering, let part) = request.kind {
             if let whole = gathering.take(message, as: part) { answer(whole, to: request.context) }
         } else {
@@ -152,6 +158,8 @@ public final class BrokerLoop {
         while let request = deadlines.popDue(by: now.monotonicNs) {
             retry(request, now: now, expired: true)
         }
+        // The next timer is not set for a request that has been answered.
+        while let request = deadlines.first, !isWaiting(request) { deadlines.removeFirst() }
         closeIdle(now: now)
     }
 
@@ -190,6 +198,7 @@ public final class BrokerLoop {
     public func published(_ view: BrokerView) {
         self.view = view
         clientLimits = [:]
+        for watch in watches.values { watch.viewChanged() }
         follow()
     }
 
@@ -205,12 +214,19 @@ public final class BrokerLoop {
     /// The same, in the room of `taken`, whose elements are dropped.
     public func takeEffects(into taken: inout [LoopEffect]) {
         writeJoined()
-        deadlines.prune { pending[$0] != nil || resumptions[$0] != nil }
-        while taken.popLast() != nil {}
+        if deadlines.isCrowded { deadlines.prune(keeping: isWaiting) }
+        if !wakes.isEmpty {
+            effects.append(.wake(wakes))
+            wakes = []
+        }
+        taken.clear()
         swap(&taken, &effects)
     }
 
-    func emit(_ effect: LoopEffect) { effects.append(effect) }
+    func emit(_ effect: LoopEffect) {
+        guard case .wake(let tickets) = effect else { return effects.append(effect) }
+        if wakes.isEmpty { wakes = tickets } else { wakes += tickets }
+    }
 
     /// The shell has to know before it asks for the connection's next read.
     func pauseReading(_ connection: ConnectionID, _ reason: ReadingPause) {
@@ -243,6 +259,22 @@ public final class BrokerLoop {
             } else {
                 finish(context, with: try OutgoingResponse(message, to: context))
             }
+        } catch {
+            close(context.connection, "cannot encode \(context.apiKey.name) answer: \(error)")
+        }
+    }
+
+    /// The same for an answer whose fields `body` writes.
+    ///
+    /// - Parameter partitions: how many it tells of.
+    func answer(
+        _ context: RequestContext, partitions: Int, slices: [FileSlice] = [],
+        _ body: (inout WireWriter) throws(WireError) -> Void
+    ) {
+        do {
+            let response = try OutgoingResponse(
+                to: context, slices: slices, capacity: 80 + 40 * partitions, body)
+            finish(context, with: response)
         } catch {
             close(context.connection, "cannot encode \(context.apiKey.name) answer: \(error)")
         }
@@ -289,7 +321,7 @@ public final class BrokerLoop {
 
     /// Keeps `request` until it is answered, woken or due.
     func delay(_ request: PendingRequest, ticket: WaitTicket, deadline: Int64?) {
-        pending[ticket.request] = request
+        pending[ticket] = request
         if request.context.times.isTimed { parked.append(request) }
         if let deadline { deadlines.add(ticket.request, at: deadline) }
     }
@@ -299,12 +331,16 @@ public final class BrokerLoop {
         return WaitTicket(loop: index, request: nextRequest)
     }
 
+    private func isWaiting(_ number: UInt64) -> Bool {
+        pending[WaitTicket(loop: index, request: number)] != nil || resumptions[number] != nil
+    }
+
     private func retry(_ number: UInt64, now: ClockReading, expired: Bool) {
-        if let shard = resumptions.removeValue(forKey: number) {
+        let ticket = WaitTicket(loop: index, request: number)
+        if let shard = resumptions.isEmpty ? nil : resumptions.removeValue(forKey: number) {
             return shard.resume(on: self, now: now)
         }
-        guard let request = pending[number] else { return }
-        let ticket = WaitTicket(loop: index, request: number)
+        guard let request = pending[ticket] else { return }
         switch request.kind {
         case .produce(let produce):
             retryProduce(produce, request.context, ticket: ticket, expired: expired)
@@ -314,14 +350,13 @@ public final class BrokerLoop {
         }
     }
 
-    private func forget(_ number: UInt64) {
-        guard let request = pending.removeValue(forKey: number) else { return }
-        let ticket = WaitTicket(loop: index, request: number)
+    private func forget(_ ticket: WaitTicket) {
+        guard let request = pending.removeValue(forKey: ticket) else { return }
         switch request.kind {
         case .produce(let produce): produce.cancel(ticket)
         case .fetch(let fetch):
             fetch.cancel(ticket)
-            if sessionPolls[fetch.session.id] == number { sessionPolls[fetch.session.id] = nil }
+            endSessionPoll(fetch, ticket)
         case .elsewhere, .part: break
         }
     }
@@ -353,7 +388,7 @@ public struct LoopLimits: Sendable {
 /// A request that waits for a partition, a timer, the controller or background work.
 final class PendingRequest {
     enum Kind {
-        case produce(PendingProduce)
+        case produce(ProduceExchange)
         case fetch(PendingFetch)
         /// The answer comes through `completed`.
         case elsewhere

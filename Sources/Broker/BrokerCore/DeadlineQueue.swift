@@ -23,14 +23,21 @@ struct DeadlineQueue {
     /// The earliest instant.
     var next: Int64? { heap.min?.instant }
 
+    /// The request that is due first.
+    var first: UInt64? { heap.min?.request }
+
+    mutating func removeFirst() { heap.removeMin() }
+
+    /// Whether the queue has doubled since it was pruned.
+    var isCrowded: Bool { heap.count > room }
+
     mutating func add(_ request: UInt64, at instant: Int64) {
         heap.insert(Entry(instant: instant, request: request))
     }
 
-    /// Drops the requests that no longer wait, whenever the queue has doubled. Most are answered
-    /// long before their timeout: each would take memory until then, and then wake the loop.
+    /// Drops the requests that no longer wait. Most are answered long before their timeout: each
+    /// would take memory until then.
     mutating func prune(keeping isWaiting: (UInt64) -> Bool) {
-        guard heap.count > room else { return }
         heap = Heap(heap.unordered.filter { isWaiting($0.request) })
         room = Self.leastPruned + 2 * heap.count
     }

@@ -8,15 +8,9 @@ struct LeaderHints {
     private let view: BrokerView
     private let listener: String
     /// The brokers that were named, in that order.
-    private(set) var nodes: [Node] = []
-
-    /// Where a leader is reached.
-    struct Node {
-        let id: Int32
-        let host: String
-        let port: Int32
-        let rack: String?
-    }
+    ///
+    /// Fetch has the same fields for them as Produce.
+    private var nodes: [ProduceResponse.NodeEndpoint] = []
 
     init(_ view: BrokerView, listener: String) {
         self.view = view
@@ -30,15 +24,24 @@ struct LeaderHints {
         guard error == .notLeaderOrFollower || error == .fencedLeaderEpoch,
             let image = (id == .zero ? view.image.topics[name] : view.image.topics[id])?[partition]
         else { return nil }
-        if !nodes.contains(where: { $0.id == image.leader }),
+        if !nodes.contains(where: { $0.nodeID == image.leader }),
             let broker = view.image.brokers[image.leader],
             let endpoint = broker.endpoint(of: listener)
         {
             nodes.append(
-                Node(
-                    id: broker.id, host: endpoint.host, port: Int32(endpoint.port),
+                .init(
+                    nodeID: broker.id, host: endpoint.host, port: Int32(endpoint.port),
                     rack: broker.rack))
         }
         return (image.leader, image.leaderEpoch)
+    }
+
+    /// Writes the tagged fields that end a response of Produce or Fetch: where the leaders are.
+    func encodeNodes(to writer: inout WireWriter) throws(WireError) {
+        guard !nodes.isEmpty else { return writer.writeUnsignedVarint(0) }
+        writer.writeUnsignedVarint(1)
+        let start = writer.beginTagged(0)
+        try writer.write(nodes, compact: true, version: ProduceResponse.validVersions.upperBound)
+        writer.endTagged(from: start)
     }
 }

@@ -12,13 +12,13 @@ public final class OutgoingResponse {
     /// When its request passed its stations; `nil` for one that is not timed.
     var times: RequestTimes?
 
-    /// Encodes `message` behind the header that its API and version take.
+    /// Has `body` write its fields behind the header that the request's API and version take.
     ///
     /// - Throws: `WireError` when a field cannot be expressed in this version: a defect of the
     /// handler.
     init(
-        _ message: some KafkaMessage, to context: RequestContext, slices: [FileSlice] = [],
-        capacity: Int = 256
+        to context: borrowing RequestContext, slices: [FileSlice] = [], capacity: Int = 256,
+        _ body: (inout WireWriter) throws(WireError) -> Void
     ) throws(WireError) {
         self.slices = slices
         var writer = WireWriter(capacity: capacity)
@@ -26,9 +26,18 @@ public final class OutgoingResponse {
         let headerVersion = context.apiKey.responseHeaderVersion(for: context.apiVersion)
         try ResponseHeader(correlationID: context.correlationID)
             .encode(to: &writer, version: headerVersion)
-        try message.encode(to: &writer, version: context.apiVersion)
+        try body(&writer)
         writer.patch(Int32(writer.count - 4 + writer.splicedByteCount), at: 0)
         self.writer = writer
+    }
+
+    convenience init(
+        _ message: some KafkaMessage, to context: borrowing RequestContext
+    ) throws(WireError) {
+        let version = context.apiVersion
+        try self.init(to: context) { writer throws(WireError) in
+            try message.encode(to: &writer, version: version)
+        }
     }
 
     /// A response that another node has encoded, header included.

@@ -2,12 +2,16 @@ import BrokerMetrics
 import KafkaProtocol
 public import KafkaSecurity
 import KafkaWire
+import Replication
 
 /// Names a client's connection on its event loop; never used twice.
 public struct ConnectionID: RawRepresentable, Hashable, Sendable {
     public var rawValue: UInt64
     public init(_ rawValue: UInt64) { self.rawValue = rawValue }
     public init(rawValue: UInt64) { self.rawValue = rawValue }
+
+    /// What sets and dictionaries call.
+    public func _rawHashValue(seed: Int) -> Int { rawValue.quickHash(seed: seed) }
 }
 
 /// What a handler knows of a request besides its body.

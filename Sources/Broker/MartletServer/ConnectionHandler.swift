@@ -125,10 +125,7 @@ final class ConnectionHandler: ChannelInboundHandler, ChannelOutboundHandler {
         return !isClosing
     }
 
-    func channelReadComplete(context: ChannelHandlerContext) {
-        loop.readEnded(on: self)
-        context.fireChannelReadComplete()
-    }
+    func channelReadComplete(context: ChannelHandlerContext) { loop.readEnded(on: self) }
 
     /// Why reading is suspended.
     struct Pauses: OptionSet {
@@ -186,7 +183,7 @@ final class ConnectionHandler: ChannelInboundHandler, ChannelOutboundHandler {
 
     private func tellMemory() {
         guard !isClosing, !isReading else { return }
-        if loop.isMemoryShort { buffer.release() }
+        if buffer.capacity > 0, loop.isMemoryShort { buffer.release() }
         let frame = buffer.capacity > MemoryBudget.smallBytes ? buffer.capacity : 0
         let bytes = frame + requestBytes + answerBytes
         guard bytes != toldBytes else { return }

@@ -192,7 +192,7 @@ final class LoopShell: @unchecked Sendable {
             handler.flush()
             if handler.checkSlices() { watchSlices() }
         }
-        unflushed.removeAll(keepingCapacity: true)
+        unflushed.clear()
         if let worked { core.sent(now: hasAnswers ? clock.monotonicNs : worked) }
     }
 

@@ -47,6 +47,11 @@ public struct FetchInterest: Equatable, Sendable {
             self.topic = topic
             self.partition = partition
         }
+
+        public func hash(into hasher: inout Hasher) {
+            if topic.isEmpty { hasher.combine(topicID) } else { hasher.combine(topic) }
+            hasher.combine(partition)
+        }
     }
     public var key: Key { Key(topicID: topicID, topic: topic, partition: partition) }
 }
@@ -68,16 +73,20 @@ public final class FetchSession {
     private var free: [Place] = []
     private var first: Place?
     private var last: Place?
+    private var turns = 0
 
     private struct Slot {
         var interest: FetchInterest
         var previous: Place?
         var next: Place?
+        /// Grows along the order of service; 0 while the slot is free.
+        var turn = 0
     }
 
     /// Where the session keeps a partition; good until the client forgets it.
     public struct Place: Equatable, Sendable {
-        fileprivate let slot: Int
+        /// Counts from 0, and is below the most partitions that the session ever had.
+        public let slot: Int
     }
 
     init(id: Int32, usesTopicIDs: Bool, now: Int64) {
@@ -91,40 +100,53 @@ public final class FetchSession {
         _ interests: [FetchInterest], usesTopicIDs: Bool
     ) -> FetchSession {
         let session = FetchSession(id: 0, usesTopicIDs: usesTopicIDs, now: 0)
+        session.slots.reserveCapacity(interests.count)
+        session.places.reserveCapacity(interests.count)
         session.update(with: interests, forgetting: [])
         return session
     }
 
     public var isEmpty: Bool { first == nil }
+    /// How many partitions it has.
+    public var count: Int { places.count }
 
     /// The partitions in the order of service.
     public var interests: some Sequence<FetchInterest> { inOrder.lazy.map { self[$0] } }
 
     /// Where the partitions are, in the order of service.
-    public var inOrder: some Sequence<Place> {
-        sequence(state: first) { place in
-            guard let current = place else { return nil as Place? }
-            place = self.slots[current.slot].next
-            return current
+    public var inOrder: [Place] {
+        var (all, next) = ([Place](), first)
+        all.reserveCapacity(count)
+        while let place = next {
+            all.append(place)
+            next = slots[place.slot].next
         }
+        return all
     }
 
+    public func isServedBefore(_ one: Place, _ other: Place) -> Bool {
+        slots[one.slot].turn < slots[other.slot].turn
+    }
+
+    public func place(of key: FetchInterest.Key) -> Place? { places[key] }
+
+    /// Whether a partition is there.
+    public func has(_ place: Place) -> Bool { slots[place.slot].turn > 0 }
+
     public subscript(_ place: Place) -> FetchInterest { slots[place.slot].interest }
+
+    /// Whether two partitions are of the same topic.
+    public func isOneTopic(_ one: Place, _ other: Place) -> Bool {
+        slots[one.slot].interest.topicID == slots[other.slot].interest.topicID
+            && slots[one.slot].interest.topic == slots[other.slot].interest.topic
+    }
 
     /// Adds or updates the partitions that a request names; drops those that it forgets.
     ///
     /// Whoever names a partition again is told all of it again: an answer may have come when it was
     /// of no use any more, as to a follower of an older epoch.
     public func update(with added: [FetchInterest], forgetting: [FetchInterest.Key]) {
-        for interest in added {
-            if let place = places[interest.key] {
-                slots[place.slot].interest = interest
-            } else {
-                let place = vacantPlace(for: interest)
-                places[interest.key] = place
-                link(place)
-            }
-        }
+        for interest in added { put(interest, at: &places[interest.key]) }
         for key in forgetting {
             guard let place = places.removeValue(forKey: key) else { continue }
             unlink(place)
@@ -150,6 +172,13 @@ public final class FetchSession {
         }
     }
 
+    private func put(_ interest: FetchInterest, at place: inout Place?) {
+        if let place { return slots[place.slot].interest = interest }
+        let vacant = vacantPlace(for: interest)
+        link(vacant)
+        place = vacant
+    }
+
     private func vacantPlace(for interest: FetchInterest) -> Place {
         guard let place = free.popLast() else {
             slots.append(Slot(interest: interest))
@@ -162,12 +191,15 @@ public final class FetchSession {
     private func link(_ place: Place) {
         slots[place.slot].previous = last
         slots[place.slot].next = nil
+        turns += 1
+        slots[place.slot].turn = turns
         if let last { slots[last.slot].next = place } else { first = place }
         last = place
     }
 
     private func unlink(_ place: Place) {
         let slot = slots[place.slot]
+        slots[place.slot].turn = 0
         if let previous = slot.previous {
             slots[previous.slot].next = slot.next
         } else {

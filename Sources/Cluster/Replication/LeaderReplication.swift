@@ -29,6 +29,17 @@ extension PartitionReplica {
     /// Whether the controller knows `broker` to be in sync.
     public func isInSync(_ broker: BrokerID) -> Bool { inSync.committed.contains(broker) }
 
+    /// Whether nothing changes for a follower until the next append: it is in sync and has all, and
+    /// all is committed.
+    public func isQuiet(for broker: BrokerID) -> Bool {
+        let end = log.logEndOffset
+        return highWatermark == end && isInSync(broker)
+            && followers.contains { $0.broker == broker && $0.logEndOffset == end }
+    }
+
+    /// Whom to wake so that followers hear of a new log start.
+    public func takeFollowerFetches() -> Wakes { waiters.takeReplicas() }
+
     /// Takes in where a follower fetches from: the high watermark may move, and the follower may be
     /// in sync now.
     ///

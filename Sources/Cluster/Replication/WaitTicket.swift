@@ -1,3 +1,5 @@
+import KafkaWire
+
 /// Names one delayed request: which event loop holds it, and its number there.
 ///
 /// A ticket outlives its request harmlessly: a loop ignores a number that it no longer knows.
@@ -10,6 +12,20 @@ public struct WaitTicket: Hashable, Sendable {
     public init(loop: Int32, request: UInt64) {
         self.loop = loop
         self.request = request
+    }
+
+    /// What sets and dictionaries call.
+    public func _rawHashValue(seed: Int) -> Int {
+        (request &+ UInt64(truncatingIfNeeded: loop) << 48).quickHash(seed: seed)
+    }
+}
+
+extension UInt64 {
+    /// A hash for numbers that the node gives out itself, at a tenth of `Hasher`'s cost. Not for
+    /// what clients choose: they could aim at collisions.
+    package func quickHash(seed: Int) -> Int {
+        var mixer = SplitMix64(seed: self ^ UInt64(truncatingIfNeeded: seed))
+        return Int(truncatingIfNeeded: mixer.next())
     }
 }
 

@@ -18,12 +18,17 @@ struct Waiters {
 
     /// The highest offset that has to be committed or on disk at once.
     var lastAwaitedOffset: Offset? {
-        let synced = syncs.lazy.filter { $0.urgency == .required }.map(\.offset).max()
-        guard let synced else { return produces.last?.offset }
-        return max(synced, produces.last?.offset ?? synced)
+        var last = produces.last?.offset
+        for sync in syncs where sync.urgency == .required {
+            last = max(sync.offset, last ?? sync.offset)
+        }
+        return last
     }
 
     mutating func awaitHighWatermark(_ offset: Offset, _ ticket: WaitTicket) {
+        guard let last = produces.last, last.offset > offset else {
+            return produces.append((offset, ticket))
+        }
         let position = produces.lastIndex { $0.offset <= offset }.map { $0 + 1 } ?? 0
         produces.insert((offset, ticket), at: position)
     }
@@ -56,12 +61,11 @@ struct Waiters {
 
     /// Those whose offset the high watermark has reached, and all consumers.
     mutating func takeSatisfied(_ highWatermark: Offset) -> Wakes {
+        let count = produces.firstIndex { $0.offset > highWatermark } ?? produces.count
+        guard count > 0 else { return takeConsumers() }
         var wakes: Wakes = []
-        var count = 0
-        while count < produces.count, produces[count].offset <= highWatermark {
-            wakes.append(produces[count].ticket)
-            count += 1
-        }
+        wakes.reserveCapacity(count + consumers.count)
+        for index in 0..<count { wakes.append(produces[index].ticket) }
         produces.removeFirst(count)
         if !consumers.isEmpty { wakes += takeConsumers() }
         return wakes

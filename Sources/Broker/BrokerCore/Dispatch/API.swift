@@ -58,21 +58,12 @@ struct API: Sendable {
         }
     }
 
-    /// An API whose handler also gets the frame and where the body begins, to change records in it.
-    init<Request: KafkaRequest>(
-        inPlace _: Request.Type, needs access: Access,
-        _ answer:
-            @escaping @Sendable (
-                BrokerLoop, Request, inout MutableRawSpan, Int, RequestContext
-            ) -> Void
-    ) {
-        key = Request.apiKey
+    /// An API whose handler reads the frame itself, and may change records in it.
+    init(inPlace key: APIKey, needs access: Access, _ handle: @escaping Handler) {
+        self.key = key
         isDecidedByController = false
         self.access = access
-        handle = { loop, frame, start, context throws(RequestError) in
-            let request = try loop.decode(Request.self, frame.bytes, from: start, context)
-            answer(loop, request, &frame, start, context)
-        }
+        self.handle = handle
     }
 
     /// An API that the active controller decides.

@@ -93,10 +93,10 @@ extension BrokerLoop {
         }
         let isNamed = context.apiVersion < 13
         if let lastTopic, isNamed ? lastTopic.name == name : lastTopic.id == id {
-            return FoundTopic(cells: lastTopic)
+            return FoundTopic(partitions: lastTopic.partitions)
         }
         let cells = view.topic(id: id, name: name, version: context.apiVersion)
-        if let cells { lastTopic = cells }
+        if let cells { lastTopic = (cells.name, cells.id, cells.partitions) }
         return FoundTopic(cells: cells)
     }
 
@@ -123,14 +123,22 @@ extension BrokerLoop {
 
 /// What a look-up of a topic gives: its partitions here, or why the caller gets none.
 struct FoundTopic: Sendable {
-    let cells: TopicCells?
+    typealias Known = (name: String, id: KafkaUUID, partitions: [PartitionCell?])
+
+    let partitions: [PartitionCell?]
     /// `nil` also where the topic is elsewhere or nowhere, which the view tells.
     var refusal: KafkaError?
 
-    static let forbidden = FoundTopic(cells: nil, refusal: .topicAuthorizationFailed)
+    static let forbidden = FoundTopic(partitions: [], refusal: .topicAuthorizationFailed)
 
     /// The partition's cell; `nil` when it is elsewhere, or the caller may not reach it.
-    subscript(partition: Int32) -> PartitionCell? { cells?[partition] }
+    subscript(partition: Int32) -> PartitionCell? {
+        partitions.indices.contains(Int(partition)) ? partitions[Int(partition)] : nil
+    }
+}
+
+extension FoundTopic {
+    init(cells: TopicCells?) { self.init(partitions: cells?.partitions ?? []) }
 }
 
 /// Something that a caller was allowed.

@@ -58,7 +58,9 @@ extension BrokerLoop {
                 }
             }
             return BackgroundResult(
-                message: DeleteRecordsResponse(topics: topics), failures: failures)
+                message: DeleteRecordsResponse(topics: topics),
+                wakes: touched.flatMap { cell in cell.locked { $0.takeFollowerFetches() } },
+                failures: failures)
         }) { [unowned self] message, now in
             guard let response = message as? DeleteRecordsResponse else { return }
             DeletedRecords(
@@ -84,7 +86,7 @@ private final class DeletedRecords: Resumable {
     }
 
     func resume(on loop: BrokerLoop, now: ClockReading) {
-        guard loop.pending[ticket.request] != nil else { return }
+        guard loop.pending[ticket] != nil else { return }
         let isLate = now.monotonicNs >= deadline
         var isDone = true
         for topic in response.topics.indices {

@@ -13,19 +13,17 @@ import LogStorage
 /// order.
 extension BrokerLoop {
     func produceInTransaction(
-        _ request: ProduceRequest, _ frame: inout MutableRawSpan, bodyStart: Int,
-        _ context: RequestContext
+        _ request: ProduceExchange, _ frame: inout MutableRawSpan, _ context: RequestContext
     ) {
         if let line = produceLines[context.connection] {
-            return line.waiting.append(store(request, frame.bytes, bodyStart, context))
+            return line.waiting.append(store(request, frame.bytes, context))
         }
         var plan = ProducePlan(raisesEpochs: context.apiVersion >= 12)
-        switch plan.read(request, frame.bytes, bodyStart: bodyStart, self, context) {
+        switch plan.read(request, frame.bytes, self, context) {
         case .refuse(let error): refuse(request, error, context)
-        case .append:
-            produceNow(request, &frame, bodyStart: bodyStart, context, plan.admission)
+        case .append: produceNow(request, &frame, context, plan.admission)
         case .ask(let addition):
-            let stored = store(request, frame.bytes, bodyStart, context)
+            let stored = store(request, frame.bytes, context)
             produceLines[context.connection] = ProduceLine()
             joinAnywhere(addition, verifyOnly: !plan.raisesEpochs, now: context.now) {
                 [self, plan] errors, now in
@@ -43,26 +41,21 @@ extension BrokerLoop {
         plan.take(errors, version: stored.context.apiVersion)
         release(stored)
         stored.withFrame { frame in
-            produceNow(
-                stored.request, &frame, bodyStart: stored.bodyStart, stored.context.at(now),
-                plan.admission)
+            produceNow(stored.request, &frame, stored.context.at(now), plan.admission)
         }
         let line = produceLines.removeValue(forKey: stored.context.connection)
         for next in line?.waiting ?? [] {
             release(next)
-            next.withFrame { frame in
-                produceInTransaction(
-                    next.request, &frame, bodyStart: next.bodyStart, next.context.at(now))
-            }
+            next.withFrame { produceInTransaction(next.request, &$0, next.context.at(now)) }
         }
     }
 
     /// Keeps a request; its frame counts as memory that the connection holds.
     private func store(
-        _ request: ProduceRequest, _ frame: RawSpan, _ bodyStart: Int, _ context: RequestContext
+        _ request: ProduceExchange, _ frame: RawSpan, _ context: RequestContext
     ) -> StoredProduce {
         if let client = connections[context.connection] { hold(frame.byteCount, of: client) }
-        return StoredProduce(request, frame, bodyStart: bodyStart, context)
+        return StoredProduce(request, frame, context)
     }
 
     private func release(_ stored: StoredProduce) {
@@ -73,35 +66,24 @@ extension BrokerLoop {
     }
 
     /// Refuses all partitions.
-    func refuse(
-        _ request: ProduceRequest, _ error: KafkaError, _ context: RequestContext
-    ) {
-        var answers = ProduceAnswers(request)
-        for (topic, data) in request.topicData.enumerated() {
-            for partition in data.partitionData.indices {
-                answers.fail(topic, partition, error, nil)
-            }
-        }
-        finishProduce(answers, acks: request.acks, context)
+    func refuse(_ request: ProduceExchange, _ error: KafkaError, _ context: RequestContext) {
+        for place in request.partitions.indices { request.fail(place, error) }
+        request.throttleMs = context.throttleMs
+        finishProduce(request, context)
     }
 }
 
-/// Where a partition's batches stand in a produce request.
-struct ProducePlace: Hashable {
-    var topic: Int
-    var partition: Int
-}
-
-/// What is known of a produce request's transaction when its batches are appended.
+/// What is known of a produce request's transaction when its batches are appended, by the places of
+/// its partitions.
 struct ProduceAdmission {
     /// Partitions whose batches are not taken.
-    var refusals: [ProducePlace: (error: KafkaError, message: String?)] = [:]
+    var refusals: [Int: (error: KafkaError, message: String?)] = [:]
     /// Of partitions whose first records of the transaction these are.
-    var guards: [ProducePlace: VerificationGuard] = [:]
+    var guards: [Int: VerificationGuard] = [:]
     /// Whether transactional records have to show anything.
     var isChecked = true
 
-    func check(_ place: ProducePlace) -> TransactionCheck {
+    func check(_ place: Int) -> TransactionCheck {
         isChecked ? .needs(guards[place]) : .none
     }
 }
@@ -116,22 +98,23 @@ private struct ProducePlan {
     /// The client lets each of its transactions have an epoch, and the broker add partitions.
     let raisesEpochs: Bool
     private(set) var admission = ProduceAdmission()
-    private var asked: [(place: ProducePlace, partition: TopicPartition)] = []
+    private var asked: [(place: Int, partition: TopicPartition)] = []
 
     init(raisesEpochs: Bool) { self.raisesEpochs = raisesEpochs }
 
     mutating func read(
-        _ request: ProduceRequest, _ frame: RawSpan, bodyStart: Int, _ loop: BrokerLoop,
-        _ context: RequestContext
+        _ request: ProduceExchange, _ frame: RawSpan, _ loop: BrokerLoop, _ context: RequestContext
     ) -> Step {
         admission.isChecked = loop.view.transactionSettings.verifiesPartitions
         var producer: ProducerIdentity?
-        for (topicIndex, topic) in request.topicData.enumerated() {
-            let cells = loop.topic(id: topic.topicID, name: topic.name, for: .write, context)
-            for (index, data) in topic.partitionData.enumerated() {
-                guard let header = data.transactionalHeader(frame, bodyStart: bodyStart) else {
-                    continue
-                }
+        for topic in request.topics {
+            let cells = loop.topic(id: topic.id, name: topic.name, for: .write, context)
+            for place in topic.partitions {
+                let data = request.partitions[place]
+                // A header that cannot be read is refused when it is appended.
+                guard ProduceExchange.isTransactional(data.records, of: frame),
+                    let header = try? RecordBatchHeader(frame, at: data.records.lowerBound)
+                else { continue }
                 let found = ProducerIdentity(id: header.producerID, epoch: header.producerEpoch)
                 guard producer == nil || producer == found else {
                     return .refuse(.invalidProducerIDMapping)
@@ -140,9 +123,7 @@ private struct ProducePlan {
                 guard raisesEpochs || admission.isChecked, let cell = cells[data.index] else {
                     continue
                 }
-                begin(
-                    header, cell, at: ProducePlace(topic: topicIndex, partition: index),
-                    context.now)
+                begin(header, cell, at: place, context.now)
             }
         }
         guard let producer, !asked.isEmpty else { return .append }
@@ -154,8 +135,7 @@ private struct ProducePlan {
     }
 
     private mutating func begin(
-        _ header: RecordBatchHeader, _ cell: PartitionCell, at place: ProducePlace,
-        _ now: ClockReading
+        _ header: RecordBatchHeader, _ cell: PartitionCell, at place: Int, _ now: ClockReading
     ) {
         let replica = cell.enter()
         defer { cell.leave() }
@@ -204,39 +184,6 @@ private struct ProducePlan {
     }
 }
 
-extension ProduceRequest {
-    /// Whether it has transactional records.
-    func isTransactional(_ frame: RawSpan, bodyStart: Int) -> Bool {
-        for topic in topicData {
-            for data in topic.partitionData
-            where data.isTransactional(frame, bodyStart: bodyStart) {
-                return true
-            }
-        }
-        return false
-    }
-}
-
-extension ProduceRequest.PartitionProduceData {
-    /// The header of the first batch when that is transactional.
-    fileprivate func transactionalHeader(
-        _ frame: RawSpan, bodyStart: Int
-    ) -> RecordBatchHeader? {
-        guard isTransactional(frame, bodyStart: bodyStart), case .inFrame(let range) = records
-        else { return nil }
-        // One that cannot be read is refused when it is appended.
-        return try? RecordBatchHeader(frame, at: bodyStart + range.lowerBound)
-    }
-
-    /// Whether the first batch says that it is transactional.
-    fileprivate func isTransactional(_ frame: RawSpan, bodyStart: Int) -> Bool {
-        guard case .inFrame(let range) = records, range.count >= RecordBatchHeader.byteCount else {
-            return false
-        }
-        return RecordBatchHeader.isTransactional(frame, at: bodyStart + range.lowerBound)
-    }
-}
-
 /// The transactional requests of one connection that stand behind one that asks its coordinator.
 final class ProduceLine {
     fileprivate var waiting: [StoredProduce] = []
@@ -244,17 +191,13 @@ final class ProduceLine {
 
 /// A produce request whose frame is kept.
 private final class StoredProduce {
-    let request: ProduceRequest
-    let bodyStart: Int
+    let request: ProduceExchange
     let context: RequestContext
     private var frame: [UInt8]
     let byteCount: Int
 
-    init(
-        _ request: ProduceRequest, _ frame: RawSpan, bodyStart: Int, _ context: RequestContext
-    ) {
+    init(_ request: ProduceExchange, _ frame: RawSpan, _ context: RequestContext) {
         self.request = request
-        self.bodyStart = bodyStart
         self.context = context
         byteCount = frame.byteCount
         // The span is read within the call.

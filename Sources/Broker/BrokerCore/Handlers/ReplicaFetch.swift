@@ -19,12 +19,16 @@ extension BrokerLoop {
     /// A client asks again in a session in which a request of it waits: it wants something else
     /// now, and the answer to the first may not hold it up.
     func endPoll(of session: Int32, now: ClockReading) {
-        guard session != 0, let number = sessionPolls.removeValue(forKey: session),
-            let waiting = pending[number], case .fetch(let state) = waiting.kind
+        guard session != 0, let ticket = sessionPolls.removeValue(forKey: session),
+            let waiting = pending[ticket], case .fetch(let state) = waiting.kind
         else { return }
-        retryFetch(
-            state, waiting.context, ticket: WaitTicket(loop: index, request: number),
-            expired: true)
+        retryFetch(state, waiting.context, ticket: ticket, expired: true)
+    }
+
+    /// A fetch waits no more.
+    func endSessionPoll(_ state: PendingFetch, _ ticket: WaitTicket) {
+        guard state.keepsSession, sessionPolls[state.session.id] == ticket else { return }
+        sessionPolls[state.session.id] = nil
     }
 
     // MARK: Throttles (KIP-73)
@@ -49,7 +53,7 @@ extension BrokerLoop {
 
     /// Counts what an answer takes of the throttled rate.
     func countThrottled(_ findings: FetchFindings, now: ClockReading) {
-        let bytes = findings.partitions.reduce(0) { $0 + ($1.isThrottled ? $1.byteCount : 0) }
+        let bytes = findings.served.reduce(0) { $0 + ($1.isThrottled ? $1.byteCount : 0) }
         view.quotas?.leader.use(
             bytes, rate: view.settings.replication.leaderThrottledRate, now: now)
     }
@@ -62,7 +66,7 @@ extension BrokerLoop {
         to rack: String, _ replica: PartitionReplica, _ interest: FetchInterest,
         _ fetch: PartitionFetch
     ) -> BrokerID? {
-        guard view.settings.replication.selectsByRack, !rack.isEmpty, fetch.error == .none,
+        guard !rack.isEmpty, view.settings.replication.selectsByRack, fetch.error == .none,
             fetch.divergingEpoch == nil, replica.leaderEpoch != nil,
             view.image.brokers[view.settings.nodeID.rawValue]?.rack != rack
         else { return nil }

@@ -51,9 +51,9 @@ extension BrokerLoop {
         guard bytes > 0 else { return }
         guard !toFollower else { return traffic.replicationBytesOut += bytes }
         traffic.bytesOut += bytes
-        for fetch in findings.partitions where fetch.byteCount > 0 {
-            guard let cell = fetch.cell else { continue }
-            cell.locked { _ in cell.traffic.bytesOut += fetch.byteCount }
+        for records in findings.served {
+            guard let cell = records.cell else { continue }
+            cell.locked { _ in cell.traffic.bytesOut += records.byteCount }
         }
     }
 }

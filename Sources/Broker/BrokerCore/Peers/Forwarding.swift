@@ -99,14 +99,14 @@ private final class Forwarding: Resumable {
     /// Sends the request to whoever is active by now.
     func resume(on loop: BrokerLoop, now: ClockReading) {
         // The client may be gone.
-        guard loop.pending[ticket.request] != nil else { return }
+        guard loop.pending[ticket] != nil else { return }
         let leftMs = (deadline - now.monotonicNs) / 1_000_000
         guard leftMs > 0 else {
             return loop.completed(ticket, message: refused(.requestTimedOut), now: now)
         }
         switch loop.view.activeController {
         case .here:
-            loop.pending[ticket.request] = nil
+            loop.pending[ticket] = nil
             if let error = loop.clusterRefusal(context) {
                 return loop.answer(refused(error), to: context)
             }
@@ -128,7 +128,7 @@ private final class Forwarding: Resumable {
     }
 
     private func take(_ outcome: PeerOutcome, on loop: BrokerLoop, _ now: ClockReading) {
-        guard loop.pending[ticket.request] != nil else { return }
+        guard loop.pending[ticket] != nil else { return }
         switch outcome.decoded(EnvelopeResponse.self) {
         case .failure(.refused), .failure(.unreachable), .failure(.closed): later(on: loop, now)
         case .failure(.timedOut):
@@ -144,7 +144,7 @@ private final class Forwarding: Resumable {
             else {
                 return loop.completed(ticket, message: refused(.unknownServerError), now: now)
             }
-            loop.pending[ticket.request] = nil
+            loop.pending[ticket] = nil
             loop.restAsTold(by: bytes, context)
             loop.finish(context, with: OutgoingResponse(encoded: bytes))
         }

@@ -50,11 +50,11 @@ extension PartitionReplica {
         guard fetch.error == .none, fetch.divergingEpoch == nil else { return fetch }
         var end = readCommitted ? fetch.lastStableOffset : highWatermark
         if PlantedBug.uncommittedRead.isPlanted { end = log.logEndOffset }
-        if readCommitted { fetch.aborted = [] }
+        fetch.listsAborted = readCommitted
         let nextOffset = try read(interest, upTo: end, bounds, into: &fetch)
         fetch.endsBeforeAcknowledged = nextOffset >= highWatermark && withholdsAcknowledged
-        if readCommitted, fetch.slice != nil {
-            fetch.aborted = try log.abortedTransactions(
+        if readCommitted, let records = fetch.records, records.slice != nil {
+            records.aborted = try log.abortedTransactions(
                 from: interest.fetchOffset, upTo: nextOffset)
         }
         return fetch
@@ -96,6 +96,7 @@ extension PartitionReplica {
     /// What is known before anything is read: where the logs have parted, or that the offset is out
     /// of range.
     private func checked(_ interest: FetchInterest) throws(LogError) -> PartitionFetch {
+        let log = log
         var fetch = PartitionFetch()
         fetch.highWatermark = highWatermark
         fetch.lastStableOffset = log.lastStableOffset(highWatermark: highWatermark)
@@ -129,8 +130,7 @@ extension PartitionReplica {
         let read = try log.read(
             from: interest.fetchOffset, maxBytes: max(0, bounds.maxBytes), upTo: end,
             atLeastOneBatch: bounds.atLeastOneBatch, cachedOnly: bounds.cachedOnly)
-        fetch.slice = read.slice
-        fetch.cold = read.cold
+        if read.slice != nil || read.cold != nil { fetch.records = FetchedRecords(read) }
         return read.nextOffset
     }
 }

@@ -1,0 +1,93 @@
+import KafkaProtocol
+import KafkaWire
+import LogStorage
+import Replication
+
+/// Writes findings as `FetchResponse` would, without building one (ADR 25).
+struct FetchAnswer {
+    let session: FetchSession
+    let told: [FetchFindings.Told]
+    let version: Int16
+    /// Who leads, for those that asked the wrong broker (KIP-951).
+    var hints: LeaderHints
+
+    /// Records are spliced in; their tokens count the slices from 0.
+    mutating func encode(to writer: inout WireWriter, throttleMs: Int32) throws(WireError) {
+        let flexible = version >= 12
+        writer.write(throttleMs)
+        if version >= 7 {
+            writer.write(KafkaError.none.rawValue)
+            writer.write(session.id)
+        }
+        writer.writeArrayCount(told.indices.count(where: beginsTopic), compact: flexible)
+        var (start, token) = (0, 0)
+        while start < told.count {
+            let end = (start + 1..<told.count).first(where: beginsTopic) ?? told.count
+            let topic = session[told[start].place]
+            if version < 13 { try writer.write(topic.topic, compact: flexible) }
+            if version >= 13 { writer.write(topic.topicID) }
+            writer.writeArrayCount(end - start, compact: flexible)
+            for index in start..<end {
+                var data = FetchResponse.PartitionData()
+                fill(&data, with: told[index], of: topic.topicID, token: &token)
+                try data.encode(to: &writer, version: version)
+            }
+            if flexible { writer.writeUnsignedVarint(0) }
+            start = end
+        }
+        if flexible { try hints.encodeNodes(to: &writer) }
+    }
+
+    /// Has the session remember what its client was told, and who was served.
+    func noteInSession() {
+        var served: [FetchSession.Place] = []
+        for item in told {
+            session.told(
+                item.place, highWatermark: item.fetch.highWatermark,
+                logStartOffset: item.fetch.logStartOffset, error: item.fetch.error != .none)
+            if item.fetch.records?.slice != nil { served.append(item.place) }
+        }
+        session.moveToBack(served)
+    }
+
+    private func beginsTopic(_ index: Int) -> Bool {
+        index == 0 || !session.isOneTopic(told[index - 1].place, told[index].place)
+    }
+
+    /// Clients of versions up to 5 do not know a failed disk as something to retry.
+    private func errorCode(of fetch: PartitionFetch) -> KafkaError {
+        version <= 5 && fetch.error == .kafkaStorageError ? .notLeaderOrFollower : fetch.error
+    }
+
+    private mutating func fill(
+        _ data: inout FetchResponse.PartitionData, with item: FetchFindings.Told,
+        of topic: KafkaUUID, token: inout Int
+    ) {
+        let fetch = item.fetch
+        data.partitionIndex = item.partition
+        data.highWatermark = fetch.highWatermark.rawValue
+        data.lastStableOffset = fetch.lastStableOffset.rawValue
+        data.logStartOffset = fetch.logStartOffset.rawValue
+        data.records = .bytes([])
+        if !fetch.listsAborted { data.abortedTransactions = nil }
+        if let records = fetch.records, records.slice != nil {
+            data.records = .external(token: token, count: records.byteCount)
+            token += 1
+            for aborted in records.aborted {
+                data.abortedTransactions?.append(
+                    .init(
+                        producerID: aborted.producerID.rawValue,
+                        firstOffset: aborted.firstOffset.rawValue))
+            }
+        }
+        guard fetch.isUrgent else { return }
+        data.errorCode = errorCode(of: fetch).rawValue
+        data.preferredReadReplica = fetch.preferredReadReplica?.rawValue ?? -1
+        if let (epoch, endOffset) = fetch.divergingEpoch {
+            data.divergingEpoch = .init(epoch: epoch.rawValue, endOffset: endOffset.rawValue)
+        }
+        if version >= 16, let leader = hints.leader(after: fetch.error, id: topic, item.partition) {
+            data.currentLeader = .init(leaderID: leader.id, leaderEpoch: leader.epoch)
+        }
+    }
+}

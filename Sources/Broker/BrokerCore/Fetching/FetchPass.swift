@@ -1,0 +1,129 @@
+import KafkaProtocol
+import KafkaSecurity
+import KafkaWire
+import LogStorage
+import Replication
+
+/// One pass of a fetch over its partitions.
+extension BrokerLoop {
+    /// Reads the partitions of the session, of a watched one those that are stirred, within the
+    /// request's byte budget.
+    ///
+    /// - Parameter ticket: woken by what comes to a partition after it was read. Once enough is
+    ///   found, it is not registered with the remaining ones.
+    func readAll(
+        _ state: PendingFetch, _ context: RequestContext, awaiting ticket: WaitTicket? = nil
+    ) -> FetchFindings {
+        let session = state.session
+        let watch = state.reader.isReplica ? watches[session.id] : nil
+        let places = watch?.takeStirred(on: self) ?? session.inOrder
+        var findings = FetchFindings(
+            of: state, reading: places.count, mostBytes: view.settings.fetchMaxBytes)
+        var topic = FoundTopic.forbidden
+        state.unsynced = []
+        if ticket != nil, watch == nil { state.waitingOn.reserveCapacity(places.count) }
+        for (index, place) in places.enumerated() {
+            let interest = session[place]
+            if index == 0 || !session.isOneTopic(places[index - 1], place) {
+                topic = find(interest, state, context)
+            }
+            guard let cell = topic[interest.partition] else {
+                let error = topic.refusal ?? refusal(of: interest, context)
+                countFailedFetch(error, interest, context)
+                findings.add(.failed(error), for: interest, at: place)
+                watch?.stir(place, on: self)
+                continue
+            }
+            let watcher = watch?.ticket(for: place, in: cell, on: self)
+            let replica = cell.enter()
+            let fetch = read(
+                interest, from: replica, in: cell, state, findings.bounds(interest), context)
+            let isNews = findings.add(fetch, for: interest, at: place)
+            if let watcher, case .replica(let broker, _) = state.reader {
+                replica.awaitAppend(ticket: watcher)
+                if isNews || !replica.isQuiet(for: broker) { watch?.stir(place, on: self) }
+            } else if let ticket, !findings.isEnough {
+                wait(for: replica, in: cell, state, ticket)
+            }
+            cell.leave()
+            if fetch.error != .none { countFailedFetch(fetch.error, interest, context) }
+        }
+        state.hasReported = true
+        return findings
+    }
+
+    private func refusal(of interest: FetchInterest, _ context: RequestContext) -> KafkaError {
+        view.refusal(
+            id: interest.topicID, name: interest.topic, version: context.apiVersion,
+            interest.partition)
+    }
+
+    /// `cell` is entered.
+    private func read(
+        _ interest: FetchInterest, from replica: PartitionReplica, in cell: PartitionCell,
+        _ state: PendingFetch, _ bounds: FetchBounds, _ context: RequestContext
+    ) -> PartitionFetch {
+        countFetchRequest(in: cell)
+        do {
+            switch state.reader {
+            case .consumer(let readCommitted, let mayReadFollower):
+                var fetch = try replica.fetch(
+                    interest, readCommitted: readCommitted, mayReadFollower: mayReadFollower,
+                    bounds)
+                if fetch.endsBeforeAcknowledged { state.unsynced.append(cell) }
+                if let nearer = nearerReplica(to: state.request.rackID, replica, interest, fetch) {
+                    fetch.records = nil
+                    fetch.preferredReadReplica = nearer
+                }
+                fetch.records?.cell = cell
+                return fetch
+            case .replica(let broker, let brokerEpoch):
+                let isThrottled = isThrottled(replica)
+                var bounds = bounds
+                if isThrottled, mustHoldBack(replica, from: broker, now: context.now) {
+                    bounds.maxBytes = 0
+                    bounds.atLeastOneBatch = false
+                }
+                let fetch = try replica.fetch(interest, asFollower: broker, bounds) {
+                    guard !state.hasReported else { return }
+                    report(
+                        FollowerFetch(
+                            broker: broker, brokerEpoch: brokerEpoch,
+                            offset: interest.fetchOffset,
+                            logStartOffset: interest.logStartOffset),
+                        to: replica, now: context.now)
+                }
+                fetch.records?.isThrottled = isThrottled
+                return fetch
+            }
+        } catch {
+            if case .io(let cause) = error {
+                emit(.directoryFailed(path: cell.logDirectory, cause))
+            }
+            return .failed(error.kafkaError)
+        }
+    }
+
+    private func find(
+        _ interest: FetchInterest, _ state: PendingFetch, _ context: RequestContext
+    ) -> FoundTopic {
+        guard state.reader.isReplica else {
+            return topic(id: interest.topicID, name: interest.topic, for: .read, context)
+        }
+        if state.isForbidden { return .forbidden }
+        return FoundTopic(
+            cells: view.topic(
+                id: interest.topicID, name: interest.topic, version: context.apiVersion))
+    }
+
+    /// Registers `ticket` for the partition's next change; the caller holds its lock.
+    private func wait(
+        for replica: PartitionReplica, in cell: PartitionCell, _ state: PendingFetch,
+        _ ticket: WaitTicket
+    ) {
+        state.waitingOn.append(cell)
+        guard !state.reader.isReplica else { return replica.awaitAppend(ticket: ticket) }
+        replica.awaitData(ticket: ticket)
+        requestFlush(replica, cell)
+    }
+}

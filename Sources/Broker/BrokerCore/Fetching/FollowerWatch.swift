@@ -1,0 +1,180 @@
+import KafkaWire
+import Replication
+
+/// Which partitions of a follower's session have to be read, so that replicating one costs the same
+/// however many others are quiet (ADR 26).
+///
+/// States of a partition: *stirred*, so that the next pass reads it, or *quiet*. A pass leaves it
+/// quiet only if the follower is in sync and knows all of it. A quiet one is registered with its
+/// replica, or its wake is on the way. Requests that name it, wakes, and new metadata stir it, and
+/// so does time: leaders have to hear of their followers.
+final class FollowerWatch {
+    let session: FetchSession
+    let reader: FetchReader
+    /// By the slots of the session.
+    private var partitions: [WatchedPartition?] = []
+    private var stirred: [WatchedPartition] = []
+    private var hasNewView = true
+    /// The slot that time stirs next, and up to when it has done so (monotonic, ns).
+    private var cursor = 0
+    private var sweptUntil: Int64 = 0
+    /// Whether a request has come since somebody reset this.
+    var isUsed = true
+
+    /// How often each partition is read within `replica.lag.time.max.ms`, at least.
+    static let sweepsPerLag: Int64 = 10
+
+    init(_ session: FetchSession, _ reader: FetchReader) {
+        self.session = session
+        self.reader = reader
+    }
+
+    // MARK: Stirring
+
+    /// The cluster has changed: the next request reads all.
+    func viewChanged() { hasNewView = true }
+
+    /// A request has come that names these partitions.
+    func requested(_ named: [FetchInterest], on loop: BrokerLoop, now: Int64) {
+        isUsed = true
+        guard !hasNewView else {
+            (hasNewView, sweptUntil) = (false, now)
+            for place in session.inOrder { stir(place, on: loop) }
+            return
+        }
+        for interest in named {
+            if let place = session.place(of: interest.key) { stir(place, on: loop) }
+        }
+        sweep(every: loop.view.settings.replication.maxLagMs / Self.sweepsPerLag, now: now)
+    }
+
+    /// Stirs as many as the time since the last sweep calls for.
+    private func sweep(every periodMs: Int64, now: Int64) {
+        let eachNs = max(1, periodMs.saturatingProduct(1_000_000) / Int64(max(1, partitions.count)))
+        let due = max(0, now - sweptUntil) / eachNs
+        sweptUntil += due * eachNs
+        for _ in 0..<min(Int(due), partitions.count) {
+            cursor = (cursor + 1) % partitions.count
+            if let partition = partitions[cursor] { stir(partition) }
+        }
+    }
+
+    func stir(_ place: FetchSession.Place, on loop: BrokerLoop) { stir(at(place, on: loop)) }
+
+    fileprivate func stir(_ partition: WatchedPartition) {
+        guard !partition.isStirred else { return }
+        partition.isStirred = true
+        stirred.append(partition)
+    }
+
+    // MARK: Passes
+
+    /// What a pass has to read, in the order of service. All is quiet afterwards.
+    func takeStirred(on loop: BrokerLoop) -> [FetchSession.Place] {
+        var places: [FetchSession.Place] = []
+        places.reserveCapacity(stirred.count)
+        for partition in stirred {
+            partition.isStirred = false
+            if session.has(partition.place) {
+                places.append(partition.place)
+            } else {
+                partition.leave(on: loop)
+            }
+        }
+        stirred.clear()
+        places.sort(by: session.isServedBefore)
+        return places
+    }
+
+    /// The ticket to register with the partition's replica; the caller holds no lock.
+    func ticket(
+        for place: FetchSession.Place, in cell: PartitionCell, on loop: BrokerLoop
+    ) -> WaitTicket {
+        let partition = at(place, on: loop)
+        if partition.cell !== cell {
+            partition.leave(on: loop)
+            partition.cell = cell
+            loop.resumptions[partition.ticket.request] = partition
+        }
+        return partition.ticket
+    }
+
+    /// Cancels all registrations.
+    func end(on loop: BrokerLoop) {
+        for partition in partitions { partition?.leave(on: loop) }
+    }
+
+    private func at(_ place: FetchSession.Place, on loop: BrokerLoop) -> WatchedPartition {
+        while partitions.count <= place.slot { partitions.append(nil) }
+        if let known = partitions[place.slot] { return known }
+        let partition = WatchedPartition(place, of: self, ticket: loop.newTicket())
+        partitions[place.slot] = partition
+        return partition
+    }
+}
+
+private final class WatchedPartition: Resumable {
+    let place: FetchSession.Place
+    let ticket: WaitTicket
+    /// The loop knows a partition only until its watch ends.
+    private unowned let watch: FollowerWatch
+    /// Where `ticket` is registered.
+    var cell: PartitionCell?
+    var isStirred = false
+
+    init(_ place: FetchSession.Place, of watch: FollowerWatch, ticket: WaitTicket) {
+        self.place = place
+        self.watch = watch
+        self.ticket = ticket
+    }
+
+    /// The session's fetch goes on after all wakes that came with this one, so that one answer has
+    /// the records of all.
+    func resume(on loop: BrokerLoop, now: ClockReading) {
+        leave(on: loop)
+        watch.stir(self)
+        if let poll = loop.sessionPolls[watch.session.id] { loop.emit(.wake([poll])) }
+    }
+
+    func leave(on loop: BrokerLoop) {
+        guard let cell else { return }
+        self.cell = nil
+        cell.locked { $0.cancelAwaitData(ticket: ticket) }
+        loop.resumptions[ticket.request] = nil
+    }
+}
+
+extension BrokerLoop {
+    /// A watch ends when its follower has not asked for so long, in ms.
+    static let watchIdleMs: Int64 = 30_000
+
+    /// Has the session of a follower's fetch watched, and no other. No fetch of it waits.
+    func watch(_ state: PendingFetch, naming named: [FetchInterest], now: ClockReading) {
+        guard state.keepsSession else { return }
+        let id = state.session.id
+        let isWatched = state.reader.isReplica && !state.isForbidden
+        if let watch = watches[id], !isWatched || watch.reader != state.reader { endWatch(of: id) }
+        guard isWatched else { return }
+        let watch = watches[id] ?? beginWatch(state, now: now)
+        watch.requested(named, on: self, now: now.monotonicNs)
+    }
+
+    func endWatch(of session: Int32) { watches.removeValue(forKey: session)?.end(on: self) }
+
+    private func beginWatch(_ state: PendingFetch, now: ClockReading) -> FollowerWatch {
+        let watch = FollowerWatch(state.session, state.reader)
+        watches[state.session.id] = watch
+        endWhenIdle(watch, now: now)
+        return watch
+    }
+
+    private func endWhenIdle(_ watch: FollowerWatch, now: ClockReading) {
+        let id = watch.session.id
+        after(Self.watchIdleMs, now: now) { [weak watch] loop, now in
+            guard let watch, loop.watches[id] === watch else { return }
+            guard watch.isUsed || loop.sessionPolls[id] != nil else { return loop.endWatch(of: id) }
+            watch.isUsed = false
+            loop.endWhenIdle(watch, now: now)
+        }
+    }
+}

@@ -1,0 +1,49 @@
+import KafkaProtocol
+import Replication
+
+/// A fetch that waits for more bytes.
+final class PendingFetch {
+    let session: FetchSession
+    let isIncremental: Bool
+    let keepsSession: Bool
+    let request: FetchRequest
+    let reader: FetchReader
+    /// Whoever asks as a follower may not.
+    var isForbidden = false
+    /// The partitions' leaders have been told where the follower is.
+    var hasReported = false
+    /// The partitions that wake it.
+    var waitingOn: [PartitionCell] = []
+    /// The partitions that it has read to the end but for what is acknowledged and not synced, and
+    /// whether it has waited for that sync.
+    var unsynced: [PartitionCell] = []
+    var hasAwaitedSync = false
+    /// Longest wait for that in ms: a fetch that has records does not wait for a slow disk.
+    static let mostMsForSync: Int64 = 20
+    /// The client's quota; how long it has to wait because of it, and bytes that it may get.
+    var limit: ClientLimit?
+    var throttleMs: Int32 = 0
+    var quotaBytes = Int.max
+    /// Waits for the disk; nothing else wakes it.
+    var isWarming = false
+    /// How often it has waited for the disk.
+    var warmings = 0
+    /// When memory is so short that data is gone again before it is sent, the loop reads it itself.
+    static let mostWarmings = 8
+
+    init(
+        session: FetchSession, isIncremental: Bool, keepsSession: Bool, request: FetchRequest,
+        reader: FetchReader
+    ) {
+        self.session = session
+        self.isIncremental = isIncremental
+        self.keepsSession = keepsSession
+        self.request = request
+        self.reader = reader
+    }
+
+    func cancel(_ ticket: WaitTicket) {
+        for cell in waitingOn { cell.locked { $0.cancelAwaitData(ticket: ticket) } }
+        waitingOn.clear()
+    }
+}

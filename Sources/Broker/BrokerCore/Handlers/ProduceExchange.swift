@@ -1,0 +1,262 @@
+import KafkaProtocol
+import KafkaRecords
+import KafkaWire
+import LogStorage
+import Replication
+
+/// A produce request, and its answer while that is being filled in.
+///
+/// It reads what `ProduceRequest` reads and writes what `ProduceResponse` writes, but into lists
+/// that are flat and used again, so that a request allocates nothing (ADR 25).
+final class ProduceExchange {
+    struct Topic {
+        /// Empty from version 13 on.
+        let name: String
+        let id: KafkaUUID
+        /// Indices into `partitions`.
+        let partitions: Range<Int>
+    }
+
+    struct Partition {
+        let index: Int32
+        /// Where its batches lie in the frame; empty when it has none.
+        let records: Range<Int>
+        fileprivate var error = KafkaError.none
+        fileprivate var baseOffset: Int64 = -1
+        fileprivate var logAppendTime: Int64 = -1
+        fileprivate var logStartOffset: Int64 = -1
+    }
+
+    /// A partition whose high watermark has yet to reach `required`.
+    private struct Wait {
+        let place: Int
+        let cell: PartitionCell
+        let required: Offset
+    }
+
+    private(set) var transactionalID: String?
+    private(set) var acks: Int16 = 0
+    private(set) var timeoutMs: Int32 = 0
+    private(set) var topics: [Topic] = []
+    /// Those of all topics, in the request's order. A partition's `place` is its index here.
+    private(set) var partitions: [Partition] = []
+    /// Whether a partition's first batch is transactional.
+    private(set) var isTransactional = false
+    /// How long the client has to wait because of a quota.
+    var throttleMs: Int32 = 0
+    private var reasons: [Int: (message: String?, records: [RecordRejection])] = [:]
+    private var waits: [Wait] = []
+
+    // MARK: The request
+
+    /// Reads the request whose body begins at `start`.
+    ///
+    /// - Parameter likely: a topic's name that need not be allocated again.
+    func read(
+        _ frame: RawSpan, from start: Int, version: Int16, likely: String
+    ) throws(WireError) {
+        let flexible = version >= 9
+        var reader = WireReader(frame)
+        _ = try reader.take(start)
+        transactionalID = try reader.readNullableString(compact: flexible)
+        acks = try reader.readInt16()
+        timeoutMs = try reader.readInt32()
+        for _ in 0..<(try reader.readCount(compact: flexible, minimum: flexible ? 3 : 6)) {
+            let name =
+                version < 13
+                ? try reader.readString(compact: flexible, likely: likely, of: frame) : ""
+            let id = version < 13 ? .zero : try reader.readUUID()
+            let first = partitions.count
+            for _ in 0..<(try reader.readCount(compact: flexible, minimum: flexible ? 6 : 8)) {
+                let index = try reader.readInt32()
+                let records = try reader.readBytesRange(compact: flexible) ?? 0..<0
+                if flexible { try reader.skipTaggedFields() }
+                partitions.append(Partition(index: index, records: records))
+                if Self.isTransactional(records, of: frame) { isTransactional = true }
+            }
+            if flexible { try reader.skipTaggedFields() }
+            topics.append(Topic(name: name, id: id, partitions: first..<partitions.count))
+        }
+        if flexible { try reader.skipTaggedFields() }
+    }
+
+    /// Keeps nothing of the request but its room.
+    fileprivate func forget() {
+        precondition(!isWaiting, "a produce request was answered while it waits")
+        topics.clear()
+        partitions.clear()
+        if !reasons.isEmpty { reasons = [:] }
+        transactionalID = nil
+        isTransactional = false
+        throttleMs = 0
+    }
+
+    /// Whether the first batch of `records` says that it is transactional.
+    static func isTransactional(_ records: Range<Int>, of frame: RawSpan) -> Bool {
+        records.count >= RecordBatchHeader.byteCount
+            && RecordBatchHeader.isTransactional(frame, at: records.lowerBound)
+    }
+
+    // MARK: What becomes of it
+
+    func succeed(_ place: Int, _ info: AppendInfo, logStartOffset: Offset) {
+        partitions[place].baseOffset = info.baseOffset.rawValue
+        partitions[place].logAppendTime = info.logAppendTime
+        partitions[place].logStartOffset = logStartOffset.rawValue
+    }
+
+    func fail(
+        _ place: Int, _ error: KafkaError, _ message: String? = nil,
+        _ records: [RecordRejection] = []
+    ) {
+        let asked = partitions[place]
+        partitions[place] = Partition(index: asked.index, records: asked.records, error: error)
+        if message != nil || !records.isEmpty { reasons[place] = (message, records) }
+    }
+
+    var firstError: KafkaError? { partitions.first { $0.error != .none }?.error }
+
+    // MARK: Waiting for in-sync replicas (`acks=-1`)
+
+    var isWaiting: Bool { !waits.isEmpty }
+
+    /// The answer waits until the partition's high watermark has reached `offset`.
+    func wait(for offset: Offset, in cell: PartitionCell, _ place: Int) {
+        waits.append(Wait(place: place, cell: cell, required: offset))
+    }
+
+    /// Crosses off the partitions that are done, that failed, or (`expired`) that took too long.
+    func settle(ticket: WaitTicket, expired: Bool) {
+        var kept = 0
+        for index in waits.indices where !isSettled(waits[index], ticket, expired: expired) {
+            waits.swapAt(kept, index)
+            kept += 1
+        }
+        while waits.count > kept { waits.removeLast() }
+    }
+
+    private func isSettled(_ wait: Wait, _ ticket: WaitTicket, expired: Bool) -> Bool {
+        let replica = wait.cell.enter()
+        defer { wait.cell.leave() }
+        if replica.highWatermark >= wait.required {
+            if replica.inSyncCount < replica.leastInSync {
+                fail(wait.place, .notEnoughReplicasAfterAppend)
+            }
+        } else if replica.leaderEpoch == nil {
+            fail(wait.place, replica.refusal)
+        } else if expired {
+            replica.cancelAwaitHighWatermark(ticket: ticket)
+            fail(wait.place, .requestTimedOut)
+        } else {
+            return false
+        }
+        return true
+    }
+
+    func cancel(_ ticket: WaitTicket) {
+        for wait in waits { wait.cell.locked { $0.cancelAwaitHighWatermark(ticket: ticket) } }
+    }
+
+    // MARK: The answer
+
+    /// Writes the body of the response, with who leads what is led elsewhere (KIP-951).
+    func encode(
+        to writer: inout WireWriter, version: Int16, hints: inout LeaderHints
+    ) throws(WireError) {
+        let flexible = version >= 9
+        writer.writeArrayCount(topics.count, compact: flexible)
+        for topic in topics {
+            if version < 13 { try writer.write(topic.name, compact: flexible) }
+            if version >= 13 { writer.write(topic.id) }
+            writer.writeArrayCount(topic.partitions.count, compact: flexible)
+            for place in topic.partitions {
+                let partition = partitions[place]
+                var told = ProduceResponse.PartitionProduceResponse()
+                told.index = partition.index
+                told.baseOffset = partition.baseOffset
+                told.logAppendTimeMs = partition.logAppendTime
+                told.logStartOffset = partition.logStartOffset
+                if partition.error != .none {
+                    explain(place, of: topic, in: &told, version, &hints)
+                }
+                try told.encode(to: &writer, version: version)
+            }
+            if flexible { writer.writeUnsignedVarint(0) }
+        }
+        writer.write(throttleMs)
+        if flexible { try hints.encodeNodes(to: &writer) }
+    }
+
+    private func explain(
+        _ place: Int, of topic: Topic, in told: inout ProduceResponse.PartitionProduceResponse,
+        _ version: Int16, _ hints: inout LeaderHints
+    ) {
+        let error = partitions[place].error
+        told.errorCode = error.rawValue
+        if let (message, records) = reasons[place] {
+            told.errorMessage = message
+            told.recordErrors = records.map {
+                .init(batchIndex: Int32($0.index), batchIndexErrorMessage: $0.description)
+            }
+        }
+        guard version >= 10,
+            let leader = hints.leader(after: error, id: topic.id, name: topic.name, told.index)
+        else { return }
+        told.currentLeader = .init(leaderID: leader.id, leaderEpoch: leader.epoch)
+    }
+}
+
+/// Exchanges that have ended, for the next requests.
+struct SpareExchanges {
+    private var spare: [ProduceExchange] = []
+    /// So many are kept, each with room for so many topics and partitions at most.
+    static let most = 64
+
+    var count: Int { spare.count }
+
+    mutating func take() -> ProduceExchange { spare.popLast() ?? ProduceExchange() }
+
+    /// Nobody may use `exchange` afterwards.
+    mutating func keep(_ exchange: ProduceExchange) {
+        guard max(spare.count + 1, exchange.topics.count, exchange.partitions.count) <= Self.most
+        else { return }
+        exchange.forget()
+        spare.append(exchange)
+    }
+}
+
+extension WireReader {
+    /// The count of an array that may not be null.
+    fileprivate mutating func readCount(compact: Bool, minimum: Int) throws(WireError) -> Int {
+        try present(readArrayCount(compact: compact, minimumElementSize: minimum))
+    }
+
+    /// A string that is likely to be a known one; `input` is what this reader reads.
+    fileprivate mutating func readString(
+        compact: Bool, likely: String, of input: RawSpan
+    ) throws(WireError) -> String {
+        var ahead = self
+        let length = compact ? Int(try ahead.readUnsignedVarint()) - 1 : Int(try ahead.readInt16())
+        guard length <= ahead.remaining, Self.spells(likely, input, at: ahead.offset, length)
+        else { return try readString(compact: compact) }
+        _ = try take(ahead.offset - offset + length)
+        return likely
+    }
+
+    /// `input` has `count` bytes from `start` on.
+    private static func spells(
+        _ text: String, _ input: RawSpan, at start: Int, _ count: Int
+    ) -> Bool {
+        guard text.utf8.count == count else { return false }
+        var text = text
+        let given = input.extracting(start..<start + count)
+        // Both buffers have `count` bytes, and do not outlive the closures.
+        return text.withUTF8 { known in
+            unsafe given.withUnsafeBytes { bytes in
+                var differences: UInt8 = 0
+                for index in 0..<count { differences |= unsafe known[index] ^ bytes[index] }
+                return differences == 0
+            }
+        }
+    }
+}

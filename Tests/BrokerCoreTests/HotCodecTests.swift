@@ -1,0 +1,173 @@
+import KafkaProtocol
+import KafkaRecords
+import KafkaWire
+import LogStorage
+import Testing
+
+@testable import BrokerCore
+
+/// Produce and Fetch read and write what the generated messages do (ADR 25).
+@Suite struct HotCodecTests {
+    private static let name = "a-topic-with-a-long-name"
+
+    private func request(version: Int16) -> ProduceRequest {
+        let names = [Self.name, "a-topic-with-a-long-namé", "b-topic-with-a-long-name", "", "é"]
+        return ProduceRequest(
+            transactionalID: "id", acks: -1, timeoutMs: 77,
+            topicData: names.enumerated().map { number, name in
+                .init(
+                    name: version < 13 ? name : "",
+                    topicID: version < 13 ? .zero : KafkaUUID(high: 7, low: UInt64(number)),
+                    partitionData: (0..<number % 4).map {
+                        .init(
+                            index: Int32(10 * number + $0),
+                            records: $0 == 1 ? .null : .bytes([1, 2, UInt8(number)]))
+                    })
+            })
+    }
+
+    /// All that a reader has found; `nil` when it refuses the bytes.
+    private func readByHand(_ bytes: [UInt8], _ version: Int16) -> [String]? {
+        let read = ProduceExchange()
+        do {
+            try read.read(bytes.span.bytes, from: 0, version: version, likely: Self.name)
+        } catch {
+            return nil
+        }
+        return ["\(read.transactionalID as Any) \(read.acks) \(read.timeoutMs)"]
+            + read.topics.flatMap { topic in
+                ["\(Array(topic.name.utf8)) \(topic.id)"]
+                    + read.partitions[topic.partitions].map { "\($0.index) \($0.records)" }
+            }
+    }
+
+    private func readAsGenerated(_ bytes: [UInt8], _ version: Int16) -> [String]? {
+        var reader = WireReader(bytes.span.bytes)
+        let read: ProduceRequest
+        do { read = try ProduceRequest(from: &reader, version: version) } catch { return nil }
+        return ["\(read.transactionalID as Any) \(read.acks) \(read.timeoutMs)"]
+            + read.topicData.flatMap { topic in
+                ["\(Array(topic.name.utf8)) \(topic.topicID)"]
+                    + topic.partitionData.map { data in
+                        guard case .inFrame(let range) = data.records else {
+                            return "\(data.index) \(0..<0)"
+                        }
+                        return "\(data.index) \(range)"
+                    }
+            }
+    }
+
+    @Test(arguments: ProduceRequest.validVersions)
+    func requestsAreReadOrRefusedAlike(version: Int16) throws {
+        let whole = try request(version: version).encoded(version: version)
+        #expect(readByHand(whole, version)?.count == 12)
+        for position in whole.indices {
+            let cut = Array(whole[..<position])
+            #expect(readByHand(cut, version) == nil)
+            for byte: UInt8 in [whole[position], 0, 1, 0x7F, 0x80, 0xFF] {
+                var bytes = whole
+                bytes[position] = byte
+                #expect(readByHand(bytes, version) == readAsGenerated(bytes, version))
+            }
+        }
+    }
+
+    @Test(arguments: ProduceRequest.validVersions)
+    func produceIsAnsweredAlike(version: Int16) throws {
+        let asked = request(version: version)
+        let body = try asked.encoded(version: version)
+        let exchange = ProduceExchange()
+        try exchange.read(body.span.bytes, from: 0, version: version, likely: "")
+        var expected = ProduceResponse(
+            responses: asked.topicData.map { topic in
+                .init(
+                    name: topic.name, topicID: topic.topicID,
+                    partitionResponses: topic.partitionData.map {
+                        .init(index: $0.index, baseOffset: 5, logAppendTimeMs: 6, logStartOffset: 2)
+                    })
+            }, throttleTimeMs: 9)
+        let info = AppendInfo(baseOffset: Offset(5), lastOffset: Offset(8), logAppendTime: 6)
+        for place in exchange.partitions.indices {
+            exchange.succeed(place, info, logStartOffset: Offset(2))
+        }
+        exchange.throttleMs = 9
+        exchange.fail(2, .requestTimedOut, "late")
+        expected.responses[2].partitionResponses[1] = .init(
+            index: 21, errorCode: KafkaError.requestTimedOut.rawValue, baseOffset: -1,
+            errorMessage: "late")
+
+        var writer = WireWriter()
+        var hints = LeaderHints(try TestNode().loops[0].view, listener: "PLAINTEXT")
+        try exchange.encode(to: &writer, version: version, hints: &hints)
+        #expect(writer.toArray() == (try expected.encoded(version: version)))
+    }
+
+    @Test(arguments: FetchRequest.validVersions)
+    func fetchIsAnsweredAlike(version: Int16) throws {
+        let client = try TestNode().connect()
+        var ids = ["none": KafkaUUID(high: 1, low: 1)]
+        for name in ["one", "two"] { ids[name] = try client.createTopic(name, partitions: 2) }
+        try client.produce(["a"], to: "one", partition: 1)
+        try client.produce(["b", "c"], to: "two")
+        let asked: [(String, [Int32])] = [
+            ("one", [0]), ("two", [1, 0]), ("none", [0]), ("one", [1]),
+        ]
+        let topics = asked.map { name, partitions in
+            FetchRequest.FetchTopic(
+                topic: version < 13 ? name : "", topicID: version < 13 ? .zero : ids[name] ?? .zero,
+                partitions: partitions.map { .init(partition: $0, partitionMaxBytes: 1000) })
+        }
+
+        let answer = try client.exchange(
+            FetchRequest(maxBytes: 1000, isolationLevel: 1, topics: topics), version: version)
+
+        let found = answer.message.responses
+        #expect(found.map(\.topic) == topics.map(\.topic))
+        #expect(found.map(\.topicID) == topics.map(\.topicID))
+        #expect(found.map { $0.partitions.map(\.partitionIndex) } == asked.map(\.1))
+        let all = found.flatMap(\.partitions)
+        #expect(all.map(\.highWatermark) == [0, 0, 2, -1, 1])
+        #expect(all.map { $0.errorCode != 0 } == [false, false, false, true, false])
+        #expect(all.map(\.abortedTransactions) == [[], [], [], nil, []])
+        let texts = try all.map { try answer.records($0.records).compactMap(\.text) }
+        #expect(texts == [[], [], ["b", "c"], [], ["a"]])
+    }
+
+    @Test func bothNameLeadersAlike() throws {
+        var produce = WireWriter()
+        var fetch = WireWriter()
+        try ProduceResponse.NodeEndpoint(nodeID: 1, host: "host", port: 2, rack: "rack")
+            .encode(to: &produce, version: ProduceResponse.validVersions.upperBound)
+        try FetchResponse.NodeEndpoint(nodeID: 1, host: "host", port: 2, rack: "rack")
+            .encode(to: &fetch, version: FetchResponse.validVersions.upperBound)
+        #expect(produce.toArray() == fetch.toArray())
+    }
+
+    @Test func aRequestKnowsNothingOfTheOneBefore() throws {
+        let client = try TestNode().connect()
+        try client.createTopic("words")
+        let refused = try client.call(TestClient.produceRequest([], to: "words"), version: 12)
+        #expect(refused.responses[0].partitionResponses[0].errorMessage != nil)
+        let unknown = try client.call(
+            TestClient.produceRequest([], to: "words", partition: 4), version: 12)
+        #expect(unknown.responses.flatMap(\.partitionResponses).map(\.errorMessage) == [nil])
+    }
+
+    @Test(arguments: [(SpareExchanges.most, 1), (SpareExchanges.most + 1, 0)])
+    func theRoomOfLargeRequestsIsNotKept(partitions: Int, kept: Int) throws {
+        let node = try TestNode()
+        let request = ProduceRequest(
+            acks: 1,
+            topicData: [
+                .init(name: "none", partitionData: (0..<partitions).map { .init(index: Int32($0)) })
+            ])
+        _ = try node.connect().call(request, version: 12)
+        #expect(node.loops[0].spareExchanges.count == kept)
+    }
+
+    @Test func onlySoManyAreKept() {
+        var spare = SpareExchanges()
+        for _ in 0...SpareExchanges.most { spare.keep(ProduceExchange()) }
+        #expect(spare.count == SpareExchanges.most)
+    }
+}

@@ -1,0 +1,131 @@
+import KafkaProtocol
+import KafkaWire
+import Testing
+
+@testable import BrokerCore
+@testable import Replication
+
+/// A leader reads for its followers only the partitions in which something happens (ADR 26).
+@Suite struct FollowerWatchTests {
+    private let cluster: ReplicaCluster
+    private let histories: [ReplicationHistory]
+    private static let partitions: Int32 = 8
+
+    /// Neither a sweep nor a timeout stands in for a wake.
+    init() throws {
+        let cluster = try ReplicaCluster(seed: 1, durability: .replicated)
+        cluster.adjust = {
+            $0.maxLagMs = 100_000_000
+            $0.waitMaxMs = 20_000
+        }
+        try cluster.createTopic("words", assignments: (0..<Self.partitions).map { _ in [1, 2, 3] })
+        self.cluster = cluster
+        histories = (0..<Self.partitions).map { ReplicationHistory(cluster, "words", $0) }
+        try rest()
+    }
+
+    private func leader() throws -> BrokerLoop { try #require(cluster.brokers[1]).loop }
+
+    /// Runs until followers know all, and their fetches wait at the leader.
+    private func rest() throws {
+        try cluster.run(until: { try histories.allSatisfy { try $0.isWhole() } })
+        let end = cluster.nowMs + 21_000
+        try cluster.run(until: { try cluster.nowMs > end && leader().sessionPolls.count == 2 })
+    }
+
+    private func replicate(to partition: Int) throws {
+        let (history, begun) = (histories[partition], cluster.nowMs)
+        let before = history.acknowledged.count
+        try history.produce()
+        try cluster.run(until: { history.acknowledged.count > before })
+        #expect(cluster.nowMs - begun < 200)
+    }
+
+    private func reads(of partition: Int32) throws -> Int {
+        try #require(cluster.brokers[1]?.cell("words", partition)).traffic.fetchRequests
+    }
+
+    private func registrations() throws -> [Int] {
+        try (0..<Self.partitions).map {
+            try cluster.withReplica(1, "words", $0) { $0.waiters.replicas.count }
+        }
+    }
+
+    @Test func quietPartitionsAreNotRead() throws {
+        let before = try (1..<Self.partitions).map(reads)
+        for _ in 0..<20 { try replicate(to: 0) }
+        #expect(try (1..<Self.partitions).map(reads) == before)
+    }
+
+    @Test func anAppendToAnyIsReplicatedAtOnce() throws {
+        for _ in 0..<100 { try replicate(to: cluster.draw(Int(Self.partitions))) }
+    }
+
+    @Test func followersLearnTheHighWatermarkWithTheNextRecordsOfAnother() throws {
+        try replicate(to: 1)
+        try replicate(to: 0)
+        #expect(try histories[1].isWhole())
+    }
+
+    @Test func theRecordsOfOneRequestComeInOneAnswer() throws {
+        let batch = try TestRecords.batch(["word"], timestamp: cluster.now.wallMs)
+        let data = (0..<Self.partitions).map {
+            ProduceRequest.PartitionProduceData(index: $0, records: .bytes(batch))
+        }
+        let request = ProduceRequest(
+            acks: 1, topicData: [.init(name: "words", partitionData: data)])
+        try cluster.send(request, version: 12, to: 1) { _ in }
+        func ends() throws -> Set<Offset> {
+            Set(
+                try (0..<Self.partitions).map {
+                    try cluster.withReplica(2, "words", $0) { $0.log.logEndOffset }
+                })
+        }
+        try cluster.run(until: { try ends().contains(Offset(1)) })
+        #expect(try ends() == [Offset(1)])
+    }
+
+    @Test func followersLearnOfDeletedRecords() throws {
+        try replicate(to: 1)
+        try rest()
+        let request = DeleteRecordsRequest(
+            topics: [.init(name: "words", partitions: [.init(partitionIndex: 1, offset: 1)])],
+            timeoutMs: 60_000)
+        try cluster.send(request, version: 2, to: 1) { _ in }
+        try cluster.run(
+            until: { try cluster.withReplica(2, "words", 1) { $0.log.logStartOffset } > .zero },
+            within: 21_000)
+    }
+
+    @Test func aFollowerThatWasTakenOutOfTheSetComesBack() throws {
+        try cluster.elect(1, "words", 3, isr: [1, 2])
+        try cluster.run(until: { try cluster.partition("words", 3).isr.count == 3 })
+    }
+
+    @Test func eachPartitionHearsOfItsFollowersWithinATenthOfTheLag() throws {
+        cluster.adjust = { $0.maxLagMs = 2000 }
+        try cluster.createTopic("more", assignments: [[1, 2, 3]])
+        try rest()
+        let end = cluster.nowMs + 2000
+        while cluster.nowMs < end {
+            try replicate(to: 0)
+            guard cluster.nowMs > end - 1000 else { continue }
+            for partition in 0..<Self.partitions {
+                let heard = try cluster.withReplica(1, "words", partition) {
+                    $0.followers.map { $0.lastCaughtUp ?? 0 }.min() ?? 0
+                }
+                // And the time from one request to the next.
+                #expect(cluster.nowMs - heard < 200 + 100)
+            }
+        }
+    }
+
+    @Test func nothingStaysOfFollowersThatAreGone() throws {
+        #expect(try registrations() == Array(repeating: 2, count: Int(Self.partitions)))
+        for id: Int32 in [2, 3] { try cluster.kill(id, powerCut: false) }
+        try cluster.run(
+            until: { try leader().watches.isEmpty }, within: 3 * BrokerLoop.watchIdleMs)
+        #expect(try registrations() == Array(repeating: 0, count: Int(Self.partitions)))
+        #expect(try leader().resumptions.isEmpty)
+    }
+}
