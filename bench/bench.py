@@ -29,6 +29,7 @@ import consumer_group  # noqa: E402
 import floors  # noqa: E402
 import gateway as http_gateway  # noqa: E402
 import group_load  # noqa: E402
+import live  # noqa: E402
 import quiet  # noqa: E402
 import streams_load  # noqa: E402
 import wire  # noqa: E402
@@ -262,6 +263,16 @@ def requests(folder):
 
 def idle(folder):
     for line in quiet.idle(folder, 3 * SECONDS):
+        row(*line)
+
+
+def live_records(folder):
+    for line in live.relayed(folder, load, ROUNDS, SECONDS):
+        row(*line)
+
+
+def quiet_partitions(folder):
+    for line in clusters.quiet_partitions(folder, load, PARTITIONS, ROUNDS, SECONDS):
         row(*line)
 
 
@@ -520,10 +531,10 @@ def swift_client(folder):
         row(f"round trip with linger 0, {name}, p50", "us", "", [p50 for p50, _ in found])
 
 
-PARTS = (cold_start, idle, round_trips, requests, cold_reader, compaction, gateway, tls, access_rules, idle_connections,
-         strangers, transactions, offset_commits, heartbeats, many_partitions, scrapes, consumer_groups, swift_client,
-         streams, streams_on_disk, streams_on_a_node, restore, connectors, image_scale, replication, many_replicas,
-         throughput)
+PARTS = (cold_start, idle, round_trips, requests, live_records, cold_reader, compaction, gateway, tls, access_rules,
+         idle_connections, strangers, transactions, offset_commits, heartbeats, many_partitions, scrapes,
+         consumer_groups, swift_client, streams, streams_on_disk, streams_on_a_node, restore, connectors, image_scale,
+         replication, quiet_partitions, many_replicas, throughput)
 
 
 def chosen():

@@ -11,6 +11,7 @@ import wire
 from cluster import Cluster
 from confluent_kafka.admin import AdminClient, NewTopic
 from martlet_server import Server, wait_for
+from quiet import running_ns
 
 SIZE = 1024
 
@@ -58,22 +59,50 @@ def replication(folder: pathlib.Path, load: Callable, rounds: int, gigabytes: fl
            f">= {0.7 * statistics.median(alone):.0f} (70 % of one)", three)
 
 
+def quiet_partitions(folder: pathlib.Path, load: Callable, count: int, rounds: int, seconds: int) -> Iterator[tuple]:
+    """What `acks=all` to one partition costs before and after the nodes get so many others, all with three replicas."""
+    rate, frame = 500, wire.produce("hot", 0, wire.record_batch([bytes(100)]))
+
+    def measure(beside: int) -> Iterator[tuple]:
+        leader, turns = cluster.nodes[0], []
+        for _ in range(rounds):
+            before = running_ns(leader.process.pid)
+            times = load("roundtrip", leader.port, rate, rate * seconds, input=frame)
+            # `load` warms up with 500.
+            turns.append((*times, (running_ns(leader.process.pid) - before) / 1e3 / (rate * seconds + 500)))
+        medians, tails, spent = zip(*turns, strict=True)
+        yield f"replicated round trip beside {beside} quiet partitions, p50", "us", "", medians
+        yield "the same, p99", "us", "", tails
+        yield "the same, CPU of the leader", "us", "", spent
+
+    with started(folder / "quiet", martlet_durability="replicated") as cluster:
+        led_by_first(cluster, "hot", 1, 3)
+        yield from measure(0)
+        replicated(cluster, count)
+        yield from measure(count)
+
+
 def many_replicas(folder: pathlib.Path, count: int, seconds: int) -> Iterator[tuple]:
     """Three nodes that hold so many partitions of replication factor 3."""
     with started(folder / "replicas") as cluster:
         yield from measure_replicas(cluster, count, seconds)
 
 
-def measure_replicas(cluster: Cluster, count: int, seconds: int) -> Iterator[tuple]:
-    per_topic = min(1000, count)
+def replicated(cluster: Cluster, count: int) -> None:
+    """So many more partitions with three replicas, in sync."""
+    per_topic, before = min(1000, count), known(cluster.nodes[0])
     admin = AdminClient({"bootstrap.servers": cluster.bootstrap})
-    begun = time.monotonic()
     for number in range(count // per_topic):
         name = f"many-{number}"
         admin.create_topics([NewTopic(name, per_topic, 3)], request_timeout=120)[name].result(120)
-    wait_for(lambda: all(known(node) == count for node in cluster.nodes),
+    wait_for(lambda: all(known(node) == before + count for node in cluster.nodes),
              "all partitions known everywhere", 300)
     cluster.healed(300)
+
+
+def measure_replicas(cluster: Cluster, count: int, seconds: int) -> Iterator[tuple]:
+    begun = time.monotonic()
+    replicated(cluster, count)
     yield (f"{count} partitions on 3 nodes: created and in sync", "s", "", [time.monotonic() - begun])
     yield (f"{count} partitions on 3 nodes: resident memory of a node", "MB", "",
            [node.resident_bytes() / 1e6 for node in cluster.nodes])

@@ -3,6 +3,7 @@
  *   load produce BOOTSTRAP TOPIC PARTITIONS COUNT SIZE ACKS
  *   load consume BOOTSTRAP TOPIC PARTITIONS COUNT
  *   load latency BOOTSTRAP TOPIC RATE COUNT SIZE      acks=all, one record in flight, librdkafka
+ *   load relay BOOTSTRAP TOPIC PARTITIONS RATE COUNT  the same over the partitions in turn, until a consumer of all has it
  *   load roundtrip PORT RATE COUNT < request          the same on a bare socket: one frame, again and again
  *   load fdatasync FILE RATE COUNT SIZE               append and sync
  *   load floor FILE MEGABYTES                         socket to page cache, nothing else
@@ -122,17 +123,23 @@ static void produce(char **a) {
     printf("%.3f\n", (now_ns() - begin) / 1e9);
 }
 
-static void consume(char **a) {
-    long partitions = atol(a[2]), count = atol(a[3]), seen = 0;
+/* A consumer of all partitions, from `offset` on. */
+static rd_kafka_t *assigned(const char *bootstrap, const char *topic, long partitions, int64_t offset) {
     rd_kafka_conf_t *conf = rd_kafka_conf_new();
     set(conf, "group.id", "unused");
     set(conf, "enable.auto.commit", "false");
     set(conf, "queued.max.messages.kbytes", "100000");
-    rd_kafka_t *consumer = client(RD_KAFKA_CONSUMER, conf, a[0]);
+    rd_kafka_t *consumer = client(RD_KAFKA_CONSUMER, conf, bootstrap);
     rd_kafka_topic_partition_list_t *list = rd_kafka_topic_partition_list_new(partitions);
     for (long p = 0; p < partitions; p++)
-        rd_kafka_topic_partition_list_add(list, a[1], p)->offset = RD_KAFKA_OFFSET_BEGINNING;
+        rd_kafka_topic_partition_list_add(list, topic, p)->offset = offset;
     rd_kafka_assign(consumer, list);
+    return consumer;
+}
+
+static void consume(char **a) {
+    long count = atol(a[3]), seen = 0;
+    rd_kafka_t *consumer = assigned(a[0], a[1], atol(a[2]), RD_KAFKA_OFFSET_BEGINNING);
     rd_kafka_queue_t *queue = rd_kafka_queue_get_consumer(consumer);
     rd_kafka_message_t *messages[1000];
     int64_t begin = now_ns();
@@ -170,6 +177,43 @@ static void latency(char **a) {
     s.value = calloc(1, s.size);
     send_one(&s);
     paced(atol(a[2]), atol(a[3]), send_one, &s);
+}
+
+struct relay {
+    rd_kafka_t *producer, *consumer;
+    rd_kafka_topic_t *topic;
+    long partitions, sent;
+};
+
+static void receive_one(struct relay *r) {
+    rd_kafka_message_t *message = rd_kafka_consumer_poll(r->consumer, 30000);
+    if (!message || message->err) {
+        fprintf(stderr, "no record: %s\n", message ? rd_kafka_message_errstr(message) : "timed out");
+        exit(1);
+    }
+    rd_kafka_message_destroy(message);
+}
+
+static void relay_one(void *context) {
+    static char value[100];
+    struct relay *r = context;
+    if (rd_kafka_produce(r->topic, r->sent++ % r->partitions, 0, value, sizeof value, NULL, 0, NULL)) fail("produce");
+    receive_one(r);
+    rd_kafka_poll(r->producer, 0);
+}
+
+/* Each partition must have a record: once the consumer has the last of each, it is at their ends. */
+static void relay(char **a) {
+    rd_kafka_conf_t *conf = rd_kafka_conf_new();
+    set(conf, "enable.idempotence", "true");
+    set(conf, "linger.ms", "0");
+    rd_kafka_conf_set_dr_msg_cb(conf, on_delivery);
+    struct relay r = {.producer = client(RD_KAFKA_PRODUCER, conf, a[0]), .partitions = atol(a[2])};
+    r.topic = rd_kafka_topic_new(r.producer, a[1], NULL);
+    r.consumer = assigned(a[0], a[1], r.partitions, RD_KAFKA_OFFSET_TAIL(1));
+    for (long p = 0; p < r.partitions; p++) receive_one(&r);
+    relay_one(&r);
+    paced(atol(a[3]), atol(a[4]), relay_one, &r);
 }
 
 struct exchange {
@@ -449,7 +493,7 @@ int main(int count, char **arguments) {
         const char *name;
         int arguments;
         void (*run)(char **);
-    } modes[] = {{"produce", 6, produce}, {"consume", 4, consume}, {"latency", 5, latency},
+    } modes[] = {{"produce", 6, produce}, {"consume", 4, consume}, {"latency", 5, latency}, {"relay", 5, relay},
                  {"roundtrip", 3, roundtrip}, {"fdatasync", 4, sync_file}, {"floor", 2, floor_of_produce},
                  {"flood", 4, flood}, {"beat", 3, beat},
                  {"listen", 1, bare_listener}, {"storm", 2, storm}, {"drip", 3, drip}};
