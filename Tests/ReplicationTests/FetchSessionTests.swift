@@ -87,7 +87,7 @@ import Testing
         session.update(with: [], forgetting: [interest(7).key])
         #expect(session.interests.map(\.partition) == [0, 2])
         session.update(with: [], forgetting: [interest(0).key, interest(2).key])
-        #expect(session.isEmpty)
+        #expect(session.isEmpty && !session.has(place))
         session.update(with: [interest(3), interest(4), interest(5)], forgetting: [])
         #expect(session.interests.map(\.partition) == [3, 4, 5])
     }
@@ -103,6 +103,7 @@ import Testing
         #expect(session.interests.map(\.partition) == [0, 2, 3, 1])
         serve(0, 3)
         #expect(session.interests.map(\.partition) == [2, 1, 0, 3])
+        #expect(session.inOrder.reversed().sorted(by: session.isServedBefore) == session.inOrder)
         // Places stay: an update finds its partition.
         session.update(with: [interest(3, from: 8)], forgetting: [])
         #expect(session.interests.map(\.fetchOffset) == [0, 0, 0, 8].map { Offset($0) })
@@ -145,4 +146,8 @@ extension Result {
     fileprivate var failure: Failure? {
         if case .failure(let error) = self { error } else { nil }
     }
+}
+
+extension FetchSession {
+    fileprivate var interests: [FetchInterest] { inOrder.map { self[$0] } }
 }

@@ -26,6 +26,7 @@ struct DeadlineQueue {
     /// The request that is due first.
     var first: UInt64? { heap.min?.request }
 
+    /// Drops it; there must be one.
     mutating func removeFirst() { heap.removeMin() }
 
     /// Whether the queue has doubled since it was pruned.

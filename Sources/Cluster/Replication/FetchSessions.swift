@@ -110,9 +110,6 @@ public final class FetchSession {
     /// How many partitions it has.
     public var count: Int { places.count }
 
-    /// The partitions in the order of service.
-    public var interests: some Sequence<FetchInterest> { inOrder.lazy.map { self[$0] } }
-
     /// Where the partitions are, in the order of service.
     public var inOrder: [Place] {
         var (all, next) = ([Place](), first)
@@ -124,13 +121,15 @@ public final class FetchSession {
         return all
     }
 
+    /// The order of service.
     public func isServedBefore(_ one: Place, _ other: Place) -> Bool {
         slots[one.slot].turn < slots[other.slot].turn
     }
 
+    /// Where a partition is; `nil` when the session does not have it.
     public func place(of key: FetchInterest.Key) -> Place? { places[key] }
 
-    /// Whether a partition is there.
+    /// Whether a partition is at that place, or it is free.
     public func has(_ place: Place) -> Bool { slots[place.slot].turn > 0 }
 
     public subscript(_ place: Place) -> FetchInterest { slots[place.slot].interest }
