@@ -7,19 +7,26 @@ export PATH := $(PATH):/opt/swift/usr/bin:/opt/swift/bin
 PREFIX ?= /usr/local
 BINARY := .build/release/martlet
 VENV := .build/venv
+# The compilers take a tenth less time with this allocator.
+BUILD := LD_PRELOAD=libmimalloc.so.2 swift build
+# The C++ library's headers, precompiled: a third of the time for each of BoringSSL's 526 files.
+HEADERS := .build/headers
+CLANG := $(dir $(realpath $(shell PATH="$(PATH)" command -v swift)))clang
+precompiled = -Xcxx -include-pch -Xcxx $(CURDIR)/$(HEADERS)/O$1.pch
 # What a backtrace needs. To describe variables too, for a debugger, takes a tenth of a build.
 LINES_ONLY := -Xswiftc -gline-tables-only -Xcc -gline-tables-only -Xcxx -gline-tables-only
 # A quarter of a debug build: the index serves to find tests only, and each batch imports all again.
 THRIFTY := -Xswiftc -index-ignore-system-modules -Xswiftc -index-ignore-clang-modules \
-    -Xswiftc -driver-batch-count -Xswiftc 1
+    -Xcxx -index-ignore-system-symbols -Xswiftc -driver-batch-count -Xswiftc 1
 # Debug builds have a folder of their own, so that they need not wait for the release.
 TESTS := .build/tests
 # One set of flags for all debug builds of `test` and `verify`, so that nothing is built twice.
 STRICT := --scratch-path $(TESTS) -Xswiftc -warnings-as-errors \
-    --explicit-target-dependency-import-check error $(LINES_ONLY) $(THRIFTY)
+    --explicit-target-dependency-import-check error $(LINES_ONLY) $(THRIFTY) $(call precompiled,0)
 # With Swift's libraries inside: the binary runs where there is no Swift, starts in half the time and needs less memory.
 # Debug builds and fuzzing look for overlapping accesses, releases do not (ADR 17).
-RELEASE = -c release --static-swift-stdlib -Xswiftc -enforce-exclusivity=unchecked $(LINES_ONLY) $(LAYOUT)
+RELEASE = -c release --static-swift-stdlib -Xswiftc -enforce-exclusivity=unchecked $(LINES_ONLY) $(LAYOUT) \
+    $(call precompiled,2)
 # What nothing calls is left out, and what a node runs stands together (ADR 24).
 LAYOUT := -Xswiftc -Xfrontend -Xswiftc -function-sections -Xswiftc -use-ld=lld -Xlinker --no-export-dynamic \
     -Xlinker --symbol-ordering-file=$(CURDIR)/packaging/link-order.txt -Xlinker --no-warn-symbol-ordering
@@ -47,7 +54,7 @@ MAKEFLAGS += --no-print-directory
 build: libraries
 	@test -x $(BINARY) || echo "Building Martlet for release. A first build also builds its" \
 	    "libraries: about twenty minutes on two cores. Later ones take seconds."
-	swift build $(RELEASE) --product martlet
+	$(BUILD) $(RELEASE) --product martlet
 
 ## start: a node on localhost:9092 with its data under ./data
 start: build
@@ -72,7 +79,7 @@ seeds-meanwhile: programs
 
 build-tests: all-libraries
 	@test -d $(TESTS) || echo "Building the tests: about a quarter of an hour on two cores, the first time."
-	swift build --build-tests $(STRICT)
+	$(BUILD) --build-tests $(STRICT)
 
 test-swift: build-tests
 ifdef FILTER
@@ -88,7 +95,7 @@ test-clients: programs clients
 # What client tests run besides the server.
 programs: build
 	for example in exactly-once-copy record-pipe word-count; do \
-	    swift build $(RELEASE) --product $$example || exit 1; done
+	    $(BUILD) $(RELEASE) --product $$example || exit 1; done
 
 ## verify: everything that must hold before a change lands
 verify: MEANWHILE = seeds-meanwhile
@@ -106,7 +113,7 @@ lint:
 ## generate: write the Swift of every message in Schemas/, and the tables of docs/
 generate: all-libraries
 	swift run $(STRICT) protocolgen
-	swift build --build-tests $(STRICT)
+	$(BUILD) --build-tests $(STRICT)
 	REWRITE=1 swift test --skip-build $(STRICT) --filter ManualTests
 
 # The tables of docs/ are among what `test-swift` checks (ManualTests).
@@ -124,9 +131,9 @@ check-released: build build-tests
 ## bench: measure and print a Markdown table (docs/PERFORMANCE.md)
 bench: build all-libraries clients
 	for product in client-load streams-load; do \
-	    swift build $(RELEASE) --product $$product || exit 1; done
+	    $(BUILD) $(RELEASE) --product $$product || exit 1; done
 	scripts/install-packages gcc libc6-dev librdkafka-dev wrk
-	swift build $(RELEASE) --product imagescale
+	$(BUILD) $(RELEASE) --product imagescale
 	$(VENV)/bin/python bench/bench.py
 
 ## link-order: find out anew which functions a node runs, and link them together (ADR 24)
@@ -138,18 +145,18 @@ link-order: build clients
 
 ## simulate: clusters under faults by seed, for so many minutes
 simulate: libraries
-	swift build $(RELEASE) --product simulate
+	$(BUILD) $(RELEASE) --product simulate
 	.build/release/simulate --jobs $(JOBS) --minutes $(MINUTES)
 
 ## planted: which planted bugs the simulator finds, and after how many seeds (docs/TESTING.md)
 planted: libraries
-	swift build $(RELEASE) --product simulate -Xswiftc -DPLANTED_BUGS \
+	$(BUILD) $(RELEASE) --product simulate -Xswiftc -DPLANTED_BUGS \
 	    --scratch-path .build/planted
 	.build/planted/release/simulate --planted all --seeds 1...1000 --times 3 --minutes 5
 
 ## marks: which rare paths the simulator takes; fails when one is not taken (docs/TESTING.md)
 marks: libraries
-	swift build $(RELEASE) --product simulate -Xswiftc -DPLANTED_BUGS \
+	$(BUILD) $(RELEASE) --product simulate -Xswiftc -DPLANTED_BUGS \
 	    --scratch-path .build/planted
 	.build/planted/release/simulate --marks --operators --jobs $(JOBS) \
 	    --seeds 1...$(or $(SEEDS),2000)
@@ -164,7 +171,7 @@ power-cuts: build-tests
 
 # The same seeds each time, so that a change is judged by itself; `make simulate` draws new ones.
 simulate-seeds: libraries
-	swift build $(RELEASE) --product simulate
+	$(BUILD) $(RELEASE) --product simulate
 	$(call seeds,200,--short)
 	$(call seeds,80,--operators --short)
 	$(call seeds,25,--operators)
@@ -188,7 +195,7 @@ fuzz-smoke: libraries
 soak: build clients fuzz-smoke .build/seaweedfs
 	for seed in 1 2 3 4 5 6; do SEED=$$seed ROUNDS=$(or $(ROUNDS),50) $(VENV)/bin/python -m pytest -s \
 	    tests-clients/test_compaction_kill.py || exit 1; done
-	swift build $(RELEASE) --product word-count
+	$(BUILD) $(RELEASE) --product word-count
 	$(MAKE) simulate-seeds TIMES=5
 	.build/release/simulate --streams --jobs $(JOBS) --seeds 1...20000
 	RECORDS=1000000 KILLS=50 NODE_KILLS=20 $(VENV)/bin/python -m pytest -s -m slow \
@@ -198,12 +205,12 @@ soak: build clients fuzz-smoke .build/seaweedfs
 
 ## chaos: a cluster of real nodes under faults and load; SEED=, ROUNDS=, NODES=, LONGEST_PAUSE=, TLS=1
 chaos: build clients
-	swift build $(RELEASE) --product record-pipe
+	$(BUILD) $(RELEASE) --product record-pipe
 	ROUNDS=$(or $(ROUNDS),200) $(VENV)/bin/python -m pytest -s -m slow tests-clients/test_chaos.py
 
 ## docs: the references and articles of the client and of streams, by DocC, at .build/docs*
 docs: libraries
-	swift build --target MartletStreams $(STRICT)
+	$(BUILD) --target MartletStreams $(STRICT)
 	scripts/docs
 
 ## install: the binary and its kafka-* links under PREFIX
@@ -224,8 +231,14 @@ package-test:
 clean:
 	rm -rf .build
 
-libraries:
-	@scripts/install-packages libsnappy-dev liblz4-dev libzstd-dev zlib1g-dev openssl
+libraries: $(HEADERS)/O0.pch $(HEADERS)/O2.pch
+	@scripts/install-packages libsnappy-dev liblz4-dev libzstd-dev zlib1g-dev openssl libmimalloc2.0
+
+# With the flags of SwiftPM that change the language; made anew for other headers or another compiler.
+$(HEADERS)/O%.pch: packaging/precompiled.h $(CLANG)
+	@mkdir -p $(@D)
+	@$(CLANG) -x c++-header -std=c++17 -fblocks -fPIC -O$* -fpch-instantiate-templates -MD -MP $< -o $@
+-include $(wildcard $(HEADERS)/*.d)
 
 # What all of the package needs, and `martlet` does not.
 all-libraries: libraries

@@ -1,0 +1,9 @@
+// What nearly every file of BoringSSL includes of the C++ library; the Makefile precompiles it.
+#include <algorithm>
+#include <array>
+#include <atomic>
+#include <iterator>
+#include <memory>
+#include <optional>
+#include <string_view>
+#include <utility>
