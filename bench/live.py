@@ -1,17 +1,22 @@
-"""Single records from a producer to a consumer that waits for them, both librdkafka.
+"""Single records from a producer to a consumer that waits for them: both librdkafka, or a consumer with a fetch
+session, which is kafka-python.
 
 PEER_BOOTSTRAP=host:port and PEER_PID=number name another broker on this machine to measure by turns.
 """
 
+import contextlib
 import os
 import pathlib
 from collections.abc import Callable, Iterator
 
+import wire
 from floors import make_topics
+from kafka import KafkaConsumer, TopicPartition
 from martlet_server import Server
 from quiet import running_ns
 
 RATE = 1000
+SESSION_RECORDS = 300
 
 
 def relayed(folder: pathlib.Path, load: Callable, rounds: int, seconds: int) -> Iterator[tuple]:
@@ -25,6 +30,8 @@ def relayed(folder: pathlib.Path, load: Callable, rounds: int, seconds: int) -> 
             servers["the peer"] = (os.environ["PEER_BOOTSTRAP"], int(os.environ["PEER_PID"]))
         for partitions in (1, 6, 100):
             yield from by_turns(servers, partitions, load, rounds, RATE * seconds)
+        for partitions in (1, 100, 1000):
+            yield from in_sessions(servers, partitions, rounds)
     finally:
         for node in nodes.values():
             node.stop()
@@ -45,3 +52,35 @@ def by_turns(
         yield f"a record to a consumer of {partitions} partitions, {name}, p50", "us", "", medians
         yield "the same, p99", "us", "", tails
         yield "the same, server CPU", "us", "", spent
+
+
+def in_sessions(servers: dict[str, tuple[str, int]], partitions: int, rounds: int) -> Iterator[tuple]:
+    topic, turns = f"session-{os.getpid()}-{partitions}", {name: [] for name in servers}
+    for bootstrap, _ in servers.values():
+        make_topics(bootstrap, [topic], partitions)
+    for _ in range(rounds):
+        for name, (bootstrap, pid) in servers.items():
+            turns[name].append(spent_on_session(bootstrap, pid, topic, partitions))
+    for name, spent in turns.items():
+        yield f"a record to a session of {partitions} partitions, {name}, server CPU", "us", "", spent
+
+
+def spent_on_session(bootstrap: str, pid: int, topic: str, partitions: int) -> float:
+    """Microseconds of the server's CPU for each record."""
+    consumer = KafkaConsumer(bootstrap_servers=bootstrap, enable_auto_commit=False)
+    with contextlib.closing(consumer), wire.connect(int(bootstrap.rpartition(":")[2])) as producer:
+        assigned = [TopicPartition(topic, partition) for partition in range(partitions)]
+        consumer.assign(assigned)
+        for partition, offset in consumer.end_offsets(assigned).items():
+            consumer.seek(partition, offset)
+
+        def relay(count: int) -> None:
+            for number in range(count):
+                producer.sendall(wire.produce(topic, number % partitions, wire.record_batch([bytes(100)])))
+                assert wire.produce_result(wire.read_frame(producer))[0] == 0
+                assert consumer.poll(30_000), "no record came"
+
+        relay(10)
+        before = running_ns(pid)
+        relay(SESSION_RECORDS)
+        return (running_ns(pid) - before) / 1e3 / SESSION_RECORDS

@@ -38,8 +38,8 @@ public final class BrokerLoop {
     var markerOutbox = MarkerOutbox()
     /// Fetches that wait, by their session.
     var sessionPolls: [Int32: WaitTicket] = [:]
-    /// What is watched of the sessions of followers, by session.
-    var watches: [Int32: FollowerWatch] = [:]
+    /// What is watched of fetch sessions, by session.
+    var watches: [Int32: SessionWatch] = [:]
     /// Fetchers of the partitions that this node follows.
     var fetchers: [FetcherID: ReplicaFetcher] = [:]
     /// Transactional produce requests that wait for an earlier one of their connection.
@@ -253,14 +253,12 @@ public final class BrokerLoop {
     }
 
     private func encode(_ message: some KafkaMessage, to context: RequestContext) {
-        do {
+        finish(context) { () throws(WireError) in
             if let envelope = context.envelope {
-                finish(context, with: try OutgoingResponse(message, to: context, in: envelope))
+                try OutgoingResponse(message, to: context, in: envelope)
             } else {
-                finish(context, with: try OutgoingResponse(message, to: context))
+                try OutgoingResponse(message, to: context)
             }
-        } catch {
-            close(context.connection, "cannot encode \(context.apiKey.name) answer: \(error)")
         }
     }
 
@@ -271,10 +269,16 @@ public final class BrokerLoop {
         _ context: RequestContext, partitions: Int, slices: [FileSlice] = [],
         _ body: (inout WireWriter) throws(WireError) -> Void
     ) {
+        finish(context) { () throws(WireError) in
+            try OutgoingResponse(to: context, slices: slices, capacity: 80 + 40 * partitions, body)
+        }
+    }
+
+    private func finish(
+        _ context: RequestContext, encoding response: () throws(WireError) -> OutgoingResponse
+    ) {
         do {
-            let response = try OutgoingResponse(
-                to: context, slices: slices, capacity: 80 + 40 * partitions, body)
-            finish(context, with: response)
+            finish(context, with: try response())
         } catch {
             close(context.connection, "cannot encode \(context.apiKey.name) answer: \(error)")
         }

@@ -15,7 +15,7 @@ extension BrokerLoop {
         _ state: PendingFetch, _ context: RequestContext, awaiting ticket: WaitTicket? = nil
     ) -> FetchFindings {
         let session = state.session
-        let watch = state.reader.isReplica ? watches[session.id] : nil
+        let watch = state.keepsSession ? watches[session.id] : nil
         let places = watch?.takeStirred(on: self) ?? session.inOrder
         var findings = FetchFindings(
             of: state, reading: places.count, mostBytes: view.settings.fetchMaxBytes)
@@ -39,11 +39,14 @@ extension BrokerLoop {
             let fetch = read(
                 interest, from: replica, in: cell, state, findings.bounds(interest), context)
             let isNews = findings.add(fetch, for: interest, at: place)
-            if let watcher, case .replica(let broker, _) = state.reader {
-                replica.awaitAppend(ticket: watcher)
-                if isNews || !replica.isQuiet(for: broker) { watch?.stir(place, on: self) }
-            } else if let ticket, !findings.isEnough {
-                wait(for: replica, in: cell, state, ticket)
+            let mayWait = ticket != nil && !findings.isEnough
+            if let watcher {
+                let isQuiet = !isNews && replica.isQuiet(interest, for: state.reader)
+                if !isQuiet { watch?.stir(place, on: self) }
+                if isQuiet || mayWait { register(watcher, with: replica, in: cell, state.reader) }
+            } else if let ticket, mayWait {
+                state.waitingOn.append(cell)
+                register(ticket, with: replica, in: cell, state.reader)
             }
             cell.leave()
             if fetch.error != .none { countFailedFetch(fetch.error, interest, context) }
@@ -117,12 +120,11 @@ extension BrokerLoop {
     }
 
     /// Registers `ticket` for the partition's next change; the caller holds its lock.
-    private func wait(
-        for replica: PartitionReplica, in cell: PartitionCell, _ state: PendingFetch,
-        _ ticket: WaitTicket
+    private func register(
+        _ ticket: WaitTicket, with replica: PartitionReplica, in cell: PartitionCell,
+        _ reader: FetchReader
     ) {
-        state.waitingOn.append(cell)
-        guard !state.reader.isReplica else { return replica.awaitAppend(ticket: ticket) }
+        guard !reader.isReplica else { return replica.awaitAppend(ticket: ticket) }
         replica.awaitData(ticket: ticket)
         requestFlush(replica, cell)
     }

@@ -80,6 +80,15 @@ extension PartitionReplica {
         return fetch
     }
 
+    /// Whether the reader has all that there is for it, so that only a wake brings more.
+    func isQuiet(_ interest: FetchInterest, for reader: FetchReader) -> Bool {
+        switch reader {
+        case .consumer(let readCommitted, _):
+            interest.fetchOffset >= visibleEnd(readCommitted: readCommitted)
+        case .replica(let broker, _): isQuiet(for: broker)
+        }
+    }
+
     /// Why a fetch in the client's epoch is refused by this replica, which may serve in `epoch`.
     private func refusal(of interest: FetchInterest, epoch: LeaderEpoch?) -> KafkaError? {
         guard let epoch else { return refusal }

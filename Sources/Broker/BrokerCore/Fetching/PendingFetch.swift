@@ -12,7 +12,7 @@ final class PendingFetch {
     var isForbidden = false
     /// The partitions' leaders have been told where the follower is.
     var hasReported = false
-    /// The partitions that wake it.
+    /// The partitions that wake it, unless its session is watched.
     var waitingOn: [PartitionCell] = []
     /// The partitions that it has read to the end but for what is acknowledged and not synced, and
     /// whether it has waited for that sync.
@@ -41,6 +41,9 @@ final class PendingFetch {
         self.request = request
         self.reader = reader
     }
+
+    /// Whether it waits long enough for the wake of a record that was acknowledged before it came.
+    var waitsForWakes: Bool { request.minBytes > 0 && request.maxWaitMs >= Self.mostMsForSync }
 
     func cancel(_ ticket: WaitTicket) {
         for cell in waitingOn { cell.locked { $0.cancelAwaitData(ticket: ticket) } }

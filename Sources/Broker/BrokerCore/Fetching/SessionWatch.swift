@@ -1,14 +1,14 @@
 import KafkaWire
 import Replication
 
-/// Which partitions of a follower's session have to be read, so that replicating one costs the same
+/// Which partitions of a fetch session have to be read, so that fetching from one costs the same
 /// however many others are quiet (ADR 26).
 ///
 /// States of a partition: *stirred*, so that the next pass reads it, or *quiet*. A pass leaves it
-/// quiet only if the follower is in sync and knows all of it. A quiet one is registered with its
-/// replica, or its wake is on the way. Requests that name it, wakes, and new metadata stir it, and
-/// so does time: leaders have to hear of their followers.
-final class FollowerWatch {
+/// quiet only if the reader knows all of it, and a follower is in sync. A quiet one is registered
+/// with its replica, or its wake is on the way. Requests that name it, wakes, and new metadata stir
+/// it, and so does time: leaders have to hear of their followers, and readers of a new log start.
+final class SessionWatch {
     let session: FetchSession
     let reader: FetchReader
     /// By the slots of the session.
@@ -21,8 +21,10 @@ final class FollowerWatch {
     /// Whether a request has come since somebody reset this.
     var isUsed = true
 
-    /// How often each partition is read within `replica.lag.time.max.ms`, at least.
+    /// How often each partition is read for a follower within `replica.lag.time.max.ms`, at least.
     static let sweepsPerLag: Int64 = 10
+    /// Within so many ms each is read for a consumer.
+    static let consumerSweepMs: Int64 = 3000
 
     init(_ session: FetchSession, _ reader: FetchReader) {
         self.session = session
@@ -45,7 +47,10 @@ final class FollowerWatch {
         for interest in named {
             if let place = session.place(of: interest.key) { stir(place, on: loop) }
         }
-        sweep(every: loop.view.settings.replication.maxLagMs / Self.sweepsPerLag, now: now)
+        let periodMs =
+            reader.isReplica
+            ? loop.view.settings.replication.maxLagMs / Self.sweepsPerLag : Self.consumerSweepMs
+        sweep(every: periodMs, now: now)
     }
 
     /// Stirs as many as the time since the last sweep calls for.
@@ -117,12 +122,12 @@ private final class WatchedPartition: Resumable {
     let place: FetchSession.Place
     let ticket: WaitTicket
     /// The loop knows a partition only until its watch ends.
-    private unowned let watch: FollowerWatch
+    private unowned let watch: SessionWatch
     /// Where `ticket` is registered.
     var cell: PartitionCell?
     var isStirred = false
 
-    init(_ place: FetchSession.Place, of watch: FollowerWatch, ticket: WaitTicket) {
+    init(_ place: FetchSession.Place, of watch: SessionWatch, ticket: WaitTicket) {
         self.place = place
         self.watch = watch
         self.ticket = ticket
@@ -145,14 +150,14 @@ private final class WatchedPartition: Resumable {
 }
 
 extension BrokerLoop {
-    /// A watch ends when its follower has not asked for so long, in ms.
+    /// A watch ends when its reader has not asked for so long, in ms.
     static let watchIdleMs: Int64 = 30_000
 
-    /// Has the session of a follower's fetch watched, and no other. No fetch of it waits.
+    /// Has the fetch's session watched, or no longer. No fetch of it waits.
     func watch(_ state: PendingFetch, naming named: [FetchInterest], now: ClockReading) {
         guard state.keepsSession else { return }
         let id = state.session.id
-        let isWatched = state.reader.isReplica && !state.isForbidden
+        let isWatched = state.reader.isReplica ? !state.isForbidden : state.waitsForWakes
         if let watch = watches[id], !isWatched || watch.reader != state.reader { endWatch(of: id) }
         guard isWatched else { return }
         let watch = watches[id] ?? beginWatch(state, now: now)
@@ -161,14 +166,14 @@ extension BrokerLoop {
 
     func endWatch(of session: Int32) { watches.removeValue(forKey: session)?.end(on: self) }
 
-    private func beginWatch(_ state: PendingFetch, now: ClockReading) -> FollowerWatch {
-        let watch = FollowerWatch(state.session, state.reader)
+    private func beginWatch(_ state: PendingFetch, now: ClockReading) -> SessionWatch {
+        let watch = SessionWatch(state.session, state.reader)
         watches[state.session.id] = watch
         endWhenIdle(watch, now: now)
         return watch
     }
 
-    private func endWhenIdle(_ watch: FollowerWatch, now: ClockReading) {
+    private func endWhenIdle(_ watch: SessionWatch, now: ClockReading) {
         let id = watch.session.id
         after(Self.watchIdleMs, now: now) { [weak watch] loop, now in
             guard let watch, loop.watches[id] === watch else { return }
