@@ -11,6 +11,7 @@
     static func main() {
         // A closed pipe ends a tool by its own check, not by a signal.
         signal(SIGPIPE, SIG_IGN)
+        unmapRelocations()
         exit(run(CommandLine.arguments, Console()))
     }
 
