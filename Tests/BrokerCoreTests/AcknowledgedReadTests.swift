@@ -103,13 +103,32 @@ import Testing
         #expect(answer.texts == ["old", "a", "b"] && answer.highWatermark == 3)
     }
 
-    @Test func aFetchDoesNotWaitForASlowDisk() throws {
+    @Test func aFetchGetsItFromASlowDiskToo() throws {
         try writer.produce(["a"], to: "words", acks: 1)
-        try reader.send(TestClient.fetchRequest("words"), version: 12)
-        node.advance(ms: PendingFetch.mostMsForSync - 1)
+        try reader.send(TestClient.fetchRequest("words", maxWaitMs: 500), version: 12)
+        node.advance(ms: 499)
+        node.flush()
+        let answer = try #require(try fetched())
+        #expect(answer.texts == ["old", "a"] && answer.highWatermark == 2)
+    }
+
+    @Test(arguments: [(0, 20), (500, 500), (30_000, 1000)] as [(Int32, Int64)])
+    func aFetchGivesWhatThereIsWhenTheDiskHangs(maxWaitMs: Int32, afterMs: Int64) throws {
+        try writer.produce(["a"], to: "words", acks: 1)
+        try reader.send(TestClient.fetchRequest("words", maxWaitMs: maxWaitMs), version: 12)
+        node.advance(ms: afterMs - 1)
         #expect(try fetched() == nil)
         node.advance(ms: 1)
         #expect(try fetched()?.texts == ["old"])
+    }
+
+    @Test func theWaitForTheDiskCountsTowardsThatOfTheFetch() throws {
+        try writer.produce(["a"], to: "words", acks: 1)
+        try reader.send(TestClient.fetchRequest("words", from: 1, maxWaitMs: 1500), version: 12)
+        for ms in [1000, 499] as [Int64] { node.advance(ms: ms) }
+        #expect(try fetched() == nil)
+        node.advance(ms: 1)
+        #expect(try fetched()?.texts == [])
     }
 
     /// Records that come while it waits are for the next one.

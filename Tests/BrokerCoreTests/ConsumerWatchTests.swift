@@ -171,7 +171,7 @@ private final class SessionReader {
         try writer.produce(["new"], to: "words", partition: 5, acks: 1)
         (reader.request.maxWaitMs, reader.request.minBytes) = (maxWaitMs, minBytes)
         #expect(try reader.fetch() == nil)
-        node.advance(ms: PendingFetch.mostMsForSync - 1)
+        node.advance(ms: PendingFetch.graceMs - 1)
         node.flush()
         #expect(try reader.take() == ["new"])
     }

@@ -8,6 +8,9 @@ import Replication
 /// it wrote finds it all the same: its request asks for the sync, which takes about a millisecond,
 /// and goes on after it (ADR 5).
 extension BrokerLoop {
+    /// Longest wait of a read for the disk, in ms.
+    static let mostMsUntilReadable: Int64 = 1000
+
     /// Runs `body` once readers get all that has been acknowledged in `cells`, as far as followers
     /// have it: at once when they do, and after `mostMs` in any case.
     func whenReadable(

@@ -18,8 +18,8 @@ final class PendingFetch {
     /// whether it has waited for that sync.
     var unsynced: [PartitionCell] = []
     var hasAwaitedSync = false
-    /// Longest wait for that in ms: a fetch that has records does not wait for a slow disk.
-    static let mostMsForSync: Int64 = 20
+    /// So many ms it may wait for that, however little it has asked to wait.
+    static let graceMs: Int64 = 20
     /// The client's quota; how long it has to wait because of it, and bytes that it may get.
     var limit: ClientLimit?
     var throttleMs: Int32 = 0
@@ -42,8 +42,13 @@ final class PendingFetch {
         self.reader = reader
     }
 
+    /// Longest wait for the sync of acknowledged records, in ms.
+    var mostMsForSync: Int64 {
+        min(max(Self.graceMs, Int64(request.maxWaitMs)), BrokerLoop.mostMsUntilReadable)
+    }
+
     /// Whether it waits long enough for the wake of a record that was acknowledged before it came.
-    var waitsForWakes: Bool { request.minBytes > 0 && request.maxWaitMs >= Self.mostMsForSync }
+    var waitsForWakes: Bool { request.minBytes > 0 && request.maxWaitMs >= Self.graceMs }
 
     func cancel(_ ticket: WaitTicket) {
         for cell in waitingOn { cell.locked { $0.cancelAwaitData(ticket: ticket) } }

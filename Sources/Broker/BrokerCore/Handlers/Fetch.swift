@@ -65,7 +65,7 @@ extension BrokerLoop {
             state.cancel(ticket)
             state.hasAwaitedSync = true
             return whenReadable(
-                state.unsynced, .awaited, mostMs: PendingFetch.mostMsForSync, now: context.now
+                state.unsynced, .awaited, mostMs: state.mostMsForSync, now: context.now
             ) { $0.attempt(state, context, ticket) }
         }
         if found.isEnough || maxWaitMs <= 0 {

@@ -40,9 +40,6 @@ extension BrokerLoop {
         }
     }
 
-    /// Longest wait of a look-up for the disk, in ms.
-    static let mostMsUntilReadable: Int64 = 1000
-
     /// Runs `work` on the I/O threads on behalf of this loop; `then` gets its message.
     func inBackground(
         _ work: @escaping @Sendable () -> BackgroundResult,
