@@ -325,7 +325,7 @@ def offset_commits(folder):
         rates, costs = [], []
         for _ in range(ROUNDS):
             before, count = server.cpu_seconds(), 50_000 * SECONDS // 5
-            seconds, = load("flood", server.port, 8, 32, count, input=request)
+            seconds, _ = load("flood", server.port, 8, 32, count, input=request)
             rates.append(count / seconds)
             costs.append(count / (server.cpu_seconds() - before))
         server.stop()

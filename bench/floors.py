@@ -6,60 +6,22 @@ PEER_BOOTSTRAP=host:port and PEER_PID=number name another broker on this machine
 """
 
 import contextlib
-import dataclasses
 import os
 import pathlib
 import shutil
 import subprocess
 import tomllib
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 
 import wire
-from martlet_server import Server, cpu_seconds, free_port, wait_for
-from topics import acknowledged, create
+from martlet_server import Server, free_port, wait_for
+from topics import count_records, delete, make_topics, port_of
+from workload import Workload
 
 WORKLOADS = pathlib.Path(__file__).parent / "workloads"
-# Where the least server's own figures differ by more, the machine is too busy for a comparison.
+NODE, LEAST, PEER, DISK = "the node", "the least server in C", "the peer", "fdatasync"
+# Where the middle half of the turns' ratios differ by more, the machine is too busy for a comparison.
 MOST_NOISE = 1.6
-GOALS = {False: 1.1, True: 1.4}  # unsynced, synced
-
-
-@dataclasses.dataclass
-class Workload:
-    what: str
-    requests: int
-    records: int = 1
-    size: int = 100
-    topics: int = 1
-    partitions: int = 1  # of each
-    connections: int = 1
-    window: int = 1
-    synced: bool = False
-    rate: int = 0  # requests a second, one at a time; the figure is then the p99, not the CPU
-
-    def names(self, prefix: str) -> list[str]:
-        return [f"{prefix}-{number}" for number in range(self.topics)]
-
-    def frames(self, topics):
-        """A request for each partition."""
-        batch = wire.record_batch([bytes(range(97, 107)) * (self.size // 10)] * self.records)
-        return b"".join(wire.produce(topic, number, batch) for number in range(self.partitions) for topic in topics)
-
-    def run(self, load, port, pid, frames):
-        """Microseconds: of CPU for each request, or of the slowest round trip in a hundred."""
-        if self.rate:
-            return load("roundtrip", port, self.rate, self.requests, input=frames)[1]
-        before = cpu_seconds(pid)
-        load("flood", port, self.connections, self.window, self.requests, input=frames)
-        return (cpu_seconds(pid) - before) / self.requests * 1e6
-
-
-def make_topics(bootstrap, names, partitions):
-    create(bootstrap, names, partitions)
-    port = int(bootstrap.rsplit(":", 1)[1])
-    for name in names:
-        for partition in range(partitions):
-            acknowledged(port, name, partition)
 
 
 @contextlib.contextmanager
@@ -78,34 +40,7 @@ def least_server(
         shutil.rmtree(folder)
 
 
-def measure(folder, least, load, workload, rounds):
-    """The figures of each server by name, in the order of the rounds."""
-    server = Server(
-        folder / "node", **{"martlet.durability": "flushed" if workload.synced else "replicated"})
-    server.start()
-    with contextlib.ExitStack() as stack:
-        stack.callback(shutil.rmtree, server.folder)
-        stack.callback(server.stop)
-        floor = stack.enter_context(
-            least_server(least, folder / "files", workload.topics * workload.partitions, workload.synced))
-        # A peer has those of earlier workloads.
-        topics = workload.names(f"load-{os.getpid()}-{server.port}")
-        make_topics(server.bootstrap, topics, workload.partitions)
-        servers = {"least": floor, "node": (server.port, server.process.pid)}
-        if "PEER_BOOTSTRAP" in os.environ:
-            make_topics(os.environ["PEER_BOOTSTRAP"], topics, workload.partitions)
-            peer = int(os.environ["PEER_BOOTSTRAP"].rsplit(":", 1)[1])
-            servers["peer"] = (peer, int(os.environ["PEER_PID"]))
-        frames, figures = workload.frames(topics), {name: [] for name in servers}
-        for turn in range(rounds + 1):
-            for name, (port, pid) in servers.items():
-                figure = workload.run(load, port, pid, frames)
-                if turn:  # The first warms up.
-                    figures[name].append(figure)
-        return figures
-
-
-def can_connect(port):
+def can_connect(port: int) -> bool:
     try:
         wire.connect(port).close()
         return True
@@ -113,23 +48,76 @@ def can_connect(port):
         return False
 
 
-def compare(folder, least, load, rounds):
+@contextlib.contextmanager
+def broker(
+        bootstrap: str, pid: int, workload: Workload, topics: list[str], turns: int,
+        config: dict[str, str] | None = None) -> Iterator[tuple[int, int]]:
+    """Its port and its process, while it has the topics."""
+    make_topics(bootstrap, topics, workload.partitions, config)
+    try:
+        yield port_of(bootstrap), pid
+        stored, written = count_records(bootstrap, topics, workload.partitions), workload.written(turns)
+        assert stored >= written, f"{workload.what}: {bootstrap} has {stored} of {written} records"
+    finally:
+        delete(bootstrap, topics)
+
+
+def measure(
+        folder: pathlib.Path, least: pathlib.Path, load: Callable, workload: Workload,
+        rounds: int) -> dict[str, list[list[float]]]:
+    """The figures of each server by name, in the order of the rounds."""
+    server = Server(folder / "node", martlet_durability="flushed" if workload.synced else "replicated")
+    server.start()
+    topics, turns = workload.names(f"load-{os.getpid()}-{server.port}"), rounds + 1
+    with contextlib.ExitStack() as stack:
+        stack.callback(shutil.rmtree, server.folder)
+        stack.callback(server.stop)
+        servers = {
+            NODE: broker(server.bootstrap, server.process.pid, workload, topics, turns),
+            LEAST: least_server(least, folder / "files", workload.topics * workload.partitions, workload.synced)}
+        if "PEER_BOOTSTRAP" in os.environ:
+            config = {"file.delete.delay.ms": "0"} | ({"flush.messages": "1"} if workload.synced else {})
+            servers[PEER] = broker(
+                os.environ["PEER_BOOTSTRAP"], int(os.environ["PEER_PID"]), workload, topics, turns, config)
+        servers = {name: stack.enter_context(one) for name, one in servers.items()}
+        for port, _ in servers.values():
+            workload.prepare(load, port, topics)
+        figures = {}
+        for _ in range(turns):
+            for name, (port, pid) in servers.items():
+                figures.setdefault(name, []).append(workload.run(load, port, pid, topics))
+            if workload.rate and workload.synced:
+                figures.setdefault(DISK, []).append(
+                    load("fdatasync", server.folder / "synced", workload.rate, workload.requests, len(workload.batch)))
+        # The first turn warms up.
+        return {name: values[1:] for name, values in figures.items()}
+
+
+def goal(workload: Workload, index: int, beside: str) -> str:
+    """For the node's figure with this index, as a ratio to that of another."""
+    if beside == PEER:
+        most = workload.wanted[index] if workload.wanted else None
+    elif workload.rate:
+        most = 1.5 if (beside, workload.figures[index][0]) == (DISK, "p99") else None
+    else:
+        most = 1.4 if workload.synced else 1.1
+    return f"<= {most}" if most else ""
+
+
+def compare(folder: pathlib.Path, least: pathlib.Path, load: Callable, rounds: int) -> Iterator[tuple]:
     """Lines for the table: what, unit, goal, figures."""
     for path in sorted(WORKLOADS.glob(os.environ.get("WORKLOADS", "*") + ".toml")):
         workload = Workload(**tomllib.loads(path.read_text()))
-        figures = measure(folder, least, load, workload, rounds)
-        floor = figures["least"]
-        unit = "us" if workload.rate else "us of CPU"
-        yield f"{workload.what}: the node", unit, "", figures["node"]
-        yield "the least server in C", unit, "", floor
-        if max(floor) > MOST_NOISE * min(floor):
-            print(f"{path.stem}: no ratio, the machine is too busy: the least server took "
-                  f"{min(floor):.1f} to {max(floor):.1f} {unit}", flush=True)
-            continue
-        goal = 1.5 if workload.rate else GOALS[workload.synced]
-        ratios = [node / least for node, least in zip(figures["node"], floor)]
-        yield "ratio of the two", "", f"<= {goal}", ratios
-        if "peer" in figures:
-            yield "the peer", unit, "", figures["peer"]
-            yield "the node beside the peer", "", "", [
-                node / peer for node, peer in zip(figures["node"], figures["peer"])]
+        measured = measure(folder, least, load, workload, rounds)
+        for index, (figure, unit) in enumerate(workload.figures):
+            others = {name: [turn[index] for turn in turns] for name, turns in measured.items()}
+            own = others.pop(NODE)
+            yield f"{workload.what}, {figure}: {NODE}", unit, "", own
+            for name, theirs in others.items():
+                yield name, unit, "", theirs
+                ratios = sorted(ours / other for ours, other in zip(own, theirs, strict=True))
+                if ratios[-1 - rounds // 4] <= MOST_NOISE * ratios[rounds // 4]:
+                    yield f"{NODE} beside {name}", "", goal(workload, index, name), ratios
+                else:
+                    print(f"{path.stem}, {figure}: no ratio to {name}, the machine is too busy: "
+                          f"the turns gave {min(ratios):.2f} to {max(ratios):.2f}", flush=True)

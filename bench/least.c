@@ -2,7 +2,8 @@
  *
  *   least PORT FOLDER FILES SYNC
  *
- * Frames go to the files in turn. With SYNC=1 the answers to all that came at a time wait until it is on disk. */
+ * Frames go to the files in turn. With SYNC=1 the answers to all that came at a time wait until it is on disk.
+ * A Fetch gets the next bytes of a file, as many as its last field allows. */
 #include <arpa/inet.h>
 #include <fcntl.h>
 #include <netinet/tcp.h>
@@ -10,10 +11,11 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/epoll.h>
+#include <sys/sendfile.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
-enum { most_read = 128 << 10, answer_size = 64, most_ready = 256, most_answers = 1024 };
+enum { most_read = 128 << 10, answer_size = 64, most_ready = 256, most_answers = 1024, fetch_key = 1 };
 
 struct client {
     int socket;
@@ -25,7 +27,7 @@ struct client {
 
 struct output {
     int file;
-    off_t end;
+    off_t end, served;
     int is_written;
 };
 
@@ -54,7 +56,25 @@ static void make_room(struct client *client) {
     if (!(client->bytes = realloc(client->bytes, needed))) fail("memory");
 }
 
-/* Reads once, and writes the frames that are whole. No client has more than `most_answers` under way. */
+/* No client has more than `most_answers` under way. */
+static void store(struct client *client, const char *frame, size_t size, struct output *to) {
+    if (pwrite(to->file, frame, size, to->end) != (ssize_t)size) fail("pwrite");
+    to->end += size;
+    to->is_written = 1;
+    if (client->answers == most_answers) fail("too many requests under way");
+    memcpy(&client->correlations[client->answers++], frame + 8, 4);
+}
+
+static void serve(struct client *client, const char *frame, size_t size, struct output *from) {
+    ssize_t count = ntohl(*(uint32_t *)(frame + size - 4));
+    uint32_t head[answer_size / 4] = {htonl(answer_size - 4 + count), *(uint32_t *)(frame + 8)};
+    if (from->served + count > from->end) from->served = 0;
+    if (send(client->socket, head, sizeof head, MSG_MORE) != sizeof head) fail("send");
+    for (ssize_t sent; count; count -= sent)
+        if ((sent = sendfile(client->socket, from->file, &from->served, count)) <= 0) fail("sendfile");
+}
+
+/* Reads once, and handles the frames that are whole. */
 static int take(struct client *client, struct output *outputs, long count, long *next) {
     make_room(client);
     ssize_t got = read(client->socket, client->bytes + client->filled, most_read);
@@ -64,12 +84,8 @@ static int take(struct client *client, struct output *outputs, long count, long 
     while (client->filled - at >= 4) {
         size_t size = 4 + (size_t)ntohl(*(uint32_t *)(client->bytes + at));
         if (client->filled - at < size) break;
-        struct output *to = &outputs[(*next)++ % count];
-        if (pwrite(to->file, client->bytes + at, size, to->end) != (ssize_t)size) fail("pwrite");
-        to->end += size;
-        to->is_written = 1;
-        if (client->answers == most_answers) fail("too many requests under way");
-        memcpy(&client->correlations[client->answers++], client->bytes + at + 8, 4);
+        const char *frame = client->bytes + at;
+        (frame[5] == fetch_key ? serve : store)(client, frame, size, &outputs[(*next)++ % count]);
         at += size;
     }
     memmove(client->bytes, client->bytes + at, client->filled -= at);
@@ -99,7 +115,7 @@ int main(int argc, char **argv) {
     for (long i = 0; i < count; i++) {
         char path[4096];
         snprintf(path, sizeof path, "%s/%ld", argv[2], i);
-        if ((outputs[i].file = open(path, O_WRONLY | O_CREAT | O_TRUNC, 0600)) < 0) fail(path);
+        if ((outputs[i].file = open(path, O_RDWR | O_CREAT | O_TRUNC, 0600)) < 0) fail(path);
     }
     struct epoll_event event = {.events = EPOLLIN}, ready[most_ready];
     epoll_ctl(poll, EPOLL_CTL_ADD, listener, &event);

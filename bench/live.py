@@ -10,10 +10,10 @@ import pathlib
 from collections.abc import Callable, Iterator
 
 import wire
-from floors import make_topics
 from kafka import KafkaConsumer, TopicPartition
 from martlet_server import Server
 from quiet import running_ns
+from topics import make_topics, port_of
 
 RATE = 1000
 SESSION_RECORDS = 300
@@ -68,7 +68,7 @@ def in_sessions(servers: dict[str, tuple[str, int]], partitions: int, rounds: in
 def spent_on_session(bootstrap: str, pid: int, topic: str, partitions: int) -> float:
     """Microseconds of the server's CPU for each record."""
     consumer = KafkaConsumer(bootstrap_servers=bootstrap, enable_auto_commit=False)
-    with contextlib.closing(consumer), wire.connect(int(bootstrap.rpartition(":")[2])) as producer:
+    with contextlib.closing(consumer), wire.connect(port_of(bootstrap)) as producer:
         assigned = [TopicPartition(topic, partition) for partition in range(partitions)]
         consumer.assign(assigned)
         for partition, offset in consumer.end_offsets(assigned).items():

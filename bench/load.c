@@ -15,8 +15,8 @@
  *   load storm PORT SECONDS                           opens and closes connections as fast as it can
  *   load drip PORT CONNECTIONS SECONDS                says a byte a second on each, and opens those anew that are closed
  *
- * Prints seconds for produce, consume and flood, connections a second for storm, how many were opened for drip, CPU seconds per GB for floor, else the median and the 99th percentile
- * in microseconds. */
+ * Prints seconds for produce and consume, seconds and the bytes of all answers for flood, connections a second for storm,
+ * how many were opened for drip, CPU seconds per GB for floor, else the median and the 99th percentile in microseconds. */
 #include <arpa/inet.h>
 #include <fcntl.h>
 #include <librdkafka/rdkafka.h>
@@ -256,36 +256,39 @@ static void roundtrip(char **a) {
 
 struct peer {
     int file;
-    ssize_t filled;
-    long sent, answered;
+    long received; /* of the answer that is coming */
     char *frame;
-    unsigned char answer[1 << 12];
+    unsigned char head[10];
 };
+
+static long bytes_received;
 
 /* Takes in what has come; the number of whole answers. Those whose first number after the correlation id is not 0
  * are counted in `errors`, too. */
 static long take_answers(struct peer *peer, long *errors) {
-    ssize_t got = read(peer->file, peer->answer + peer->filled, sizeof peer->answer - peer->filled);
-    long answers = 0, at = 0;
+    static unsigned char bytes[1 << 18];
+    long got = read(peer->file, bytes, sizeof bytes), answers = 0, at = 0;
     if (got <= 0) fail("read");
-    peer->filled += got;
-    while (peer->filled - at >= 4) {
-        long length = 4 + ntohl(*(uint32_t *)(peer->answer + at));
-        if (length > (long)sizeof peer->answer) fail("length");
-        if (peer->filled - at < length) break;
-        if (peer->answer[at + 8] || peer->answer[at + 9]) (*errors)++;
-        at += length;
+    bytes_received += got;
+    for (;;) {
+        while (at < got && peer->received < (long)sizeof peer->head) peer->head[peer->received++] = bytes[at++];
+        if (peer->received < (long)sizeof peer->head) return answers;
+        long missing = 4 + (long)ntohl(*(uint32_t *)peer->head) - peer->received;
+        if (missing < 0) fail("length");
+        if (missing > got - at) {
+            peer->received += got - at;
+            return answers;
+        }
+        if (peer->head[8] || peer->head[9]) (*errors)++;
+        at += missing;
+        peer->received = 0;
         answers++;
     }
-    memmove(peer->answer, peer->answer + at, peer->filled -= at);
-    peer->answered += answers;
-    return answers;
 }
 
 static void send_frame(struct peer *peer) {
     ssize_t size = 4 + ntohl(*(uint32_t *)peer->frame);
     if (write(peer->file, peer->frame, size) != size) fail("write");
-    peer->sent++;
 }
 
 static int watch(struct peer *peers, long count, const char *port) {
@@ -334,7 +337,7 @@ static void flood(char **a) {
             }
         }
     }
-    printf("%.3f\n", (now_ns() - begin) / 1e9);
+    printf("%.3f %ld\n", (now_ns() - begin) / 1e9, bytes_received);
 }
 
 static void beat(char **a) {

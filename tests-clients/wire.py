@@ -72,12 +72,13 @@ def crc32c(data, table=[]):
     return crc ^ 0xFFFFFFFF
 
 
-def record_batch(values, timestamp=None, attributes=0, producer=-1, epoch=-1, sequence=-1):
-    """An uncompressed batch of format 2 with these values and null keys."""
+def record_batch(values, timestamp=None, attributes=0, producer=-1, epoch=-1, sequence=-1, key=None):
+    """An uncompressed batch of format 2 with these values, all under one key."""
     now = int(time.time() * 1000) if timestamp is None else timestamp
     records = b""
+    keyed = zigzag(-1) if key is None else zigzag(len(key)) + key
     for index, value in enumerate(values):
-        body = b"\0" + zigzag(0) + zigzag(index) + zigzag(-1) + zigzag(len(value)) + value + b"\0"
+        body = b"\0" + zigzag(0) + zigzag(index) + keyed + zigzag(len(value)) + value + b"\0"
         records += zigzag(len(body)) + body
     count = len(values)
     checked = struct.pack(
