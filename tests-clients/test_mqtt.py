@@ -139,18 +139,28 @@ def test_nothing_is_lost_when_the_worker_is_killed(mosquitto, worker, server, ne
             worker.kill()
             worker.start(config)
         publisher.result()
-    wait_for(
-        lambda: {int(one.value) for one in records(server, topic)} == set(range(COUNT)),
-        f"each of the numbers:\n{worker.tail()}", 60)
-    worker.stop()
+
+    def numbers():
+        return [int(one.value) for one in records(server, topic)]
+
+    def send_last(number):
+        """It comes behind all that Mosquitto has for the worker."""
+        mosquitto.publish(name, number, qos=qos)
+        wait_for(lambda: number in numbers(), f"record {number}:\n{worker.tail()}", 60)
+        worker.stop()
+        return numbers()
+
+    before = send_last(COUNT)
+    assert set(before) == set(range(COUNT + 1))
     seen = collections.defaultdict(list)
     for one in records(server, topic):
         seen[one.value].append(dict(one.headers)["mqtt.duplicate"])
-    doubles = [flags for flags in seen.values() if len(flags) > 1]
-    print(f"{len(doubles)} of {COUNT} messages came twice")
-    # Only what Mosquitto had no acknowledgement of, and therefore sent again.
-    assert all(flag == b"true" for flags in doubles for flag in flags[1:])
-    assert len(doubles) < COUNT / 2
+    # Twice came only what Mosquitto sent again. How much is up to it: it has thousands in flight, and a kill costs the
+    # acknowledgements that it has yet to read.
+    assert all(flag == b"true" for flags in seen.values() for flag in flags[1:])
+    # By now it has read one for each message.
+    worker.start(config)
+    assert send_last(COUNT + 1) == [*before, COUNT + 1]
 
 
 def test_tasks_share_a_subscription(mosquitto, worker, server, new_topic):
