@@ -8,8 +8,8 @@ from collections.abc import Callable
 import wire
 from martlet_server import cpu_seconds
 
-# Batches that a workload of fetches reads again and again: more than the processor's caches hold.
-FETCHED_BATCHES = 200
+# What a workload of fetches reads again and again: more than the processor's caches hold.
+FETCHED_BYTES = 200_000_000
 
 
 @dataclasses.dataclass
@@ -40,6 +40,10 @@ class Workload:
         value = bytes(97 + index % 26 for index in range(self.size))
         return wire.record_batch([value] * self.records, key=self.key and self.key.encode())
 
+    @property
+    def fetched_batches(self) -> int:
+        return FETCHED_BYTES // len(self.batch)
+
     def names(self, prefix: str) -> list[str]:
         return [f"{prefix}-{number}" for number in range(self.topics)]
 
@@ -49,16 +53,16 @@ class Workload:
 
     def fetches(self, topic: str) -> bytes:
         """A request for each batch that `prepare` has written behind the topic's first record."""
-        offsets = range(1, 1 + FETCHED_BATCHES * self.records, self.records)
+        offsets = range(1, 1 + self.fetched_batches * self.records, self.records)
         return b"".join(wire.fetch(topic, 0, offset, max_bytes=len(self.batch)) for offset in offsets)
 
     def prepare(self, load: Callable, port: int, topics: list[str]) -> None:
         if self.fetched:
-            load("flood", port, 1, 1, FETCHED_BATCHES, input=self.produces(topics))
+            load("flood", port, 1, 1, self.fetched_batches, input=self.produces(topics))
 
     def written(self, turns: int) -> int:
         """How many records a broker has at least that has refused none."""
-        return (FETCHED_BATCHES if self.fetched else turns * self.requests) * self.records
+        return (self.fetched_batches if self.fetched else turns * self.requests) * self.records
 
     def run(self, load: Callable, port: int, pid: int, topics: list[str]) -> list[float]:
         frames = self.fetches(topics[0]) if self.fetched else self.produces(topics)
