@@ -15,6 +15,10 @@ final class IndexFile {
     /// Entries that wait to be written.
     private var tail: [UInt8] = []
     private static let tailLimit = 4096
+    /// Entries from where the last search ended. Who reads on through the log asks for these next.
+    private var page: [UInt8] = []
+    private var paged = 0..<0
+    private static let pageEntries = 512
     var access = ReadAccess.any
     /// What a lookup that may not wait for the disk would have waited for.
     private(set) var cold: FileSlice?
@@ -76,6 +80,7 @@ final class IndexFile {
         }
         tail.removeAll()
         written = count
+        (page, paged) = ([], 0..<0)
         try file().truncate(to: count * entrySize)
     }
 
@@ -84,8 +89,11 @@ final class IndexFile {
         return cold
     }
 
-    /// Lets go of the descriptor; what waits stays in memory.
-    func closeFile() { opened = nil }
+    /// Lets go of the descriptor and of what was read; what waits stays in memory.
+    func closeFile() {
+        opened = nil
+        (page, paged) = ([], 0..<0)
+    }
 
     func moved(to path: String) {
         self.path = path
@@ -97,23 +105,25 @@ final class IndexFile {
         _: T.Type, entry index: Int, at offset: Int
     ) throws(FileError) -> T {
         precondition(index >= 0 && index < count, "there is no such index entry")
-        let size = MemoryLayout<T>.size
-        if index >= written {
-            var value: T = 0
-            let start = (index - written) * entrySize + offset
-            for byte in tail[start..<start + size] {
-                value = value << 8 | T(truncatingIfNeeded: byte)
-            }
-            return value
+        func value(in bytes: [UInt8], from first: Int) -> T {
+            let start = (index - first) * entrySize + offset
+            return T(
+                bigEndian: unsafe bytes.span.bytes.unsafeLoadUnaligned(
+                    fromByteOffset: start, as: T.self))
         }
-        let file = try file()
-        var value: T = 0
+        if index >= written { return value(in: tail, from: written) }
+        if paged.contains(index) { return value(in: page, from: paged.lowerBound) }
+        return value(in: try read(index..<index + 1), from: index)
+    }
+
+    private func read(_ entries: Range<Int>) throws(FileError) -> [UInt8] {
+        let (file, access) = (try file(), access)
+        var bytes = [UInt8](repeating: 0, count: entries.count * entrySize)
         var failure: FileError?
-        let access = self.access
-        let count = unsafe withUnsafeMutableBytes(of: &value) { buffer -> Int? in
+        let count = unsafe bytes.withUnsafeMutableBytes { buffer -> Int? in
             do throws(FileError) {
                 return try unsafe file.read(
-                    at: index * entrySize + offset, into: buffer, access)
+                    at: entries.lowerBound * entrySize, into: buffer, access)
             } catch {
                 failure = error
                 return 0
@@ -125,11 +135,11 @@ final class IndexFile {
             cold = FileSlice(file: file, position: 0, count: written * entrySize)
             throw FileError.notCached(path)
         }
-        guard count == size else {
+        guard count == bytes.count else {
             throw FileError(
                 operation: "read", path: path, code: 5, message: "the index is shorter than it was")
         }
-        return T(bigEndian: value)
+        return bytes
     }
 
     /// The last entry for which `isNotAbove` holds; -1 when it holds for none. It must hold for a
@@ -139,15 +149,24 @@ final class IndexFile {
     ) throws(FileError) -> Int {
         var low = -1
         var high = count - 1
-        // The newest entries are in memory and asked for most.
-        if written > 0, written < count, try isNotAbove(written) {
-            low = written
-        } else if written < count, written > 0 {
-            high = written - 1
+        func narrow(at probe: Int) throws(FileError) {
+            guard low < probe, probe <= high else { return }
+            if try isNotAbove(probe) { low = probe } else { high = probe - 1 }
+        }
+        // What is in memory costs no read, and is asked for most.
+        try narrow(at: written)
+        if let first = paged.first, let last = paged.last {
+            try narrow(at: first)
+            try narrow(at: last)
         }
         while low < high {
             let middle = low + (high - low + 1) / 2
-            if try isNotAbove(middle) { low = middle } else { high = middle - 1 }
+            if high - low < Self.pageEntries / 2, middle < written, !paged.contains(middle) {
+                let first = max(low, 0)
+                let entries = first..<min(first + Self.pageEntries, written)
+                (page, paged) = (try read(entries), entries)
+            }
+            try narrow(at: middle)
         }
         return low
     }

@@ -101,36 +101,34 @@ extension LogSegment {
         }
     }
 
-    /// A position at or before the batch that holds `offset`, from the index.
-    private func startingPosition(for offset: Offset) throws(FileError) -> Int {
-        let index = try loadedIndexes().offset
-        let entry = try index.entry(atOrBelow: offset)
-        guard entry >= 0 else { return 0 }
-        let position = try index.position(entry)
-        let lastOffset = try index.offset(entry)
-        // What the index promises is looked up, since a wrong entry would hide records.
-        if let header = try header(at: position), header.baseOffset <= lastOffset,
-            header.baseOffset >= baseOffset,
-            header.lastOffset <= offset || header.baseOffset <= offset
-        {
-            return position
-        }
-        try rebuildIndexes()
-        let again = try loadedIndexes().offset
-        let rebuilt = try again.entry(atOrBelow: offset)
-        return rebuilt < 0 ? 0 : try again.position(rebuilt)
-    }
-
     /// The first batch whose last offset is at least `offset`.
     func batch(holding offset: Offset) throws(FileError) -> Found? {
         guard size > 0 else { return nil }
+        let (found, isIndexRight) = try search(for: offset)
+        if isIndexRight { return found }
+        try rebuildIndexes()
+        return try search(for: offset).found
+    }
+
+    /// Walks on from where the index points. What its entry promises is checked, since a wrong one
+    /// would hide records.
+    private func search(for offset: Offset) throws(FileError) -> (found: Found?, isIndexRight: Bool)
+    {
+        let index = try loadedIndexes().offset
+        let entry = try index.entry(atOrBelow: offset)
+        let start = entry < 0 ? 0 : try index.position(entry)
+        let promised = entry < 0 ? nil : try index.offset(entry)
+        var isIndexRight = promised == nil
         var found: Found?
-        try walk(from: try startingPosition(for: offset), to: size) { header, position in
-            guard header.lastOffset >= offset else { return true }
+        try walk(from: start, to: size) { header, position in
+            if position == start, let promised {
+                isIndexRight = header.baseOffset >= baseOffset && header.baseOffset <= promised
+            }
+            guard header.lastOffset >= offset else { return isIndexRight }
             found = Found(header: header, position: position)
             return false
         }
-        return found
+        return (found, isIndexRight)
     }
 
     /// The same for those who need no more of it than where it lies.
