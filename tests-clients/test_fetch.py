@@ -1,5 +1,7 @@
 """Fetch limits, waiting, positions and what a reader may see."""
 
+import socket
+import struct
 import threading
 import time
 
@@ -8,6 +10,7 @@ import pytest
 from confluent_kafka import KafkaError, TopicPartition
 
 import readers
+import wire
 
 
 def fill(server, topic, count, size, partition=0):
@@ -35,6 +38,21 @@ def test_a_small_fetch_limit_still_makes_progress(server, new_topic, limit):
         **{"fetch.message.max.bytes": limit, "fetch.max.bytes": max(limit, 1000),
            "message.max.bytes": 1000})
     assert [one.offset for one in seen] == [*range(300)] * 2
+
+
+def packets_received(connection):
+    """`tcpi_data_segs_in` of linux/tcp.h."""
+    return struct.unpack_from("I", connection.getsockopt(socket.IPPROTO_TCP, socket.TCP_INFO, 156), 152)[0]
+
+
+def test_fields_and_records_of_an_answer_share_a_packet(server, new_topic):
+    topic = new_topic()
+    value = b"." * 20_000  # too large to be copied into the answer, small enough for a packet over loopback
+    fill(server, topic, 1, len(value))
+    with wire.connect(server.port) as connection:
+        connection.sendall(wire.fetch(topic, 0, 0, max_wait=5000))
+        assert value[6:] in wire.read_frame(connection)
+        assert packets_received(connection) == 1
 
 
 def test_reading_starts_at_any_offset(server, new_topic):

@@ -26,7 +26,7 @@ final class ConnectionHandler: ChannelInboundHandler, ChannelOutboundHandler {
     private var joined = ByteBuffer()
     private static let mostJoined = 65_536
     /// Records of up to so many bytes are copied into their answer: `sendfile` would cost two more
-    /// calls and packets. No more than `mostCopied` of one answer, which stay in memory.
+    /// calls and a packet. No more than `mostCopied` of one answer, which stay in memory.
     private static let largestCopy = 16_384
     private static let mostCopied = 262_144
     /// Writes that the channel has and the socket has not taken yet.
@@ -212,7 +212,7 @@ final class ConnectionHandler: ChannelInboundHandler, ChannelOutboundHandler {
 
     // MARK: Out
 
-    /// Queues an answer; `flush` sends it.
+    /// Queues an answer, or what follows its last large records; `flush` sends that.
     func send(_ response: OutgoingResponse) {
         guard let context, !isClosing else { return }
         hasUnflushed = true
@@ -261,6 +261,14 @@ final class ConnectionHandler: ChannelInboundHandler, ChannelOutboundHandler {
         joined.moveReaderIndex(to: joined.writerIndex)
     }
 
+    /// Past the channel, which must have nothing queued; whether the socket took all.
+    private func sendJoined(to socket: PlainSocket, isFollowed: Bool = false) -> Bool {
+        joined.readWithUnsafeReadableBytes {
+            $0.isEmpty ? 0 : socket.write($0, isFollowed: isFollowed)
+        }
+        return joined.readableBytes == 0
+    }
+
     /// A large answer counts as held memory until it has left.
     private func writeCounted(_ out: ByteBuffer, _ context: ChannelHandlerContext) {
         let count = out.readableBytes > MemoryBudget.smallBytes ? out.readableBytes : 0
@@ -277,12 +285,17 @@ final class ConnectionHandler: ChannelInboundHandler, ChannelOutboundHandler {
 
     /// Sends the slice with `sendfile`; the slice keeps its file open until the bytes have left.
     private func writeFile(_ slice: FileSlice, _ context: ChannelHandlerContext) {
-        guard slice.isWhole else { return breakOff() }
         guard let descriptor = slice.file.descriptor else { return join(slice, context) }
+        var sent = 0
+        if let socket, queued == 0, sendJoined(to: socket, isFollowed: true) {
+            sent = socket.write(file: descriptor, at: slice.position, count: slice.count)
+            if sent == slice.count { return }
+        }
+        guard slice.isWhole else { return breakOff() }
         writeJoined(context)
         let handle = NIOFileHandle(_deprecatedTakingOwnershipOfDescriptor: descriptor)
         let region = FileRegion(
-            fileHandle: handle, readerIndex: slice.position,
+            fileHandle: handle, readerIndex: slice.position + sent,
             endIndex: slice.position + slice.count)
         slices.began(slice)
         enqueue(.fileRegion(region), context) { [self] in
@@ -328,10 +341,7 @@ final class ConnectionHandler: ChannelInboundHandler, ChannelOutboundHandler {
         guard hasUnflushed, let context else { return }
         hasUnflushed = false
         if joined.capacity > Self.keptJoined { awaitSweep() }
-        if let socket, queued == 0 {
-            joined.readWithUnsafeReadableBytes { $0.isEmpty ? 0 : socket.write($0) }
-            guard joined.readableBytes > 0 else { return }
-        }
+        if let socket, queued == 0, sendJoined(to: socket) { return }
         writeJoined(context)
         context.flush()
     }

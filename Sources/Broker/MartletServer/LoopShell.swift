@@ -211,6 +211,8 @@ final class LoopShell: @unchecked Sendable {
         switch effect {
         case .send(let id, let response):
             guard let handler = handlers[id] else { return }
+            // Records may leave at once, which counts as sending.
+            if core.isTiming, !response.slices.isEmpty { core.worked(until: clock.monotonicNs) }
             handler.send(response)
             if unflushed.last !== handler { unflushed.append(handler) }
         case .close(let id, let reason):

@@ -25,8 +25,17 @@ struct PlainSocket {
     }
 
     /// Sends what the socket has room for; how many bytes that were.
-    func write(_ bytes: UnsafeRawBufferPointer) -> Int {
+    ///
+    /// - Parameter isFollowed: they wait for the next write, to share a packet with it.
+    func write(_ bytes: UnsafeRawBufferPointer, isFollowed: Bool = false) -> Int {
         guard channel.isActive else { return 0 }
-        return max(0, send(descriptor, bytes.baseAddress, bytes.count, Int32(MSG_NOSIGNAL)))
+        let flags = Int32(MSG_NOSIGNAL | (isFollowed ? MSG_MORE : 0))
+        return max(0, send(descriptor, bytes.baseAddress, bytes.count, flags))
+    }
+
+    /// The same for bytes of a file.
+    func write(file: Int32, at position: Int, count: Int) -> Int {
+        var position = off_t(position)
+        return channel.isActive ? max(0, sendfile(descriptor, file, &position, count)) : 0
     }
 }
