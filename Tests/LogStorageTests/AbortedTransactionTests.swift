@@ -55,6 +55,25 @@ import Testing
         }
     }
 
+    @Test(arguments: [0..<2, 1000..<1010, 1998..<2000, 0..<2000] as [Range<Int64>])
+    func aFewReadsFindThemAmongMany(offsets: Range<Int64>) throws {
+        let files = try TestLog.fileSystem()
+        var config = TestLog.config
+        config.segmentBytes = 1 << 20
+        let log = try TestLog.open(files, config)
+        for number in Int32(0)..<1000 {
+            let writer = TestProducer(id: 7, sequence: number, isTransactional: true)
+            try log.append(try testBatch([TestRecord("k", "v")], by: writer))
+            try log.append(try testMarker(commit: false, of: writer), origin: .coordinator)
+        }
+        try log.flush()
+        files.dropCaches()
+        let found = try log.abortedTransactions(
+            from: Offset(offsets.lowerBound), upTo: Offset(offsets.upperBound))
+        #expect(found.map(\.firstOffset.rawValue) == offsets.filter { $0.isMultiple(of: 2) })
+        #expect(files.readsFromDisk < 20)
+    }
+
     /// A follower and a copy get many batches at once, with transactions that begin and end in them
     /// and others that stay open.
     @Test(arguments: UInt64(1)...8)

@@ -133,11 +133,9 @@ extension PartitionLog {
             var found: [AbortedTransaction] = []
             for index in segmentIndex(of: from)..<segments.count {
                 let transactions = try segments[index].loadedIndexes().transaction
-                for entry in 0..<transactions.count {
+                for entry in try transactions.count(below: from)..<transactions.count {
                     let aborted = try transactions.entry(entry)
-                    if aborted.lastOffset >= from, aborted.firstOffset < upTo {
-                        found.append(aborted)
-                    }
+                    if aborted.firstOffset < upTo { found.append(aborted) }
                     if aborted.lastStableOffset >= upTo { return found }
                 }
             }

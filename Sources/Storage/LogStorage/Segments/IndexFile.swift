@@ -18,7 +18,7 @@ final class IndexFile {
     /// Entries from where the last search ended. Who reads on through the log asks for these next.
     private var page: [UInt8] = []
     private var paged = 0..<0
-    private static let pageEntries = 512
+    private var pageEntries: Int { 4096 / entrySize }
     var access = ReadAccess.any
     /// What a lookup that may not wait for the disk would have waited for.
     private(set) var cold: FileSlice?
@@ -116,6 +116,13 @@ final class IndexFile {
         return value(in: try read(index..<index + 1), from: index)
     }
 
+    /// Reads a page from the first of the entries on, unless the last one is in memory.
+    func keepInMemory(_ entries: ClosedRange<Int>) throws(FileError) {
+        guard entries.upperBound < written, !paged.contains(entries.upperBound) else { return }
+        let wanted = entries.lowerBound..<min(entries.lowerBound + pageEntries, written)
+        (page, paged) = (try read(wanted), wanted)
+    }
+
     private func read(_ entries: Range<Int>) throws(FileError) -> [UInt8] {
         let (file, access) = (try file(), access)
         var bytes = [UInt8](repeating: 0, count: entries.count * entrySize)
@@ -161,11 +168,7 @@ final class IndexFile {
         }
         while low < high {
             let middle = low + (high - low + 1) / 2
-            if high - low < Self.pageEntries / 2, middle < written, !paged.contains(middle) {
-                let first = max(low, 0)
-                let entries = first..<min(first + Self.pageEntries, written)
-                (page, paged) = (try read(entries), entries)
-            }
+            if high - low < pageEntries / 2 { try keepInMemory(max(low, 0)...middle) }
             try narrow(at: middle)
         }
         return low

@@ -123,18 +123,26 @@ struct TransactionIndex {
     }
 
     func entry(_ index: Int) throws(FileError) -> AbortedTransaction {
-        AbortedTransaction(
+        // They are read one after the other, each with all of its fields.
+        try file.keepInMemory(index...index)
+        return AbortedTransaction(
             producerID: ProducerID(try file.integer(Int64.self, entry: index, at: 2)),
             firstOffset: Offset(try file.integer(Int64.self, entry: index, at: 10)),
-            lastOffset: Offset(try file.integer(Int64.self, entry: index, at: 18)),
+            lastOffset: try lastOffset(index),
             lastStableOffset: Offset(try file.integer(Int64.self, entry: index, at: 26)))
+    }
+
+    private func lastOffset(_ index: Int) throws(FileError) -> Offset {
+        Offset(try file.integer(Int64.self, entry: index, at: 18))
+    }
+
+    /// How many transactions end below `offset`; they stand first.
+    func count(below offset: Offset) throws(FileError) -> Int {
+        try 1 + file.lastIndex { index throws(FileError) in try lastOffset(index) < offset }
     }
 
     /// Drops the transactions that end at or above `offset`.
     func truncate(to offset: Offset) throws(FileError) {
-        let kept = try file.lastIndex { index throws(FileError) in
-            try entry(index).lastOffset < offset
-        }
-        try file.truncate(toCount: kept + 1)
+        try file.truncate(toCount: try count(below: offset))
     }
 }
