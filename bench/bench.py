@@ -281,6 +281,11 @@ def cold_reader(folder):
         row(*line)
 
 
+def many_segments(folder):
+    for line in quiet.many_segments(folder, ROUNDS):
+        row(*line)
+
+
 def compaction(folder):
     for line in quiet.compaction(folder, load, GB):
         row(*line)
@@ -531,8 +536,8 @@ def swift_client(folder):
         row(f"round trip with linger 0, {name}, p50", "us", "", [p50 for p50, _ in found])
 
 
-PARTS = (cold_start, idle, round_trips, requests, live_records, cold_reader, compaction, gateway, tls, access_rules,
-         idle_connections, strangers, transactions, offset_commits, heartbeats, many_partitions, scrapes,
+PARTS = (cold_start, idle, round_trips, requests, live_records, cold_reader, many_segments, compaction, gateway, tls,
+         access_rules, idle_connections, strangers, transactions, offset_commits, heartbeats, many_partitions, scrapes,
          consumer_groups, swift_client, streams, streams_on_disk, streams_on_a_node, restore, connectors, image_scale,
          replication, quiet_partitions, many_replicas, throughput)
 

@@ -2,19 +2,20 @@
 
 import os
 import pathlib
+import socket
 import statistics
 import subprocess
 import time
 from collections.abc import Callable, Iterator
 
 import wire
-from confluent_kafka import Producer
-from confluent_kafka.admin import AdminClient, AlterConfigOpType, ConfigEntry, ConfigResource
+from confluent_kafka import Producer, TopicPartition
+from confluent_kafka.admin import AdminClient, AlterConfigOpType, ConfigEntry, ConfigResource, OffsetSpec
 from floors import least_server
 from martlet_server import Server
 from topics import acknowledged, create
 
-PARTITIONS, SIZE, RATE = 1000, 1024, 1000
+PARTITIONS, SEGMENTS, SIZE, RATE = 1000, 3000, 1024, 1000
 FRAME = wire.produce("new", 0, wire.record_batch([bytes(100)]))
 
 
@@ -104,6 +105,49 @@ def cold_reader(
     yield f"a reader of {gigabytes:g} GB from disk", "MB/s", "", rates
     yield from compared(*zip(*node, strict=True))
     yield from compared(*zip(*floor, strict=True), "to the least server in C meanwhile", goal="")
+
+
+def append_to_old(connection: socket.socket, timestamp: int) -> float:
+    """The milliseconds of a round trip with one record."""
+    request = wire.produce("old", 0, wire.record_batch([b"x"], timestamp))
+    begun = time.monotonic()
+    connection.sendall(request)
+    assert wire.produce_result(wire.read_frame(connection))[0] == 0
+    return (time.monotonic() - begun) * 1000
+
+
+def many_segments(folder: pathlib.Path, rounds: int) -> Iterator[tuple]:
+    """What the first search by time after a restart costs a producer of the same partition."""
+    server = Server(folder / "segments", martlet_durability="replicated")
+    server.start()
+    create(server.bootstrap, ["old"], 1, {"segment.ms": "3500", "index.interval.bytes": "1", "retention.ms": "-1"})
+    times = range(1000, 4000 * SEGMENTS + 1, 1000)
+    with wire.connect(server.port) as connection:
+        for timestamp in times:
+            append_to_old(connection, timestamp)
+    searches, longest, files = [], [], []
+    for _ in range(rounds):
+        server.stop()
+        server.start()
+        admin = AdminClient({"bootstrap.servers": server.bootstrap})
+        admin.list_topics(timeout=30)
+        evict(server.folder / "data")
+        with wire.connect(server.port) as connection:
+            append_to_old(connection, times[-1])
+            begun, trips = time.monotonic(), []
+            wanted = {TopicPartition("old", 0): OffsetSpec.for_timestamp(times[-1])}
+            found, = admin.list_offsets(wanted, request_timeout=120).values()
+            while not found.done():
+                trips.append(append_to_old(connection, times[-1]))
+                time.sleep(1 / RATE)  # the producer's pace
+        assert found.result().offset == len(times) - 1
+        searches.append(time.monotonic() - begun)
+        longest.append(max(trips))
+        files.append(len(os.listdir(f"/proc/{server.process.pid}/fd")))
+    server.stop()
+    yield f"search by time through {SEGMENTS} segments on disk", "s", "", searches
+    yield "longest produce round trip to that partition meanwhile", "ms", "", longest
+    yield "open files afterwards", "", "", files
 
 
 def compaction(folder: pathlib.Path, load: Callable, gigabytes: float) -> Iterator[tuple]:

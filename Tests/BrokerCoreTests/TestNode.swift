@@ -266,7 +266,7 @@ final class TestNode {
         unwarmed = []
         for (slices, ticket) in reads {
             // Memory does not fail.
-            for slice in slices { try? slice.file.prefetch(at: slice.position, count: slice.count) }
+            for slice in slices { try? slice.prefetch() }
             loops[Int(ticket.loop)].warmed(ticket)
         }
     }

@@ -74,6 +74,20 @@ import Testing
         #expect(files.readsFromDisk < 20)
     }
 
+    @Test func anIndexThatEndsWithinAnEntryKeepsTheOthers() throws {
+        let files = try TestLog.fileSystem()
+        let log = try TestLog.open(files)
+        let all = try fill(log, seed: 1)
+        try log.close()
+        for name in try files.list(TestLog.directory) where name.hasSuffix(".txnindex") {
+            let file = try files.open(TestLog.directory + "/" + name, .readWrite)
+            let stray: [UInt8] = [0, 0, 0]
+            // Bytes have no padding.
+            try unsafe file.write(stray.span.bytes, at: file.size)
+        }
+        try expect(all, in: try TestLog.open(files, clean: true))
+    }
+
     /// A follower and a copy get many batches at once, with transactions that begin and end in them
     /// and others that stay open.
     @Test(arguments: UInt64(1)...8)

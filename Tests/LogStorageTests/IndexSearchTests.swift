@@ -10,7 +10,9 @@ import Testing
     /// Entry `n` is `2n`.
     init() throws {
         files = try TestLog.fileSystem()
-        index = IndexFile(path: TestLog.root + "/index", entrySize: 8, count: 0, fileSystem: files)
+        index = IndexFile(
+            path: TestLog.root + "/index", entrySize: 8, count: 0, fileSystem: files,
+            access: ReadAccess())
         try append(stride(from: 0, to: 6000, by: 2))
         #expect(try index.finish().size == 3000 * 8)
         try append(stride(from: 6000, to: 6200, by: 2))
@@ -23,7 +25,7 @@ import Testing
         }
     }
 
-    private func entry(atOrBelow value: Int) throws -> Int {
+    private func entry(atOrBelow value: Int) throws(FileError) -> Int {
         try index.lastIndex { entry throws(FileError) in
             try index.integer(Int64.self, entry: entry, at: 0) <= value
         }
@@ -48,11 +50,30 @@ import Testing
     @Test func whoReadsOnNeedsNoFile() throws {
         #expect(try entry(atOrBelow: 2000) == 1000)
         files.dropCaches()
-        index.access = .cachedOnly(bytes: 0)
-        #expect(try entry(atOrBelow: 2500) == 1250)
-        #expect(index.cold == nil)
+        #expect(try cachedEntry(atOrBelow: 2500).get() == 1250)
 
-        #expect(throws: FileError.self) { try entry(atOrBelow: 100) }
-        #expect(index.takeCold()?.count == 3000 * 8)
+        let cold = #expect(throws: ColdRead.self) { try cachedEntry(atOrBelow: 100).get() }
+        #expect(cold?.slice.count == 3000 * 8)
+    }
+
+    @Test func theLastEntriesAreLoadedByThemselves() throws {
+        files.dropCaches()
+        let found = try withoutWaiting { () throws(FileError) in
+            try index.integer(Int.self, entry: 2999, at: 0)
+        }
+        let cold = try #require(throws: ColdRead.self) { try found.get() }
+        #expect((cold.slice.position, cold.slice.count) == (2998 * 8, 16))
+    }
+
+    private func cachedEntry(atOrBelow value: Int) throws -> Result<Int, ColdRead> {
+        try withoutWaiting { () throws(FileError) in try entry(atOrBelow: value) }
+    }
+
+    private func withoutWaiting(
+        _ lookUp: () throws(FileError) -> Int
+    ) throws -> Result<Int, ColdRead> {
+        try index.access.withoutWaiting(readAhead: 0) { () throws(LogError) in
+            do throws(FileError) { return try lookUp() } catch { throw .io(error) }
+        }
     }
 }

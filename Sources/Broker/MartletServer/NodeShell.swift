@@ -193,7 +193,7 @@ final class NodeShell: @unchecked Sendable {
             guard case .active = state else { return }
             do {
                 for slice in slices {
-                    try slice.file.prefetch(at: slice.position, count: slice.count)
+                    try slice.prefetch()
                 }
             } catch {
                 // The loop finds the same when it reads, and knows whose data it is.

@@ -23,6 +23,9 @@ public struct FileSlice: Sendable {
     public func bytes() throws(FileError) -> [UInt8] {
         try file.readBytes(at: position, count: count)
     }
+
+    /// Brings the bytes into memory; blocks.
+    public func prefetch() throws(FileError) { try file.prefetch(at: position, count: count) }
 }
 
 /// What a read found.
@@ -33,6 +36,8 @@ public struct LogRead: Sendable {
     public var nextOffset: Offset
     /// What has to be prefetched before this can be read without waiting for the disk.
     public var cold: FileSlice?
+    /// Where they were asked for: the aborted transactions whose records may be in the slice.
+    public var aborted: [AbortedTransaction] = []
 
     public init(slice: FileSlice?, nextOffset: Offset, cold: FileSlice? = nil) {
         self.slice = slice
@@ -51,31 +56,32 @@ extension PartitionLog {
     /// - Throws: `offsetOutOfRange` below the log start or above the log end.
     public func read(
         from offset: Offset, maxBytes: Int, upTo: Offset, atLeastOneBatch: Bool,
-        cachedOnly: Bool = false
+        listingAborted: Bool = false, cachedOnly: Bool = false
     ) throws(LogError) -> LogRead {
         guard offset >= logStartOffset, offset <= logEndOffset else {
             throw .offsetOutOfRange(requested: offset, start: logStartOffset, end: logEndOffset)
         }
         let end = min(upTo, logEndOffset)
-        return try reading { () throws(FileError) in
-            guard cachedOnly, offset < end else {
-                return try readBatches(offset, maxBytes, end, atLeastOneBatch)
-            }
-            let segment = segments[segmentIndex(of: offset)]
-            let found = try segment.lookUpCached(bytes: maxBytes) { () throws(FileError) in
-                try readBatches(offset, maxBytes, end, atLeastOneBatch)
-            }
-            switch found {
-            case .success(var read):
-                if let slice = read.slice,
+        func lookUp() throws(LogError) -> LogRead {
+            var read = try reading { () throws(FileError) in
+                var read = try readBatches(offset, maxBytes, end, atLeastOneBatch)
+                if cachedOnly, let slice = read.slice,
                     try !slice.file.isCached(at: slice.position, count: slice.count)
                 {
                     read.cold = slice
                 }
                 return read
-            case .failure(let missing):
-                return LogRead(slice: nil, nextOffset: offset, cold: missing.slice)
             }
+            if listingAborted, read.slice != nil {
+                read.aborted = try abortedTransactions(from: offset, upTo: read.nextOffset)
+            }
+            return read
+        }
+        guard cachedOnly, offset < end else { return try lookUp() }
+        switch try access.withoutWaiting(readAhead: maxBytes, lookUp) {
+        case .success(let read): return read
+        case .failure(let missing):
+            return LogRead(slice: nil, nextOffset: offset, cold: missing.slice)
         }
     }
 
@@ -132,7 +138,7 @@ extension PartitionLog {
         try reading { () throws(FileError) in
             var found: [AbortedTransaction] = []
             for index in segmentIndex(of: from)..<segments.count {
-                let transactions = try segments[index].loadedIndexes().transaction
+                let transactions = try segments[index].transactionIndex()
                 for entry in try transactions.count(below: from)..<transactions.count {
                     let aborted = try transactions.entry(entry)
                     if aborted.firstOffset < upTo { found.append(aborted) }

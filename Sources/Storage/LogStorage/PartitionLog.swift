@@ -42,7 +42,8 @@ public final class PartitionLog {
     /// The latest time that the log was told, in milliseconds since the epoch.
     var now: Int64
     /// By base offset; the last one is active. Never empty.
-    var segments: [LogSegment]
+    var segments: [LogSegment] { didSet { shareAccess() } }
+    let access = ReadAccess()
     var producers: ProducerTable
     /// The offsets of the producer snapshots on disk, ascending.
     var snapshots: [Offset]
@@ -91,6 +92,11 @@ public final class PartitionLog {
         epochs = loaded.epochs
         unsynced = loaded.unsynced
         setAside = loaded.setAside
+        shareAccess()
+    }
+
+    private func shareAccess() {
+        for segment in segments where segment.access !== access { segment.access = access }
     }
 
     var active: LogSegment { segments[segments.count - 1] }

@@ -86,7 +86,7 @@ extension PartitionLog {
         in batch: LogSegment.Found, of segment: LogSegment, notBefore timestamp: Int64
     ) throws(FileError) -> TimestampedOffset? {
         let header = batch.header
-        let bytes = try segment.file().readBytes(at: batch.position, count: header.sizeInBytes)
+        let bytes = try segment.bytes(of: batch)
         let records: [Record]
         do throws(BatchError) {
             // Bytes have no padding.

@@ -326,7 +326,7 @@ final class ReplicaCluster {
                 broker.loop.completed(job.ticket, message: result.message, now: now)
             }
         case .warm(let slices, let ticket):
-            for slice in slices { try slice.file.prefetch(at: slice.position, count: slice.count) }
+            for slice in slices { try slice.prefetch() }
             broker.loop.warmed(ticket)
         case .peer(let request): try send(request, from: broker)
         case .isr(let proposal): propose(proposal, from: broker.id)

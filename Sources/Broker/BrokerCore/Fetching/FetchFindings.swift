@@ -33,7 +33,7 @@ final class FetchedRecords {
     /// What has to be prefetched first; then the read is to be tried again.
     let cold: FileSlice?
     let byteCount: Int
-    var aborted: [AbortedTransaction] = []
+    let aborted: [AbortedTransaction]
     /// They count against the rate of throttled replicas.
     var isThrottled = false
     /// The partition that a consumer has them of.
@@ -42,6 +42,7 @@ final class FetchedRecords {
     init(_ read: LogRead) {
         slice = read.slice
         cold = read.cold
+        aborted = read.aborted
         byteCount = read.slice?.count ?? 0
     }
 }
@@ -83,7 +84,7 @@ struct FetchFindings {
         leastBytes = min(Int(state.request.minBytes), mostBytes)
         budget = min(mostBytes, state.quotaBytes)
         isThrottled = state.throttleMs > 0
-        cachedOnly = state.warmings < PendingFetch.mostWarmings
+        cachedOnly = state.warmings < PartitionCell.mostWarmings
         isIncremental = state.isIncremental
         pauses = state.reader.isReplica
         known = state.session.count - reading

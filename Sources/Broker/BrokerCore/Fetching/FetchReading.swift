@@ -53,10 +53,6 @@ extension PartitionReplica {
         fetch.listsAborted = readCommitted
         let nextOffset = try read(interest, upTo: end, bounds, into: &fetch)
         fetch.endsBeforeAcknowledged = nextOffset >= highWatermark && withholdsAcknowledged
-        if readCommitted, let records = fetch.records, records.slice != nil {
-            records.aborted = try log.abortedTransactions(
-                from: interest.fetchOffset, upTo: nextOffset)
-        }
         return fetch
     }
 
@@ -138,7 +134,8 @@ extension PartitionReplica {
         }
         let read = try log.read(
             from: interest.fetchOffset, maxBytes: max(0, bounds.maxBytes), upTo: end,
-            atLeastOneBatch: bounds.atLeastOneBatch, cachedOnly: bounds.cachedOnly)
+            atLeastOneBatch: bounds.atLeastOneBatch, listingAborted: fetch.listsAborted,
+            cachedOnly: bounds.cachedOnly)
         if read.slice != nil || read.cold != nil { fetch.records = FetchedRecords(read) }
         return read.nextOffset
     }

@@ -28,8 +28,6 @@ final class PendingFetch {
     var isWarming = false
     /// How often it has waited for the disk.
     var warmings = 0
-    /// When memory is so short that data is gone again before it is sent, the loop reads it itself.
-    static let mostWarmings = 8
 
     init(
         session: FetchSession, isIncremental: Bool, keepsSession: Bool, request: FetchRequest,

@@ -120,9 +120,7 @@ private struct OffsetLookup: Sendable {
             response.errorCode = error.rawValue
             return response
         }
-        let replica = cell.enter()
-        defer { cell.leave() }
-        switch lookUp(asked, replica) {
+        switch lookUp(asked, in: cell) {
         case .success(let found?):
             response.timestamp = found.timestamp
             response.offset = found.offset.rawValue
@@ -134,8 +132,18 @@ private struct OffsetLookup: Sendable {
     }
 
     private func lookUp(
-        _ asked: ListOffsetsRequest.ListOffsetsPartition, _ replica: PartitionReplica
+        _ asked: ListOffsetsRequest.ListOffsetsPartition, in cell: PartitionCell
     ) -> Result<TimestampedOffset?, KafkaError> {
+        do {
+            return try cell.lookUp { replica throws(LogError) in try lookUp(asked, replica) }
+        } catch {
+            return .failure(error.kafkaError)
+        }
+    }
+
+    private func lookUp(
+        _ asked: ListOffsetsRequest.ListOffsetsPartition, _ replica: PartitionReplica
+    ) throws(LogError) -> Result<TimestampedOffset?, KafkaError> {
         guard let epoch = replica.leaderEpoch else { return .failure(replica.refusal) }
         let known = LeaderEpoch(asked.currentLeaderEpoch)
         if known != .none && known < epoch { return .failure(.fencedLeaderEpoch) }
@@ -149,16 +157,12 @@ private struct OffsetLookup: Sendable {
             if let found, found.offset < end { return .success(found) }
             return isEndUnknown ? .failure(unknownEnd) : .success(nil)
         }
-        do {
-            switch asked.timestamp {
-            case -1: return isEndUnknown ? .failure(unknownEnd) : .success(at(end, epoch))
-            case -2, -4: return .success(at(log.logStartOffset, replica.earliestEpoch))
-            case -3: return below(try log.maxTimestampOffset())
-            case -5, -6: return .success(at(Offset(-1), .none))
-            default: return below(try log.offset(forTimestamp: asked.timestamp, upTo: end))
-            }
-        } catch {
-            return .failure(error.kafkaError)
+        switch asked.timestamp {
+        case -1: return isEndUnknown ? .failure(unknownEnd) : .success(at(end, epoch))
+        case -2, -4: return .success(at(log.logStartOffset, replica.earliestEpoch))
+        case -3: return below(try log.maxTimestampOffset())
+        case -5, -6: return .success(at(Offset(-1), .none))
+        default: return below(try log.offset(forTimestamp: asked.timestamp, upTo: end))
         }
     }
 

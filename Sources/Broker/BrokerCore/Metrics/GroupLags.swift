@@ -135,27 +135,16 @@ extension BrokerView {
     fileprivate func localTimestamp(at offset: Offset, in partition: TopicPartition) -> Int64? {
         guard let cell = cell(of: partition) else { return nil }
         do {
-            // What is not in memory is read with the lock free: event loops want it, too.
-            for _ in 0..<PendingFetch.mostWarmings {
-                let read = try cell.firstBatch(from: offset)
-                guard let cold = read.cold else { return try read.slice?.firstTimestamp() }
-                try cold.file.prefetch(at: cold.position, count: cold.count)
+            let read = try cell.lookUp { replica throws(LogError) in
+                try replica.log.read(
+                    from: max(offset, replica.log.logStartOffset), maxBytes: 1,
+                    upTo: replica.highWatermark, atLeastOneBatch: true)
             }
+            return try read.slice?.firstTimestamp()
         } catch {
             // Truncated meanwhile, or a disk that fails: whoever serves the partition says so.
+            return nil
         }
-        return nil
-    }
-}
-
-extension PartitionCell {
-    /// The batch that holds `offset`, or the next one there is.
-    fileprivate func firstBatch(from offset: Offset) throws(LogError) -> LogRead {
-        let replica = enter()
-        defer { leave() }
-        return try replica.log.read(
-            from: max(offset, replica.log.logStartOffset), maxBytes: 1,
-            upTo: replica.highWatermark, atLeastOneBatch: true, cachedOnly: true)
     }
 }
 

@@ -233,18 +233,19 @@ public final class NodeCleaner: @unchecked Sendable {
     ) -> (PartitionCell, CleanableRange)? {
         var candidates: [CleaningSchedule.Candidate] = []
         for cell in cells where schedule.isIdle(cell.topicPartition) {
-            let replica = cell.enter()
-            defer { cell.leave() }
-            guard !replica.log.isRetired else { continue }
             do throws(LogError) {
-                let range = try replica.log.cleanableRange(
-                    checkpoint: view.directories.cleanedOffset(
-                        of: cell.topicPartition, in: cell.logDirectory),
-                    highWatermark: replica.highWatermark, now: now)
-                candidates.append(
-                    .init(
+                let candidate = try cell.lookUp {
+                    replica throws(LogError) -> CleaningSchedule.Candidate? in
+                    guard !replica.log.isRetired else { return nil }
+                    let range = try replica.log.cleanableRange(
+                        checkpoint: view.directories.cleanedOffset(
+                            of: cell.topicPartition, in: cell.logDirectory),
+                        highWatermark: replica.highWatermark, now: now)
+                    return .init(
                         topicPartition: cell.topicPartition, range: range,
-                        minCleanableDirtyRatio: replica.log.config.minCleanableDirtyRatio))
+                        minCleanableDirtyRatio: replica.log.config.minCleanableDirtyRatio)
+                }
+                if let candidate { candidates.append(candidate) }
             } catch {
                 surroundings.report(
                     .log(.compactionFailed(cell.topicPartition, reason: "\(error)")))
@@ -272,10 +273,10 @@ extension PartitionCell {
     fileprivate func prepareCleaning(
         _ range: CleanableRange
     ) throws(LogError) -> (CleanerInput, Int64) {
-        let replica = enter()
-        defer { leave() }
-        let input = try replica.log.cleanerInput(range, highWatermark: replica.highWatermark)
-        return (input, replica.log.config.fileDeleteDelayMs)
+        try lookUp { replica throws(LogError) in
+            let input = try replica.log.cleanerInput(range, highWatermark: replica.highWatermark)
+            return (input, replica.log.config.fileDeleteDelayMs)
+        }
     }
 }
 

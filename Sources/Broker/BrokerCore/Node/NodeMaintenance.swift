@@ -58,11 +58,17 @@ public struct NodeMaintenance: Sendable {
     public func applyRetention(now: Int64) -> Outcome {
         var outcome = Outcome()
         for cell in view.topicsByName.flatMap({ $0.partitions.compactMap { $0 } }) {
-            let replica = cell.enter()
-            defer { cell.leave() }
-            guard replica.currentEpoch != nil else { continue }
-            replica.log.expireProducers(now: now)
             do throws(LogError) {
+                // The plan reads what the segments' ages are, and they keep that in mind.
+                _ = try cell.lookUp { replica throws(LogError) -> RetentionPlan? in
+                    guard replica.currentEpoch != nil else { return nil }
+                    return try replica.log.retentionPlan(
+                        now: now, highWatermark: replica.highWatermark)
+                }
+                let replica = cell.enter()
+                defer { cell.leave() }
+                guard replica.currentEpoch != nil else { continue }
+                replica.log.expireProducers(now: now)
                 let result = try replica.log.applyRetention(
                     now: now, highWatermark: replica.highWatermark)
                 replica.logStartOffsetMoved()

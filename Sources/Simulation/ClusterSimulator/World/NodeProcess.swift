@@ -236,7 +236,7 @@ final class NodeProcess {
             after(us: 50...20_000) { [self] in
                 // What cannot be read shows when the loop tries again.
                 for slice in slices {
-                    try? slice.file.prefetch(at: slice.position, count: slice.count)
+                    try? slice.prefetch()
                 }
                 loops[index].warmed(ticket)
                 settle(index)

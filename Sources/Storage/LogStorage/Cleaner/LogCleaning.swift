@@ -25,7 +25,6 @@ extension PartitionLog {
                         largestTimestamp: largest))
                 let first = hasMaxLag && !isActive ? try segment.firstTimestamp() : nil
                 firstTimestamps.append(first)
-                if !isActive && (isLagging || hasMaxLag) { segment.closeFiles() }
             }
             return CleanableLog(
                 segments: summaries, firstTimestamps: firstTimestamps,

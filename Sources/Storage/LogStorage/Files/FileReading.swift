@@ -14,13 +14,15 @@ extension StorageFile {
         return bytes
     }
 
-    /// Reads to fill `bytes`; how many bytes were there.
-    func read(at position: Int, into bytes: inout [UInt8]) throws(FileError) -> Int {
+    /// Reads to fill `bytes`, as `access` allows; how many bytes were there.
+    func read(
+        at position: Int, into bytes: inout [UInt8], _ access: ReadAccess
+    ) throws(FileError) -> Int? {
         var failure: FileError?
         // The closure's result and error leave through variables: `withUnsafe...` rethrows untyped.
-        let count = unsafe bytes.withUnsafeMutableBytes { buffer in
+        let count = unsafe bytes.withUnsafeMutableBytes { buffer -> Int? in
             do throws(FileError) {
-                return try unsafe read(at: position, into: buffer)
+                return try unsafe read(at: position, into: buffer, access)
             } catch {
                 failure = error
                 return 0

@@ -99,7 +99,8 @@ struct SegmentScan {
     /// Whether all of the segment was valid.
     func run(_ found: inout Found, _ aside: inout AsideFiles) throws(FileError) -> Bool {
         let size = segment.size
-        try segment.resetIndexes()
+        segment.resetIndexes()
+        segment.forgetAbortedTransactions()
         found.next = segment.baseOffset
         found.hasGaps = false
         let trusted = try walkTrusted(&found)
@@ -168,11 +169,10 @@ struct SegmentScan {
     /// Reads and checks everything from `start` on. Where the valid batches end.
     private func scan(from start: Int, _ found: inout Found) throws(FileError) -> Int {
         guard start < segment.size else { return start }
-        let file = try segment.file()
         var position = start
         var chunk = [UInt8](repeating: 0, count: min(Self.chunkBytes, segment.size - start))
         while position < segment.size {
-            let count = try file.read(at: position, into: &chunk)
+            let count = try segment.read(at: position, into: &chunk)
             let (used, needed) = try take(
                 chunk, min(count, segment.size - position), at: position, &found)
             position += used

@@ -236,7 +236,7 @@ public final class LogMove {
         switch action {
         case .warm(let slice):
             try reading { () throws(FileError) in
-                try slice.file.prefetch(at: slice.position, count: slice.count)
+                try slice.prefetch()
             }
         case .copy(let slice): try append(slice)
         case .truncate(let end):

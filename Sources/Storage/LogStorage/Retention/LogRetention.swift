@@ -13,7 +13,7 @@ public struct RetentionResult: Sendable, Equatable {
 
 extension PartitionLog {
     /// Gives up the oldest segments as far as time, size and the log start offset ask for it, and
-    /// moves the log start along.
+    /// moves the log start along. Closes what readers have opened of closed segments.
     ///
     /// Under the lock only names change; nothing is read but what the indexes say about the
     /// youngest record of a segment.
@@ -23,6 +23,7 @@ extension PartitionLog {
     {
         self.now = max(self.now, now)
         let plan = try retentionPlan(now: now, highWatermark: highWatermark)
+        for segment in segments.dropLast() { segment.closeFiles() }
         guard plan.count > 0 else { return RetentionResult() }
         let result = try failingLog { () throws(FileError) in
             if plan.rollsActiveSegment {

@@ -17,18 +17,18 @@ final class IndexFile {
     private static let tailLimit = 4096
     /// Entries from where the last search ended. Who reads on through the log asks for these next.
     private var page: [UInt8] = []
-    private var paged = 0..<0
+    private var pageStart = 0
+    private var paged: Range<Int> { pageStart..<pageStart + page.count / entrySize }
     private var pageEntries: Int { 4096 / entrySize }
-    var access = ReadAccess.any
-    /// What a lookup that may not wait for the disk would have waited for.
-    private(set) var cold: FileSlice?
+    var access: ReadAccess
 
     /// `count`: how many entries the file holds; what is beyond them is cut off with the next
     /// write.
-    init(path: String, entrySize: Int, count: Int, fileSystem: any FileSystem) {
+    init(path: String, entrySize: Int, count: Int, fileSystem: any FileSystem, access: ReadAccess) {
         self.path = path
         self.entrySize = entrySize
         self.fileSystem = fileSystem
+        self.access = access
         written = count
     }
 
@@ -80,19 +80,14 @@ final class IndexFile {
         }
         tail.removeAll()
         written = count
-        (page, paged) = ([], 0..<0)
+        page = []
         try file().truncate(to: count * entrySize)
-    }
-
-    func takeCold() -> FileSlice? {
-        defer { cold = nil }
-        return cold
     }
 
     /// Lets go of the descriptor and of what was read; what waits stays in memory.
     func closeFile() {
         opened = nil
-        (page, paged) = ([], 0..<0)
+        page = []
     }
 
     func moved(to path: String) {
@@ -112,7 +107,7 @@ final class IndexFile {
                     fromByteOffset: start, as: T.self))
         }
         if index >= written { return value(in: tail, from: written) }
-        if paged.contains(index) { return value(in: page, from: paged.lowerBound) }
+        if paged.contains(index) { return value(in: page, from: pageStart) }
         return value(in: try read(index..<index + 1), from: index)
     }
 
@@ -120,27 +115,18 @@ final class IndexFile {
     func keepInMemory(_ entries: ClosedRange<Int>) throws(FileError) {
         guard entries.upperBound < written, !paged.contains(entries.upperBound) else { return }
         let wanted = entries.lowerBound..<min(entries.lowerBound + pageEntries, written)
-        (page, paged) = (try read(wanted), wanted)
+        (page, pageStart) = (try read(wanted), wanted.lowerBound)
     }
 
     private func read(_ entries: Range<Int>) throws(FileError) -> [UInt8] {
-        let (file, access) = (try file(), access)
+        let file = try file()
         var bytes = [UInt8](repeating: 0, count: entries.count * entrySize)
-        var failure: FileError?
-        let count = unsafe bytes.withUnsafeMutableBytes { buffer -> Int? in
-            do throws(FileError) {
-                return try unsafe file.read(
-                    at: entries.lowerBound * entrySize, into: buffer, access)
-            } catch {
-                failure = error
-                return 0
-            }
-        }
-        if let failure { throw failure }
+        let count = try file.read(at: entries.lowerBound * entrySize, into: &bytes, access)
         if count == nil {
-            // A lookup goes all over the file, which is small.
-            cold = FileSlice(file: file, position: 0, count: written * entrySize)
-            throw FileError.notCached(path)
+            // A survey looks at the last two entries. A search goes all over the file.
+            let start = entries.lowerBound >= written - 2 ? max(written - 2, 0) * entrySize : 0
+            let slice = FileSlice(file: file, position: start, count: written * entrySize - start)
+            throw access.miss(slice, of: path)
         }
         guard count == bytes.count else {
             throw FileError(

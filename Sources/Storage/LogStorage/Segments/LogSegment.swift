@@ -31,22 +31,21 @@ final class LogSegment {
     static let mostUnwritten = 16_384
     private(set) var recent = RecentBatches()
     private var indexes: Indexes?
-    /// What lookups may wait for.
-    var access = ReadAccess.any { didSet { setIndexAccess() } }
-    private var cold: FileSlice?
+    /// Apart from the others, since readers of committed records ask later segments for it alone.
+    private var aborted: TransactionIndex?
+    /// That of its log, once it is part of one.
+    var access = ReadAccess() { didSet { for file in indexFiles { file.access = access } } }
     private var maxTimestampSoFar: TimestampEntry?
     private var rollingTimestamp: Int64?
 
-    /// A class, so that each look-up counts one reference, not three.
+    /// A class, so that each look-up counts one reference, not two.
     final class Indexes {
         let offset: OffsetIndex
         let time: TimeIndex
-        let transaction: TransactionIndex
 
-        init(offset: OffsetIndex, time: TimeIndex, transaction: TransactionIndex) {
+        init(offset: OffsetIndex, time: TimeIndex) {
             self.offset = offset
             self.time = time
-            self.transaction = transaction
         }
     }
 
@@ -80,8 +79,9 @@ final class LogSegment {
         segment.indexes = indexes
         try indexes.offset.file.finish()
         try indexes.time.file.finish()
+        segment.forgetAbortedTransactions()
         if try fileSystem.status(segment.path(.transactionIndex)) != nil {
-            try indexes.transaction.file.finish()
+            try segment.transactionIndex().file.finish()
         }
         segment.closeIndexFiles()
         segment.maxTimestampSoFar = TimestampEntry(timestamp: -1, offset: baseOffset)
@@ -124,51 +124,68 @@ final class LogSegment {
         closeIndexFiles()
     }
 
-    private func closeIndexFiles() {
-        indexes?.offset.file.closeFile()
-        indexes?.time.file.closeFile()
-        indexes?.transaction.file.closeFile()
+    private func closeIndexFiles() { for file in indexFiles { file.closeFile() } }
+
+    private var indexFiles: [IndexFile] {
+        [indexes?.offset.file, indexes?.time.file, aborted?.file].compactMap { $0 }
     }
 
     // MARK: Lookups that do not wait for the disk
 
-    private func setIndexAccess() {
-        indexes?.offset.file.access = access
-        indexes?.time.file.access = access
-        indexes?.transaction.file.access = access
-    }
-
     /// Notes that a lookup needs the log from `position` on.
     func notCached(_ file: any StorageFile, _ position: Int) -> FileError {
-        if case .cachedOnly(let bytes) = access {
-            let count = min(size - position, min(max(bytes, 65_536), 4 << 20))
-            cold = FileSlice(file: file, position: position, count: count)
-        }
-        return .notCached(path(.log))
+        let count = min(size - position, min(max(access.readAhead ?? 0, 65_536), 4 << 20))
+        return access.miss(FileSlice(file: file, position: position, count: count), of: path(.log))
     }
 
-    func takeColdSlice() -> FileSlice? {
-        defer { cold = nil }
-        return cold ?? indexes?.offset.file.takeCold() ?? indexes?.time.file.takeCold()
-            ?? indexes?.transaction.file.takeCold()
+    /// Finds out, from the log around `position`, something that is remembered from then on.
+    ///
+    /// One lookup may do so for thousands of segments. So their files are not left open, and one
+    /// that may not wait gives the lock up after each, even where all is in memory.
+    private func survey<T>(
+        at position: Int, _ body: () throws(FileError) -> T
+    ) throws(FileError) -> T {
+        let wasOpen = log != nil
+        defer { if !wasOpen { closeFiles() } }
+        if access.hasSurveyed { throw notCached(try openFile(), position) }
+        let found = try body()
+        access.noteSurvey()
+        return found
     }
 
     // MARK: Indexes
 
-    private func emptyIndexes(offset: Int = 0, time: Int = 0, transaction: Int = 0) -> Indexes {
-        func file(_ kind: SegmentFileKind, _ size: Int, _ count: Int) -> IndexFile {
-            let file = IndexFile(
-                path: path(kind), entrySize: size, count: count, fileSystem: fileSystem)
-            file.access = access
-            return file
-        }
-        return Indexes(
+    private func indexFile(_ kind: SegmentFileKind, _ entrySize: Int, _ count: Int) -> IndexFile {
+        IndexFile(
+            path: path(kind), entrySize: entrySize, count: count, fileSystem: fileSystem,
+            access: access)
+    }
+
+    private func emptyIndexes(offset: Int = 0, time: Int = 0) -> Indexes {
+        Indexes(
             offset: OffsetIndex(
-                baseOffset: baseOffset, file: file(.offsetIndex, OffsetIndex.entrySize, offset)),
+                baseOffset: baseOffset, file: indexFile(.offsetIndex, OffsetIndex.entrySize, offset)
+            ),
             time: TimeIndex(
-                baseOffset: baseOffset, file: file(.timeIndex, TimeIndex.entrySize, time)),
-            transaction: TransactionIndex(
-                file: file(.transactionIndex, TransactionIndex.entrySize, transaction)))
+                baseOffset: baseOffset, file: indexFile(.timeIndex, TimeIndex.entrySize, time)))
+    }
+
+    /// The transactions that were aborted in this segment. Bytes behind the last whole entry do not
+    /// count.
+    func transactionIndex() throws(FileError) -> TransactionIndex {
+        if let aborted { return aborted }
+        let size = try fileSystem.status(path(.transactionIndex))?.size ?? 0
+        return keepAbortedTransactions(size / TransactionIndex.entrySize)
+    }
+
+    func forgetAbortedTransactions() { keepAbortedTransactions(0) }
+
+    @discardableResult
+    private func keepAbortedTransactions(_ count: Int) -> TransactionIndex {
+        let index = TransactionIndex(
+            file: indexFile(.transactionIndex, TransactionIndex.entrySize, count))
+        aborted = index
+        return index
     }
 
     /// The indexes; those of a file that is missing or lies are built anew from the log.
@@ -178,18 +195,10 @@ final class LogSegment {
             guard let size = try fileSystem.status(path(kind))?.size else { return nil }
             return size.isMultiple(of: entrySize) ? size / entrySize : nil
         }
-        let transactions = try count(.transactionIndex, TransactionIndex.entrySize) ?? 0
         let offsets = try count(.offsetIndex, OffsetIndex.entrySize)
         let times = try count(.timeIndex, TimeIndex.entrySize)
-        let found = emptyIndexes(
-            offset: offsets ?? 0, time: times ?? 0, transaction: transactions)
-        var isUsable = offsets != nil && times != nil
-        do throws(FileError) {
-            if isUsable { isUsable = try isSane(found) }
-        } catch {
-            cold = found.offset.file.takeCold() ?? found.time.file.takeCold()
-            throw error
-        }
+        let found = emptyIndexes(offset: offsets ?? 0, time: times ?? 0)
+        let isUsable = offsets != nil && times != nil ? try isSane(found) : false
         indexes = found
         guard isUsable else {
             try rebuildIndexes()
@@ -221,23 +230,19 @@ final class LogSegment {
 
     /// Builds the offset and time index anew from the headers in the log.
     func rebuildIndexes() throws(FileError) {
-        let before = access
-        access = .any
-        defer { access = before }
-        try resetIndexes(keepingTransactions: true)
-        try walk(from: 0, to: size) { header, position throws(FileError) in
-            try note(header, at: position)
-            return true
+        try access.waiting { () throws(FileError) in
+            resetIndexes()
+            try walk(from: 0, to: size) { header, position throws(FileError) in
+                try note(header, at: position)
+                return true
+            }
+            try finishIndexes()
         }
-        try finishIndexes()
     }
 
-    /// Empties the indexes, for `note` to fill them.
-    func resetIndexes(keepingTransactions: Bool = false) throws(FileError) {
-        let empty = emptyIndexes()
-        let kept = keepingTransactions ? indexes?.transaction : nil
-        indexes = Indexes(
-            offset: empty.offset, time: empty.time, transaction: kept ?? empty.transaction)
+    /// Empties the offset and time index, for `note` to fill them.
+    func resetIndexes() {
+        indexes = emptyIndexes()
         bytesSinceIndexEntry = 0
         maxTimestampSoFar = TimestampEntry(timestamp: -1, offset: baseOffset)
         rollingTimestamp = nil
@@ -276,7 +281,7 @@ final class LogSegment {
         if size > 0 { try indexes.time.appendIfLater(try maxTimestamp()) }
         isChanged = false
         var files = [try indexes.offset.file.finish(), try indexes.time.file.finish()]
-        let transactions = indexes.transaction.file
+        let transactions = try transactionIndex().file
         let isThere = try fileSystem.status(path(.transactionIndex)) != nil
         if isThere || transactions.count > 0 { files.append(try transactions.finish()) }
         return files
@@ -284,7 +289,7 @@ final class LogSegment {
 
     /// Notes an aborted transaction whose marker is in this segment.
     func note(_ aborted: AbortedTransaction) throws(FileError) {
-        let index = try loadedIndexes().transaction
+        let index = try transactionIndex()
         try index.file.makeRoom()
         index.append(aborted)
     }
@@ -292,6 +297,10 @@ final class LogSegment {
     /// The largest timestamp and where it is; -1 when no batch has one.
     func maxTimestamp() throws(FileError) -> TimestampEntry {
         if let maxTimestampSoFar { return maxTimestampSoFar }
+        return try survey(at: max(0, size - 1)) { () throws(FileError) in try findMaxTimestamp() }
+    }
+
+    private func findMaxTimestamp() throws(FileError) -> TimestampEntry {
         let indexes = try loadedIndexes()
         // `loadedIndexes` may have found it while it built the indexes anew.
         if let maxTimestampSoFar { return maxTimestampSoFar }
@@ -369,7 +378,8 @@ final class LogSegment {
         let indexes = try loadedIndexes()
         try indexes.offset.truncate(to: offset)
         try indexes.time.truncate(to: offset)
-        if indexes.transaction.count > 0 { try indexes.transaction.truncate(to: offset) }
+        let transactions = try transactionIndex()
+        if transactions.count > 0 { try transactions.truncate(to: offset) }
         if let found {
             let file = try file()
             try file.truncate(to: found.position)
@@ -426,11 +436,7 @@ final class LogSegment {
             }
         }
         state = newState
-        if let indexes {
-            indexes.offset.file.moved(to: path(.offsetIndex))
-            indexes.time.file.moved(to: path(.timeIndex))
-            indexes.transaction.file.moved(to: path(.transactionIndex))
-        }
+        moved(to: directory)
     }
 
     /// Takes note that the directory has been renamed.
@@ -438,7 +444,7 @@ final class LogSegment {
         self.directory = directory
         indexes?.offset.file.moved(to: path(.offsetIndex))
         indexes?.time.file.moved(to: path(.timeIndex))
-        indexes?.transaction.file.moved(to: path(.transactionIndex))
+        aborted?.file.moved(to: path(.transactionIndex))
     }
 
     // MARK: Rolling
@@ -468,7 +474,9 @@ final class LogSegment {
     /// The largest timestamp of the first batch; -1 when it has none, `nil` when there is no batch.
     func firstTimestamp() throws(FileError) -> Int64? {
         if rollingTimestamp == nil && size > 0 {
-            rollingTimestamp = try header(at: 0)?.latestKnownTimestamp
+            rollingTimestamp = try survey(at: 0) { () throws(FileError) in
+                try header(at: 0)?.latestKnownTimestamp ?? -1
+            }
         }
         return rollingTimestamp
     }

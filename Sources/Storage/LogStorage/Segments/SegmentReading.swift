@@ -85,12 +85,27 @@ extension LogSegment {
         return found
     }
 
+    /// Reads to fill `bytes`; how many bytes were there.
+    func read(at position: Int, into bytes: inout [UInt8]) throws(FileError) -> Int {
+        let file = try file()
+        if let count = try file.read(at: position, into: &bytes, access) { return count }
+        let slice = FileSlice(file: file, position: position, count: bytes.count)
+        throw access.miss(slice, of: path(.log))
+    }
+
+    func bytes(of batch: Found) throws(FileError) -> [UInt8] {
+        var bytes = [UInt8](repeating: 0, count: batch.header.sizeInBytes)
+        let count = try read(at: batch.position, into: &bytes)
+        bytes.removeLast(bytes.count - count)
+        return bytes
+    }
+
     /// The largest timestamp of the batch at `position`: where its header is silent, its records'.
     func largestTimestamp(
         of header: RecordBatchHeader, at position: Int
     ) throws(FileError) -> Int64 {
         guard header.isSilentOnTime else { return header.maxTimestamp }
-        let bytes = try file().readBytes(at: position, count: header.sizeInBytes)
+        let bytes = try bytes(of: Found(header: header, position: position))
         do throws(BatchError) {
             // Bytes have no padding.
             let records = try unsafe BatchReader.records(
@@ -135,7 +150,7 @@ extension LogSegment {
     ///
     /// A reader that may wait for the disk looks at the file, and so learns whether it can be read.
     func extent(holding offset: Offset) throws(FileError) -> BatchExtent? {
-        if case .cachedOnly = access, let known = recent.batch(holding: offset) { return known }
+        if !access.mayWait, let known = recent.batch(holding: offset) { return known }
         return try batch(holding: offset).map { BatchExtent($0.header, at: $0.position) }
     }
 
