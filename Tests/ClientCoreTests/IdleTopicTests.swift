@@ -163,6 +163,8 @@ import Testing
         }
         #expect(found == .success([0]))
         cluster.topics.removeAll { $0.name == "asked" }
+        // Fetches are answered without a wait, and ten minutes of them take long to compute.
+        driver.roundTrip = .milliseconds(200)
         try driver.run(for: .seconds(600)) { false }
         #expect(questions.created.count { $0 == "asked" } == 1)
         #expect(questions.last == (isMember ? ["read"] : []))

@@ -145,7 +145,7 @@ final class ScriptedDriver<Core: ClientMachine> {
     }
     private var nodes: [ConnectionID: Int32] = [:]
     private var requests: [(id: ConnectionID, frame: [UInt8])] = []
-    private let roundTrip = Duration.milliseconds(5)
+    var roundTrip = Duration.milliseconds(5)
 
     init(_ cluster: ScriptedCluster, _ core: Core) {
         self.cluster = cluster

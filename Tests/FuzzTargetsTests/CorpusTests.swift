@@ -23,10 +23,12 @@ import Testing
         for input in try Corpus.inputs(of: name) { take(input, target) }
     }
 
+    private static let seeds = Result { try Seeds.all() }
+
     @Test(arguments: FuzzTarget.all.map(\.name))
     func aTargetTakesItsSeeds(_ name: String) throws {
         let target = try #require(FuzzTarget.named(name))
-        let seeds = try #require(try Seeds.all()[name])
+        let seeds = try #require(try Self.seeds.get()[name])
         for seed in seeds { take(seed, target) }
     }
 

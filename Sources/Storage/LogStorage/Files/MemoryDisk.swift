@@ -41,18 +41,16 @@ final class MemoryNode {
     static func apply(_ change: FileChange, to bytes: inout [UInt8]) {
         switch change {
         case .write(let new, let position):
-            if bytes.count < position + new.count {
-                bytes.append(
-                    contentsOf: repeatElement(0, count: position + new.count - bytes.count))
-            }
-            bytes.replaceSubrange(position..<position + new.count, with: new)
+            pad(&bytes, to: position)
+            bytes.replaceSubrange(position..<min(position + new.count, bytes.count), with: new)
         case .truncate(let size):
-            if size < bytes.count {
-                bytes.removeLast(bytes.count - size)
-            } else {
-                bytes.append(contentsOf: repeatElement(0, count: size - bytes.count))
-            }
+            pad(&bytes, to: size)
+            bytes.removeLast(bytes.count - size)
         }
+    }
+
+    private static func pad(_ bytes: inout [UInt8], to size: Int) {
+        if bytes.count < size { bytes += [UInt8](repeating: 0, count: size - bytes.count) }
     }
 
     func sync() {
