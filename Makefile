@@ -18,6 +18,11 @@ LINES_ONLY := -Xswiftc -gline-tables-only -Xcc -gline-tables-only -Xcxx -gline-t
 # A quarter of a debug build: the index serves to find tests only, and each batch imports all again.
 THRIFTY := -Xswiftc -index-ignore-system-modules -Xswiftc -index-ignore-clang-modules \
     -Xcxx -index-ignore-system-symbols -Xswiftc -driver-batch-count -Xswiftc 1
+# A quarter less again, but after a change its whole module is compiled anew: for those who build once.
+ifdef ONCE
+THRIFTY += -Xswiftc -wmo -Xswiftc -no-emit-module-separately-wmo -Xswiftc -disable-batch-mode \
+    -Xswiftc -num-threads -Xswiftc 1
+endif
 # Debug builds have a folder of their own, so that they need not wait for the release.
 TESTS := .build/tests
 # One set of flags for all debug builds of `test` and `verify`, so that nothing is built twice.
@@ -40,6 +45,8 @@ JOBS ?= $(shell nproc)
 WITH_NODES := ^(Martlet[A-Za-z]*|martlet|RegistryService|SharedFetching)Tests[.]
 # Those of tools block their threads: behind hundreds of them, the others would time out, too.
 FEW_AT_A_TIME := SWT_EXPERIMENTAL_MAXIMUM_PARALLELIZATION_WIDTH=8
+# To find out that nothing is to be built takes SwiftPM up to half a minute.
+BUILT := --assume-old=build --assume-old=build-tests
 # Three at a time: they mostly wait, for timeouts that clients and brokers have.
 CLIENT_TESTS ?= -m "not slow" -n 3 --dist worksteal
 
@@ -67,7 +74,7 @@ cluster: build
 ## test: real clients against a release server, then unit tests
 test: all-libraries
 	$(MAKE) -j test-clients tests-meanwhile $(MEANWHILE)
-	$(MAKE) test-swift
+	$(MAKE) $(BUILT) test-swift
 
 # The release is often built on one core, and clients mostly wait. These get what they leave.
 tests-meanwhile:
@@ -100,7 +107,7 @@ programs: build
 ## verify: everything that must hold before a change lands
 verify: MEANWHILE = seeds-meanwhile
 verify: lint test
-	$(MAKE) -j check-generated check-docs check-released
+	$(MAKE) -j $(BUILT) check-generated check-docs check-released
 
 ## format: rewrite the sources as `swift format` wants them
 format:
