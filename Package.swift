@@ -68,7 +68,7 @@ let connect: [Target.Dependency] =
     wire + ["ConnectCore", "ConnectWorker", "ClientCore", "KafkaConfig", "KafkaSecurity"]
 let connectShell: [Target.Dependency] =
     connect + [
-        "MartletClient", "HTTPListening", "KafkaTLS", "RegistryRequests",
+        "MartletClient", "HTTPListening", "KafkaTLS", "RegistryRequests", "ProcessSignals",
         .product(name: "AsyncHTTPClient", package: "async-http-client"),
         .product(name: "NIOSSL", package: "swift-nio-ssl"),
         .product(name: "CoreMetrics", package: "swift-metrics"),
@@ -139,7 +139,7 @@ let registry: [Target.Dependency] = [
 ]
 let streams: [Target.Dependency] = [
     "StreamsCore", "ClientCore", "KafkaSecurity", "KafkaText", "KafkaWire", "MartletClient",
-    "HTTPListening", "RegistryRequests", "SchemaLanguages",
+    "HTTPListening", "RegistryRequests", "SchemaLanguages", "ProcessSignals",
     .product(name: "AsyncHTTPClient", package: "async-http-client"),
     .product(name: "CoreMetrics", package: "swift-metrics"),
     .product(name: "NIOCore", package: "swift-nio"),
@@ -249,6 +249,7 @@ let package = Package(
             "Broker", "BrokerCore",
             cluster + heap + deque + ["BrokerMetrics", "KafkaConnection", "KafkaSecurity"], core),
         target("Broker", "HTTPListening", listening, shell),
+        target("Broker", "ProcessSignals", [], shell),
         .target(name: "CThreadCalls", path: "Sources/Broker/CThreadCalls"),
         target("Broker", "MartletServer", server + ["CThreadCalls"], shell),
         target(
@@ -322,7 +323,7 @@ let package = Package(
                 "ClientCore", "MartletClient", "HistoryChecker", "MartletConnect",
                 "MartletGateway", "RESTCore", "PostgresConnector", "JMSConnector",
                 "MQTTConnector", "ElasticsearchConnector", "S3Connector", "HTTPConnector",
-                "Rebalancing",
+                "Rebalancing", "ProcessSignals",
             ],
             path: "Sources/Tools/martlet",
             swiftSettings: shell),
@@ -359,6 +360,7 @@ let package = Package(
                 "BrokerCore", "BrokerMetrics", "ClientCore", "KafkaConnection", "KafkaSecurity",
             ],
             data: ["Cluster/Golden"]),
+        tests("ProcessSignals", ["ProcessSignals"]),
         tests("MartletServer", server + ["MartletServer"]),
         tests(
             "KafkaConnection", ["KafkaConnection", "KafkaProtocol", "KafkaSecurity", "KafkaWire"]),

@@ -70,6 +70,7 @@ struct TargetRule {
                 "HeapModule", "DequeModule", "BrokerMetrics", "KafkaConnection", "KafkaSecurity",
             ])),
         "HTTPListening": shell(listening),
+        "ProcessSignals": shell([]),
         "MartletServer": shell(server.union(["HTTPListening", "CThreadCalls"])),
         "ClusterSimulator": core(
             cluster.union(["BrokerCore", "ClientCore", "HeapModule", "StreamsCore"])),
@@ -93,6 +94,7 @@ struct TargetRule {
             "StreamsCore", "ClientCore", "KafkaSecurity", "KafkaText", "KafkaWire", "MartletClient",
             "HTTPListening", "RegistryRequests", "SchemaLanguages", "AsyncHTTPClient",
             "CoreMetrics", "NIOCore", "NIOHTTP1", "NIOPosix", "Logging", "Hummingbird",
+            "ProcessSignals",
         ]),
         "DiskStates": shell(["CLMDB", "StreamsCore"]),
         "ConnectCore": core([
@@ -103,7 +105,7 @@ struct TargetRule {
         "MartletConnect": shell(
             connect.union([
                 "ConnectWorker", "MartletClient", "HTTPListening", "KafkaTLS", "AsyncHTTPClient",
-                "RegistryRequests", "NIOSSL", "NIOCore", "NIOHTTP1",
+                "RegistryRequests", "ProcessSignals", "NIOSSL", "NIOCore", "NIOHTTP1",
                 "NIOPosix", "CoreMetrics", "Logging", "Hummingbird",
             ])),
         "PostgresWire": core(["KafkaSecurity", "Crypto"]),
@@ -151,7 +153,7 @@ struct TargetRule {
                 "MartletServer", "ClientCore", "MartletClient", "HistoryChecker",
                 "KafkaSecurity", "MartletConnect", "MartletGateway", "RESTCore", "Crypto",
                 "PostgresConnector", "JMSConnector", "MQTTConnector", "ElasticsearchConnector",
-                "S3Connector", "HTTPConnector", "Rebalancing",
+                "S3Connector", "HTTPConnector", "Rebalancing", "ProcessSignals",
             ])),
     ]
 }

@@ -3,6 +3,7 @@ public import CoreMetrics
 import Foundation
 public import Logging
 import MartletClient
+import ProcessSignals
 public import StreamsCore
 
 /// Runs a topology on a cluster of Kafka 4.2 or later, together with all other instances that have
@@ -74,15 +75,8 @@ public final class StreamsApplication: Sendable {
 
     /// The same for a program that does nothing else: Ctrl-C and SIGTERM stop it in order.
     public func runAsProgram() async throws {
-        let sources = [SIGINT, SIGTERM].map { signal in
-            // The source sees it nonetheless, and nothing ends the process.
-            Foundation.signal(signal, SIG_IGN)
-            let source = DispatchSource.makeSignalSource(signal: signal)
-            source.setEventHandler { self.stop() }
-            source.resume()
-            return source
-        }
-        defer { for source in sources { source.cancel() } }
+        let watch = TerminationWatch { self.stop() }
+        defer { watch.cancel() }
         try await run()
     }
 

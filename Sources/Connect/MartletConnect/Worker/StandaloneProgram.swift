@@ -82,8 +82,10 @@ public struct StandaloneProgram: Sendable {
             await worker.stop()
             throw error
         }
-        worker.setReady()
-        await WorkerStart.untilStopped(ends) { ready(worker.addresses) }
+        await WorkerStart.untilStopped(ends) {
+            worker.setReady()
+            ready(worker.addresses)
+        }
         await worker.stop()
     }
 }

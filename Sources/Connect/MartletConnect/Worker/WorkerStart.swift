@@ -1,10 +1,10 @@
 import ConnectWorker
-import Dispatch
 import Foundation
 import HTTPListening
 import Logging
 import MartletClient
 import NIOSSL
+import ProcessSignals
 
 /// What workers begin with, whether they share connectors or not.
 enum WorkerStart {
@@ -71,18 +71,10 @@ enum WorkerStart {
         _ ready: () -> Void
     ) async {
         // Until here a signal has its usual effect: there is little to put in order.
-        let signals = [SIGTERM, SIGINT].map { number in
-            signal(number, SIG_IGN)
-            return DispatchSource.makeSignalSource(signal: number, queue: .global())
-        }
-        for source in signals {
-            source.setEventHandler { ends.continuation.yield() }
-            source.resume()
-        }
+        let watch = TerminationWatch { ends.continuation.yield() }
+        defer { watch.cancel() }
         ready()
         for await _ in ends.stream { break }
-        for number in [SIGTERM, SIGINT] { signal(number, SIG_DFL) }
-        for source in signals { source.cancel() }
     }
 }
 

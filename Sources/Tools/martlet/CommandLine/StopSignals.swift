@@ -1,25 +1,15 @@
 import Dispatch
-import Foundation
+import ProcessSignals
 import Synchronization
 
 /// Waits for a signal that asks the process to stop, or for the node's own end.
-final class StopSignals: @unchecked Sendable {
-    // Sendable: `sources` is set once and used by the thread that waits.
+final class StopSignals: Sendable {
     private let received = DispatchSemaphore(value: 0)
     private let failure = Mutex<String?>(nil)
     private let serves = Mutex(false)
-    private let sources: [any DispatchSourceSignal]
+    private let watch: TerminationWatch
 
-    init() {
-        sources = [SIGTERM, SIGINT].map { number in
-            signal(number, SIG_IGN)
-            return DispatchSource.makeSignalSource(signal: number, queue: .global())
-        }
-        for source in sources {
-            source.setEventHandler { [received] in received.signal() }
-            source.resume()
-        }
-    }
+    init() { watch = TerminationWatch { [received] in received.signal() } }
 
     /// The node cannot go on.
     func nodeFailed(_ reason: String) {
@@ -45,9 +35,7 @@ final class StopSignals: @unchecked Sendable {
             ready()
             received.wait()
         }
-        for source in sources { source.cancel() }
-        signal(SIGTERM, SIG_DFL)
-        signal(SIGINT, SIG_DFL)
+        watch.cancel()
         return failure.withLock { $0 }
     }
 }

@@ -1,0 +1,45 @@
+import Foundation
+import ProcessSignals
+import Testing
+
+/// Each in a process of its own: signals belong to all of it.
+@Suite struct TerminationWatchTests {
+    @Test func aSignalThatComesAtOnceIsHeard() async {
+        await #expect(processExitsWith: .success) {
+            for round in 0..<1000 {
+                let (watch, heard) = watching()
+                kill(getpid(), round.isMultiple(of: 2) ? SIGTERM : SIGINT)
+                try #require(comes(heard), "round \(round)")
+                watch.cancel()
+            }
+        }
+    }
+
+    @Test func eachWatchHearsUntilItIsCancelled() async {
+        await #expect(processExitsWith: .success) {
+            let (first, second) = (watching(), watching())
+            kill(getpid(), SIGTERM)
+            try #require(comes(first.heard) && comes(second.heard))
+            first.watch.cancel()
+            kill(getpid(), SIGTERM)
+            try #require(comes(second.heard))
+            second.watch.cancel()
+        }
+    }
+
+    @Test func afterTheLastWatchASignalEndsTheProcess() async {
+        await #expect(processExitsWith: .signal(SIGTERM)) {
+            watching().watch.cancel()
+            kill(getpid(), SIGTERM)
+        }
+    }
+}
+
+private func watching() -> (watch: TerminationWatch, heard: DispatchSemaphore) {
+    let heard = DispatchSemaphore(value: 0)
+    return (TerminationWatch { heard.signal() }, heard)
+}
+
+private func comes(_ heard: DispatchSemaphore) -> Bool {
+    heard.wait(timeout: .now() + 30) == .success
+}
