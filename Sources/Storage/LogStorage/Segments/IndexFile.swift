@@ -17,8 +17,7 @@ final class IndexFile {
     private static let tailLimit = 4096
     /// Entries from where the last search ended. Who reads on through the log asks for these next.
     private var page: [UInt8] = []
-    private var pageStart = 0
-    private var paged: Range<Int> { pageStart..<pageStart + page.count / entrySize }
+    private var paged = 0..<0
     private var pageEntries: Int { 4096 / entrySize }
     var access: ReadAccess
 
@@ -80,14 +79,14 @@ final class IndexFile {
         }
         tail.removeAll()
         written = count
-        page = []
+        (page, paged) = ([], 0..<0)
         try file().truncate(to: count * entrySize)
     }
 
     /// Lets go of the descriptor and of what was read; what waits stays in memory.
     func closeFile() {
         opened = nil
-        page = []
+        (page, paged) = ([], 0..<0)
     }
 
     func moved(to path: String) {
@@ -107,7 +106,7 @@ final class IndexFile {
                     fromByteOffset: start, as: T.self))
         }
         if index >= written { return value(in: tail, from: written) }
-        if paged.contains(index) { return value(in: page, from: pageStart) }
+        if paged.contains(index) { return value(in: page, from: paged.lowerBound) }
         return value(in: try read(index..<index + 1), from: index)
     }
 
@@ -115,7 +114,7 @@ final class IndexFile {
     func keepInMemory(_ entries: ClosedRange<Int>) throws(FileError) {
         guard entries.upperBound < written, !paged.contains(entries.upperBound) else { return }
         let wanted = entries.lowerBound..<min(entries.lowerBound + pageEntries, written)
-        (page, pageStart) = (try read(wanted), wanted.lowerBound)
+        (page, paged) = (try read(wanted), wanted)
     }
 
     private func read(_ entries: Range<Int>) throws(FileError) -> [UInt8] {

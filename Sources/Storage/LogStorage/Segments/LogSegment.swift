@@ -34,7 +34,7 @@ final class LogSegment {
     /// Apart from the others, since readers of committed records ask later segments for it alone.
     private var aborted: TransactionIndex?
     /// That of its log, once it is part of one.
-    var access = ReadAccess() { didSet { for file in indexFiles { file.access = access } } }
+    var access = ReadAccess() { didSet { forEachIndexFile { $0.access = access } } }
     private var maxTimestampSoFar: TimestampEntry?
     private var rollingTimestamp: Int64?
 
@@ -124,10 +124,14 @@ final class LogSegment {
         closeIndexFiles()
     }
 
-    private func closeIndexFiles() { for file in indexFiles { file.closeFile() } }
+    private func closeIndexFiles() { forEachIndexFile { $0.closeFile() } }
 
-    private var indexFiles: [IndexFile] {
-        [indexes?.offset.file, indexes?.time.file, aborted?.file].compactMap { $0 }
+    private func forEachIndexFile(_ body: (IndexFile) -> Void) {
+        if let indexes {
+            body(indexes.offset.file)
+            body(indexes.time.file)
+        }
+        if let aborted { body(aborted.file) }
     }
 
     // MARK: Lookups that do not wait for the disk
