@@ -28,6 +28,7 @@ TESTS := .build/tests
 # One set of flags for all debug builds of `test` and `verify`, so that nothing is built twice.
 STRICT := --scratch-path $(TESTS) -Xswiftc -warnings-as-errors \
     --explicit-target-dependency-import-check error $(LINES_ONLY) $(THRIFTY) $(call precompiled,0)
+DEBUG_BUILD := CC=$(CURDIR)/scripts/debug-clang CLANG=$(CLANG) $(BUILD) $(STRICT)
 # With Swift's libraries inside: the binary runs where there is no Swift, starts in half the time and needs less memory.
 # Debug builds and fuzzing look for overlapping accesses, releases do not (ADR 17).
 RELEASE = -c release --static-swift-stdlib -Xswiftc -enforce-exclusivity=unchecked $(LINES_ONLY) $(LAYOUT) \
@@ -86,7 +87,7 @@ seeds-meanwhile: programs
 
 build-tests: all-libraries
 	@test -d $(TESTS) || echo "Building the tests: about a quarter of an hour on two cores, the first time."
-	$(BUILD) --build-tests $(STRICT)
+	$(DEBUG_BUILD) --build-tests
 
 test-swift: build-tests
 ifdef FILTER
@@ -119,8 +120,9 @@ lint:
 
 ## generate: write the Swift of every message in Schemas/, and the tables of docs/
 generate: all-libraries
-	swift run $(STRICT) protocolgen
-	$(BUILD) --build-tests $(STRICT)
+	$(DEBUG_BUILD) --product protocolgen
+	$(TESTS)/debug/protocolgen
+	$(DEBUG_BUILD) --build-tests
 	REWRITE=1 swift test --skip-build $(STRICT) --filter ManualTests
 
 # The tables of docs/ are among what `test-swift` checks (ManualTests).
@@ -217,7 +219,7 @@ chaos: build clients
 
 ## docs: the references and articles of the client and of streams, by DocC, at .build/docs*
 docs: libraries
-	$(BUILD) --target MartletStreams $(STRICT)
+	$(DEBUG_BUILD) --target MartletStreams
 	scripts/docs
 
 ## install: the binary and its kafka-* links under PREFIX
