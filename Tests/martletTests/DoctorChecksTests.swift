@@ -197,6 +197,19 @@ import Testing
         },
     ]
 
+    @Test(arguments: [true, false])
+    func whoStandsInIsSkewedOnceAnElectionHelps(_ isBack: Bool) {
+        var picture = Self.healthy
+        for number in 6..<Int32(36) {
+            let first = number % 3 + 1
+            picture.now.partitions[TopicPartition(topic: "orders", partition: number)] = .init(
+                leader: first == 3 ? 1 : first,
+                replicas: [first] + [1, 2, 3].filter { $0 != first },
+                inSync: isBack ? [1, 2, 3] : [1, 2], start: 0, end: 5000)
+        }
+        #expect(picture.leaderSkew().map(\.subject) == (isBack ? ["broker 1"] : []))
+    }
+
     @Test(arguments: limits) func whatIsAtTheLimitIsHealthy(_ plant: Plant) {
         var picture = Self.healthy
         plant.change(&picture)

@@ -33,7 +33,7 @@ extension ClusterPicture {
             return counts
         }
         let slack: (Int32) -> Int64 = { _ in Self.fewLeaders }
-        guard let found = overloaded(counts(\.leader), slack: slack) else { return [] }
+        guard let found = overloaded(counts(\.rightfulLeader), slack: slack) else { return [] }
         let isPlanned = overloaded(counts(\.replicas.first), slack: slack) != nil
         return [
             Finding(
@@ -97,5 +97,13 @@ extension ClusterPicture {
                         + "\(most.id.partition) --offset \(max(0, most.records - 20)) "
                         + "--max-messages 20 --formatter-property print.key=true \(connection)")
             }
+    }
+}
+
+extension ClusterPicture.Partition {
+    /// The leader, unless it stands in for a preferred replica that no election could choose now.
+    fileprivate var rightfulLeader: Int32? {
+        guard let preferred = replicas.first, !inSync.contains(preferred) else { return leader }
+        return preferred
     }
 }
