@@ -89,20 +89,24 @@ def cold_reader(
     server, slowest = start(folder / "cold", load)
     count = int(gigabytes * 1e9 / SIZE)
     load("produce", server.bootstrap, "old", 4, count, SIZE, 1)
-    rates = []
+    rates, costs = [], []
 
     def turn(slowest: Callable[[], float]) -> tuple[float, float]:
         evict(server.folder / "data")
         alone = statistics.median(slowest() for _ in range(3))
+        before = server.cpu_seconds()
         reader = subprocess.Popen([program, "consume", server.bootstrap, "old", "4", str(count)], stdout=subprocess.PIPE)
         beside = meanwhile(slowest, lambda: reader.poll() is not None)
         rates.append(gigabytes * 1000 / float(reader.communicate()[0]))
+        costs.append((server.cpu_seconds() - before) / gigabytes)
         return beside, alone
 
     with least_server(least, folder / "bystander") as (port, _):
         node, floor = zip(*((turn(slowest), turn(slowest_at(port, load))) for _ in range(rounds)), strict=True)
     server.stop()
     yield f"a reader of {gigabytes:g} GB from disk", "MB/s", "", rates
+    # The turns in which the reader is the node's only client.
+    yield "server CPU for it", "s/GB", "", costs[1::2]
     yield from compared(*zip(*node, strict=True))
     yield from compared(*zip(*floor, strict=True), "to the least server in C meanwhile", goal="")
 

@@ -34,7 +34,12 @@ import Testing
         }
         #expect(end == 10, "the end of the file is not a miss")
 
+        posix_fadvise(descriptor, 0, 0, POSIX_FADV_DONTNEED)
+        try file.prefetch(at: 300_000, count: 2 * bytes.count)
+        #expect(try file.isCached(at: 300_000, count: bytes.count - 300_000))
+
         file.close()
+        #expect(throws: FileError.self) { try file.prefetch(at: 0, count: 10) }
         #expect(throws: FileError.self) { try file.isCached(at: 0, count: 10) }
     }
 }

@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <sys/sendfile.h>
 #include <sys/syscall.h>
 #include <sys/uio.h>
 #include <unistd.h>
@@ -31,8 +32,13 @@ void mf_start_writing(int file) {
     (void)sync_file_range(file, 0, 0, SYNC_FILE_RANGE_WRITE);
 }
 
-void mf_read_ahead(int file, int64_t position, size_t count) {
-    (void)posix_fadvise(file, position, (off_t)count, POSIX_FADV_WILLNEED);
+size_t mf_bring_in(int file, int64_t position, size_t count) {
+    int nowhere = open("/dev/null", O_WRONLY | O_CLOEXEC);
+    if (nowhere < 0) return 0;
+    (void)posix_fadvise(file, 0, 0, POSIX_FADV_SEQUENTIAL);
+    ssize_t passed = sendfile(nowhere, file, &(off_t){position}, count);
+    close(nowhere);
+    return passed < 0 ? 0 : (size_t)passed;
 }
 
 long mf_read_cached(int file, int64_t position, void *bytes, size_t count) {

@@ -68,12 +68,12 @@ final class PosixFile: StorageFile {
     }
 
     func prefetch(at position: Int, count: Int) throws(FileError) {
-        // As much again is read without waiting for it: readers go on where they stopped.
-        mf_read_ahead(number.load(ordering: .relaxed), Int64(position), 2 * count)
+        var done = mf_bring_in(number.load(ordering: .relaxed), Int64(position), count)
+        guard done < count else { return }
+        // A read of the rest shows whether the file has ended or failed.
         let scratch = UnsafeMutableRawBufferPointer.allocate(
-            byteCount: min(max(count, 1), Self.scratchBytes), alignment: 64)
+            byteCount: min(count - done, Self.scratchBytes), alignment: 64)
         defer { scratch.deallocate() }
-        var done = 0
         while done < count {
             let part = UnsafeMutableRawBufferPointer(
                 rebasing: scratch[..<min(scratch.count, count - done)])

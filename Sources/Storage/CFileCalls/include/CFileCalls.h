@@ -15,8 +15,12 @@ void mf_start_writing(int file);
 // less than asked for where the cache or the file ends (0 as well, on Linux 5.9 and 5.10).
 long mf_read_cached(int file, int64_t position, void *bytes, size_t count);
 
-// Begins to read bytes into the cache, without waiting for them.
-void mf_read_ahead(int file, int64_t position, size_t count);
+// Brings bytes into the cache without copying them, and waits for that; how many. Fewer at the end
+// of the file, and where something fails.
+//
+// The system sees a reader that goes on where it stopped, and reads ahead in large folios. With
+// `POSIX_FADV_WILLNEED` it would take single pages, which cost twice the CPU to read and to send.
+size_t mf_bring_in(int file, int64_t position, size_t count);
 
 // Whether reading `count` bytes from `position` on would not wait for the disk: 1 or 0. Where the
 // system cannot tell, or the file cannot be read, -1.
