@@ -26,6 +26,7 @@ from confluent_kafka.admin import (  # noqa: E402
 import clusters  # noqa: E402
 import connect_load  # noqa: E402
 import consumer_group  # noqa: E402
+import crowd  # noqa: E402
 import floors  # noqa: E402
 import gateway as http_gateway  # noqa: E402
 import group_load  # noqa: E402
@@ -259,6 +260,12 @@ def requests(folder):
     """What kinds of requests cost, beside the least server and a peer."""
     for line in floors.compare(folder, LEAST, load, ROUNDS):
         row(*line)
+
+
+def many_producers(folder):
+    for durability in ("replicated", "flushed"):
+        for line in crowd.measure(folder, durability, ROUNDS):
+            row(*line)
 
 
 def idle(folder):
@@ -536,10 +543,10 @@ def swift_client(folder):
         row(f"round trip with linger 0, {name}, p50", "us", "", [p50 for p50, _ in found])
 
 
-PARTS = (cold_start, idle, round_trips, requests, live_records, cold_reader, many_segments, compaction, gateway, tls,
-         access_rules, idle_connections, strangers, transactions, offset_commits, heartbeats, many_partitions, scrapes,
-         consumer_groups, swift_client, streams, streams_on_disk, streams_on_a_node, restore, connectors, image_scale,
-         replication, quiet_partitions, many_replicas, throughput)
+PARTS = (cold_start, idle, round_trips, requests, many_producers, live_records, cold_reader, many_segments, compaction,
+         gateway, tls, access_rules, idle_connections, strangers, transactions, offset_commits, heartbeats,
+         many_partitions, scrapes, consumer_groups, swift_client, streams, streams_on_disk, streams_on_a_node, restore,
+         connectors, image_scale, replication, quiet_partitions, many_replicas, throughput)
 
 
 def chosen():
