@@ -35,7 +35,6 @@ void mf_start_writing(int file) {
 size_t mf_bring_in(int file, int64_t position, size_t count) {
     int nowhere = open("/dev/null", O_WRONLY | O_CLOEXEC);
     if (nowhere < 0) return 0;
-    (void)posix_fadvise(file, 0, 0, POSIX_FADV_SEQUENTIAL);
     ssize_t passed = sendfile(nowhere, file, &(off_t){position}, count);
     close(nowhere);
     return passed < 0 ? 0 : (size_t)passed;

@@ -18,8 +18,8 @@ long mf_read_cached(int file, int64_t position, void *bytes, size_t count);
 // Brings bytes into the cache without copying them, and waits for that; how many. Fewer at the end
 // of the file, and where something fails.
 //
-// The system sees a reader that goes on where it stopped, and reads ahead in large folios. With
-// `POSIX_FADV_WILLNEED` it would take single pages, which cost twice the CPU to read and to send.
+// How far the system reads ahead is left to the device's `read_ahead_kb`. Advice to read further
+// would be at the cost of syncs, which wait behind those reads.
 size_t mf_bring_in(int file, int64_t position, size_t count);
 
 // Whether reading `count` bytes from `position` on would not wait for the disk: 1 or 0. Where the
