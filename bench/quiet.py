@@ -73,8 +73,9 @@ def meanwhile(slowest: Callable[[], float], has_ended: Callable[[], bool]) -> fl
     return statistics.median(seconds[:-1] or seconds)
 
 
-def compared(beside: list[float], alone: list[float], when: str = "meanwhile", goal: str = "<= 2") -> Iterator[tuple]:
-    yield f"produce round trip {when}, p99", "us", "", beside
+def compared(
+        beside: list[float], alone: list[float], what: str = "produce round trip", goal: str = "<= 2") -> Iterator[tuple]:
+    yield f"{what} meanwhile, p99", "us", "", beside
     yield "the same, alone", "us", "", alone
     yield "ratio of the two", "", goal, [slow / fast for slow, fast in zip(beside, alone, strict=True)]
 
@@ -82,9 +83,9 @@ def compared(beside: list[float], alone: list[float], when: str = "meanwhile", g
 def cold_reader(
         folder: pathlib.Path, program: pathlib.Path, least: pathlib.Path, load: Callable, gigabytes: float,
         rounds: int) -> Iterator[tuple]:
-    """The p99 of a client of new records, alone and while another reads from the disk.
+    """The p99 of clients of new records, alone and while another reads from the disk.
 
-    Its floor is that of the least server in C meanwhile, which has no part in the reading.
+    Their floors are the least server in C and a bare `fdatasync` meanwhile, which share only the machine with the node.
     """
     server, slowest = start(folder / "cold", load)
     count = int(gigabytes * 1e9 / SIZE)
@@ -101,14 +102,23 @@ def cold_reader(
         costs.append((server.cpu_seconds() - before) / gigabytes)
         return beside, alone
 
+    def by_turns(what: str, node: Callable[[], float], floor_is: str, floor: Callable[[], float]) -> Iterator[tuple]:
+        ours, theirs = zip(*((turn(node), turn(floor)) for _ in range(rounds)), strict=True)
+        yield from compared(*zip(*ours, strict=True), what)
+        yield from compared(*zip(*theirs, strict=True), floor_is, goal="")
+
     with least_server(least, folder / "bystander") as (port, _):
-        node, floor = zip(*((turn(slowest), turn(slowest_at(port, load))) for _ in range(rounds)), strict=True)
+        yield from by_turns("produce round trip", slowest, "round trip to the least server in C", slowest_at(port, load))
     server.stop()
-    yield f"a reader of {gigabytes:g} GB from disk", "MB/s", "", rates
-    # The turns in which the reader is the node's only client.
+    server = Server(server.folder, martlet_durability="flushed")
+    server.start()
+    yield from by_turns(
+        "a synced record to its consumer", lambda: load("relay", server.bootstrap, "new", 1, RATE, RATE)[1],
+        "fdatasync", lambda: load("fdatasync", folder / "synced", RATE, RATE, 100)[1])
+    server.stop()
+    yield f"the reader of {gigabytes:g} GB from disk", "MB/s", "", rates
+    # In the turns of the floors the reader is the node's only client.
     yield "server CPU for it", "s/GB", "", costs[1::2]
-    yield from compared(*zip(*node, strict=True))
-    yield from compared(*zip(*floor, strict=True), "to the least server in C meanwhile", goal="")
 
 
 def append_to_old(connection: socket.socket, timestamp: int) -> float:
