@@ -11,7 +11,7 @@ from martlet_server import Server
 from topics import count_records, create
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent
-PRODUCERS, PARTITIONS, RECORDS = 500, 100, 300_000
+PRODUCERS, PARTITIONS, RECORDS = 500, 100, 150_000
 WINDOWS = (1, 5, 10, 100)
 
 
