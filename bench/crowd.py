@@ -7,10 +7,9 @@ import pathlib
 import subprocess
 from collections.abc import Iterator
 
-from martlet_server import Server
+from martlet_server import ROOT, Server
 from topics import count_records, create
 
-ROOT = pathlib.Path(__file__).resolve().parent.parent
 PRODUCERS, PARTITIONS, RECORDS = 500, 100, 150_000
 WINDOWS = (1, 5, 10, 100)
 
