@@ -228,7 +228,7 @@ let package = Package(
         target("Storage", "LogStorage", wire, core),
         .target(name: "CFileCalls", path: "Sources/Storage/CFileCalls"),
         target("Storage", "PosixFiles", ["LogStorage", "CFileCalls"], shell),
-        target("Security", "KafkaSecurity", hashing, core),
+        target("Security", "KafkaSecurity", hashing + ["KafkaText"], core),
         target(
             "Security", "KafkaTLS",
             [
@@ -415,3 +415,10 @@ let package = Package(
         tests("Layering", []),
     ]
 )
+
+// `make test-swift TARGET=LogStorage,Replication` declares only the test targets of those modules,
+// because SwiftPM builds and links all declared ones together.
+if let selection = Context.environment["MARTLET_TEST_TARGETS"], !selection.isEmpty {
+    let selected = selection.split(separator: ",").map { "\($0)Tests" }
+    package.targets.removeAll { $0.isTest && !selected.contains($0.name) }
+}

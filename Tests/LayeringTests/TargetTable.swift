@@ -55,7 +55,7 @@ struct TargetRule {
         "KafkaText": core([]),
         "LogStorage": core(wire),
         "PosixFiles": shell(["LogStorage", "CFileCalls"]),
-        "KafkaSecurity": core(["Crypto", "CryptoExtras"]),
+        "KafkaSecurity": core(["Crypto", "CryptoExtras", "KafkaText"]),
         "KafkaTLS": shell([
             "KafkaText", "NIOCore", "NIOSSL", "Crypto", "CryptoExtras", "SwiftASN1",
         ]),
