@@ -8,6 +8,11 @@ public struct RecordHeader: Hashable, Sendable {
         self.key = key
         self.value = value
     }
+
+    /// Compares the keys by their UTF-8 bytes, not by canonical equivalence.
+    public static func == (a: RecordHeader, b: RecordHeader) -> Bool {
+        a.key.utf8.elementsEqual(b.key.utf8) && a.value == b.value
+    }
 }
 
 /// One record, decoded.

@@ -20,6 +20,12 @@ public struct UTF8Dictionary<Value>: Collection, ExpressibleByDictionaryLiteral 
         self.init(dictionary.lazy.map { ($0.key, $0.value) })
     }
 
+    /// Groups `elements` by the key that `key` returns. Each group keeps their order.
+    @inlinable public init<Item>(grouping elements: some Sequence<Item>, by key: (Item) -> String)
+    where Value == [Item] {
+        storage = Dictionary(grouping: elements) { UTF8Key(key($0)) }
+    }
+
     @inlinable public init(dictionaryLiteral elements: (String, Value)...) { self.init(elements) }
 
     @inlinable public var startIndex: Index { storage.startIndex }
@@ -55,6 +61,9 @@ public struct UTF8Dictionary<Value>: Collection, ExpressibleByDictionaryLiteral 
     @inlinable public func sortedByKey() -> [Element] {
         storage.sorted { $0.key < $1.key }.map { ($0.key.string, $0.value) }
     }
+
+    /// Returns the values in the order of their keys' UTF-8 bytes.
+    @inlinable public func valuesSortedByKey() -> [Value] { sortedByKey().map(\.value) }
 
     /// Stores `value` for `key`, and returns the value that it replaced.
     @discardableResult

@@ -15,12 +15,13 @@ public struct UTF8Key: Hashable, Comparable, Sendable, CustomStringConvertible,
 
     public var description: String { string }
 
-    public static func == (left: UTF8Key, right: UTF8Key) -> Bool {
+    @inlinable public static func == (left: UTF8Key, right: UTF8Key) -> Bool {
         left.string.hasSameBytes(as: right.string)
     }
 
     public static func < (left: UTF8Key, right: UTF8Key) -> Bool {
-        left.string.utf8.lexicographicallyPrecedes(right.string.utf8)
+        if left.string.isKnownASCII, right.string.isKnownASCII { return left.string < right.string }
+        return left.string.utf8.lexicographicallyPrecedes(right.string.utf8)
     }
 
     public func hash(into hasher: inout Hasher) {

@@ -43,6 +43,16 @@ public struct UTF8Set: Collection, Hashable, Sendable, ExpressibleByArrayLiteral
         for string in strings { insert(string) }
     }
 
+    /// Returns the members together with `strings`.
+    public func union(_ strings: some Sequence<String>) -> UTF8Set {
+        var result = self
+        result.formUnion(strings)
+        return result
+    }
+
+    /// Returns whether every member is also in `other`.
+    public func isSubset(of other: UTF8Set) -> Bool { storage.isSubset(of: other.storage) }
+
     /// Returns the members that are not among `strings`.
     public func subtracting(_ strings: some Sequence<String>) -> UTF8Set {
         var result = self

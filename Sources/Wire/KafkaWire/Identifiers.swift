@@ -49,7 +49,7 @@ extension LeaderEpoch: CustomStringConvertible { public var description: String 
 extension BrokerID: CustomStringConvertible { public var description: String { "\(rawValue)" } }
 extension ProducerID: CustomStringConvertible { public var description: String { "\(rawValue)" } }
 
-/// A topic's name and a partition's number.
+/// A topic's name and a partition's number. Names are compared by their UTF-8 bytes.
 public struct TopicPartition: Hashable, Comparable, Sendable, CustomStringConvertible {
     public var topic: String
     public var partition: Int32
@@ -57,8 +57,25 @@ public struct TopicPartition: Hashable, Comparable, Sendable, CustomStringConver
         self.topic = topic
         self.partition = partition
     }
+    public static func == (a: TopicPartition, b: TopicPartition) -> Bool {
+        a.partition == b.partition && a.hasSameTopic(as: b)
+    }
     public static func < (a: TopicPartition, b: TopicPartition) -> Bool {
-        (a.topic, a.partition) < (b.topic, b.partition)
+        if a.hasSameTopic(as: b) { return a.partition < b.partition }
+        if a.isKnownASCII, b.isKnownASCII { return a.topic < b.topic }
+        return a.topic.utf8.lexicographicallyPrecedes(b.topic.utf8)
+    }
+    public func hash(into hasher: inout Hasher) {
+        var topic = topic
+        // Safe: the pointer does not outlive the closure.
+        topic.withUTF8 { unsafe hasher.combine(bytes: UnsafeRawBufferPointer($0)) }
+        hasher.combine(partition)
+    }
+    private var isKnownASCII: Bool { topic.utf8Span.isKnownASCII }
+    /// `==` alone would match "Kafka" with the same word spelled with U+212A KELVIN SIGN.
+    private func hasSameTopic(as other: TopicPartition) -> Bool {
+        isKnownASCII && other.isKnownASCII
+            ? topic == other.topic : topic.utf8.elementsEqual(other.topic.utf8)
     }
     /// The name of the partition's directory, `topic-partition`.
     public var description: String { "\(topic)-\(partition)" }
