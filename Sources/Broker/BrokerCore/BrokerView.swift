@@ -2,6 +2,7 @@ import ClusterController
 import Coordinators
 import KafkaProtocol
 import KafkaSecurity
+import KafkaText
 import KafkaWire
 import LogStorage
 import Replication
@@ -43,13 +44,13 @@ public final class BrokerView: Sendable {
     let groupEnvironment: GroupEnvironment
     /// What transactions are bound by.
     let transactionSettings: TransactionSettings
-    private let idsByName: [String: KafkaUUID]
+    private let idsByName: UTF8Dictionary<KafkaUUID>
 
     init(
         controller: Controller, activeController: ControllerLocation = .here, imageOffset: Offset,
         settings: BrokerSettings,
         directories: any DirectoryAccess, logLevels: LogLevels, topics: [KafkaUUID: TopicCells],
-        idsByName: [String: KafkaUUID], lingeringBrokers: Set<Int32> = [],
+        idsByName: UTF8Dictionary<KafkaUUID>, lingeringBrokers: Set<Int32> = [],
         hasOfflineDirectories: Bool = false,
         fetchers: FetcherPlans = FetcherPlans(),
         quotas: ReplicationQuotas? = nil,

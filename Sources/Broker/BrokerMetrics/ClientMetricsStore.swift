@@ -53,17 +53,20 @@ public struct ClientMetricsStore: Sendable {
             var labels = LabelTable()
             var values: [Double] = []
         }
-        var columns: [String: Column] = [:]
+        // Keyed by UTF-8, because `String` would merge canonically equivalent names.
+        var columns: [[UInt8]: Column] = [:]
         for (client, entry) in entries.sorted(by: { $0.key < $1.key }) where entry.until > now {
             let own = [("client_instance_id", client)] + entry.metrics.labels
             for point in entry.metrics.points {
-                columns[point.name, default: Column()].labels.add(named: own + point.labels)
-                columns[point.name]?.values.append(point.value)
-                if !point.isCounter { columns[point.name]?.isCounter = false }
+                let name = Array(point.name.utf8)
+                columns[name, default: Column()].labels.add(named: own + point.labels)
+                columns[name]?.values.append(point.value)
+                if !point.isCounter { columns[name]?.isCounter = false }
             }
         }
-        return columns.sorted { $0.key < $1.key }.map { name, column in
-            MetricFamily(
+        return columns.sorted { $0.key.lexicographicallyPrecedes($1.key) }.map { bytes, column in
+            let name = String(decoding: bytes, as: UTF8.self)
+            return MetricFamily(
                 MetricName(measured: name, isCounter: column.isCounter),
                 column.isCounter ? .counter : .gauge, name, column.labels, column.values)
         }

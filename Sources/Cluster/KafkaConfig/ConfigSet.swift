@@ -4,7 +4,7 @@ import KafkaText
 /// the value that was read from it when it came in. Whoever uses a config takes the value.
 public struct ConfigSet: Sendable, Equatable, ConfigValues {
     private struct Entry: Sendable, Equatable {
-        let text: String
+        @ComparedByBytes private(set) var text: String
         /// Nil for a text that its key does not allow: an older version has stored it.
         let value: ConfigValue?
     }

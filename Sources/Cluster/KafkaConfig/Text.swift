@@ -5,15 +5,15 @@ extension String {
     package var commaSeparated: [String] {
         let trimmed = javaTrimmed
         if trimmed.isEmpty { return [] }
-        return trimmed.split(separator: ",", omittingEmptySubsequences: false)
+        return trimmed.splitScalars(separator: ",", omittingEmptySubsequences: false)
             .map { $0.javaTrimmed }
     }
 }
 
-extension Array where Element: Hashable {
+extension [String] {
     /// The elements without repetition, the first of equals staying.
-    var withoutDuplicates: [Element] {
-        var seen: Set<Element> = []
+    var withoutDuplicates: [String] {
+        var seen: UTF8Set = []
         return filter { seen.insert($0).inserted }
     }
 }

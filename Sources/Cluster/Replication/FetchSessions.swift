@@ -1,11 +1,12 @@
 import KafkaProtocol
+import KafkaText
 import KafkaWire
 
 /// What a fetcher wants of one partition, as its session remembers it (KIP-227).
 public struct FetchInterest: Equatable, Sendable {
     public var topicID: KafkaUUID
     /// The topic's name as the client sent it (versions before 13), empty otherwise.
-    public var topic: String
+    @ComparedByBytes public var topic: String
     public var partition: Int32
     public var fetchOffset: Offset
     /// Most bytes of this partition.
@@ -40,7 +41,7 @@ public struct FetchInterest: Equatable, Sendable {
     /// Identity within a session.
     public struct Key: Hashable, Sendable {
         public var topicID: KafkaUUID
-        public var topic: String
+        @ComparedByBytes public var topic: String
         public var partition: Int32
         public init(topicID: KafkaUUID, topic: String, partition: Int32) {
             self.topicID = topicID
@@ -49,7 +50,7 @@ public struct FetchInterest: Equatable, Sendable {
         }
 
         public func hash(into hasher: inout Hasher) {
-            if topic.isEmpty { hasher.combine(topicID) } else { hasher.combine(topic) }
+            if topic.isEmpty { hasher.combine(topicID) } else { hasher.combine(_topic) }
             hasher.combine(partition)
         }
     }
@@ -137,7 +138,7 @@ public final class FetchSession {
     /// Whether two partitions are of the same topic.
     public func isOneTopic(_ one: Place, _ other: Place) -> Bool {
         slots[one.slot].interest.topicID == slots[other.slot].interest.topicID
-            && slots[one.slot].interest.topic == slots[other.slot].interest.topic
+            && slots[one.slot].interest.topic.hasSameBytes(as: slots[other.slot].interest.topic)
     }
 
     /// Adds or updates the partitions that a request names; drops those that it forgets.

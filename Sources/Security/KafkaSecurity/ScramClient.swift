@@ -1,3 +1,5 @@
+import KafkaText
+
 /// SCRAM-SHA-256 and SCRAM-SHA-512 (RFC 5802, RFC 7677) without channel binding: neither side
 /// tells the password, both show that they know it.
 ///
@@ -76,7 +78,7 @@ struct ScramClient: Sendable {
         if attributes["m"] != nil {
             throw .unacceptableChallenge("it asks for an extension that is not known")
         }
-        guard let all = attributes["r"], all.hasPrefix(nonce), all.utf8.count > nonce.utf8.count
+        guard let all = attributes["r"], all.hasBytePrefix(nonce), all.utf8.count > nonce.utf8.count
         else { throw .unacceptableChallenge("its nonce does not begin with ours") }
         guard let salt = attributes["s"].flatMap({ Base64.decode($0) }), !salt.isEmpty else {
             throw .unacceptableChallenge("it has no salt")
@@ -103,17 +105,16 @@ struct ScramAttributes {
     private let parts: [Substring]
 
     init(_ text: String) {
-        parts = text.split(separator: ",", omittingEmptySubsequences: false)
+        parts = text.splitScalars(separator: ",", omittingEmptySubsequences: false)
     }
 
     subscript(_ name: String) -> Substring? {
-        parts.first { $0.hasPrefix(name + "=") }?.dropFirst(name.count + 1)
+        parts.lazy.compactMap { $0.droppingBytePrefix(name + "=") }.first
     }
 
     /// The value of the last attribute, if it has that name.
     func last(_ name: String) -> Substring? {
-        guard let last = parts.last, last.hasPrefix(name + "=") else { return nil }
-        return last.dropFirst(name.count + 1)
+        parts.last?.droppingBytePrefix(name + "=")
     }
 
     /// All but the last attribute.

@@ -1,3 +1,5 @@
+import KafkaText
+
 /// The server's side of SCRAM-SHA-256 and SCRAM-SHA-512 (RFC 5802, RFC 7677), without channel
 /// binding.
 ///
@@ -50,7 +52,8 @@ struct ScramServer: Sendable {
     private mutating func challenge(
         _ text: String, _ accounts: some SaslAccounts
     ) throws(SaslRefusal) -> [UInt8] {
-        let parts = text.split(separator: ",", maxSplits: 2, omittingEmptySubsequences: false)
+        let parts = text.splitScalars(
+            separator: ",", maxSplits: 2, omittingEmptySubsequences: false)
         guard parts.count == 3, ["n", "y"].contains(parts[0]) else {
             throw .malformed("it asks for channel binding, or is none of SCRAM's")
         }
@@ -58,7 +61,8 @@ struct ScramServer: Sendable {
         guard let name = attributes["n"].flatMap(Self.name), !name.isEmpty,
             let clientNonce = attributes["r"], !clientNonce.isEmpty
         else { throw .malformed("it has no user name, or no nonce") }
-        guard parts[1].isEmpty || parts[1].dropFirst(2) == attributes["n"] else {
+        let identity = parts[1].droppingBytePrefix("a=").flatMap(Self.name)
+        guard parts[1].isEmpty || identity.hasSameBytes(as: name) else {
             throw .otherIdentity(user: name)
         }
         // KIP-48: the name may be that of a delegation token.
@@ -84,7 +88,8 @@ struct ScramServer: Sendable {
             throw .malformed("it has no proof at its end")
         }
         // librdkafka up to 2.0 says its own part of the nonce twice.
-        guard attributes["r"]?.hasSuffix(challenge.nonce) == true,
+        guard
+            attributes["r"]?.utf8.reversed().starts(with: challenge.nonce.utf8.reversed()) == true,
             attributes["c"].map(String.init) == Base64.encode(Array(challenge.header.utf8))
         else { throw .malformed("it does not belong to the challenge") }
         let message = Array("\(challenge.messages),\(attributes.withoutLast)".utf8)
@@ -97,13 +102,13 @@ struct ScramServer: Sendable {
     /// A `saslname`, in which `=2C` is a comma and `=3D` an equals sign.
     private static func name(_ text: Substring) -> String? {
         var name = ""
-        var rest = text
-        while let character = rest.popFirst() {
-            guard character == "=" else {
-                name.append(character)
+        var rest = text.unicodeScalars
+        while let scalar = rest.popFirst() {
+            guard scalar == "=" else {
+                name.unicodeScalars.append(scalar)
                 continue
             }
-            switch rest.prefix(2) {
+            switch String(rest.prefix(2)) {
             case "2C": name.append(",")
             case "3D": name.append("=")
             default: return nil

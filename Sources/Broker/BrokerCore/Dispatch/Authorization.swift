@@ -2,6 +2,7 @@ import ClusterController
 import Coordinators
 import KafkaProtocol
 import KafkaSecurity
+import KafkaText
 import KafkaWire
 
 extension BrokerView {
@@ -52,7 +53,7 @@ extension BrokerLoop {
     ) -> Bool {
         guard let authorizer = view.authorizer else { return true }
         let client = context.envelope == nil ? connections[context.connection] : nil
-        let grant = Grant(operation: operation, resource: resource, name: name)
+        let grant = Grant(operation: operation, resource: resource, name: UTF8Key(name))
         if client?.grants.contains(grant, of: authorizer) == true { return true }
         let isAllowed = view.allows(operation, resource, name, context, isAsked: isAsked)
         if isAllowed { client?.grants.insert(grant) }
@@ -92,7 +93,7 @@ extension BrokerLoop {
             if let name, !allows(operation, .topic, name, context) { return .forbidden }
         }
         let isNamed = context.apiVersion < 13
-        if let lastTopic, isNamed ? lastTopic.name == name : lastTopic.id == id {
+        if let lastTopic, isNamed ? lastTopic.name.hasSameBytes(as: name) : lastTopic.id == id {
             return FoundTopic(partitions: lastTopic.partitions)
         }
         let cells = view.topic(id: id, name: name, version: context.apiVersion)
@@ -145,7 +146,7 @@ extension FoundTopic {
 struct Grant: Hashable {
     let operation: ACLOperation
     let resource: ACLResource
-    let name: String
+    let name: UTF8Key
 }
 
 /// What a connection's client was allowed by the rules in force.

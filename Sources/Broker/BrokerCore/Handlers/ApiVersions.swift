@@ -1,4 +1,5 @@
 import KafkaProtocol
+import KafkaText
 import KafkaWire
 
 extension API {
@@ -55,7 +56,8 @@ extension BrokerLoop {
     {
         guard context.apiVersion >= 5, let cluster = request.clusterID else { return nil }
         let isHere =
-            cluster == view.settings.clusterID && request.nodeID == view.settings.nodeID.rawValue
+            cluster.hasSameBytes(as: view.settings.clusterID)
+            && request.nodeID == view.settings.nodeID.rawValue
         return isHere ? nil : .rebootstrapRequired
     }
 

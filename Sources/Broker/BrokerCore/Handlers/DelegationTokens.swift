@@ -1,6 +1,7 @@
 import ClusterController
 import KafkaProtocol
 import KafkaSecurity
+import KafkaText
 import KafkaWire
 
 extension API {
@@ -43,7 +44,7 @@ extension BrokerLoop {
         }
         let own = context.requester.principal.description
         let response = view.controller.describeDelegationTokens(request) { token in
-            token.owner == own || token.renewers.contains(own) || token.requester == own
+            ([token.owner, token.requester] + token.renewers).containsBytes(of: own)
                 || allows(.describe, .delegationToken, token.tokenID, context, isAsked: false)
                 || allows(.describeTokens, .user, token.owner, context, isAsked: false)
         }

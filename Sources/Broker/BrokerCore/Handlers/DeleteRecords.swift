@@ -1,5 +1,6 @@
 import ClusterController
 import KafkaProtocol
+import KafkaText
 import KafkaWire
 import LogStorage
 import Replication
@@ -17,9 +18,8 @@ extension API {
 /// that the request gives has passed.
 extension BrokerLoop {
     func deleteRecords(_ request: DeleteRecordsRequest, _ context: RequestContext) {
-        let found = Dictionary(
-            request.topics.map { ($0.name, topic(named: $0.name, for: .delete, context)) }
-        ) { first, _ in first }
+        let found = UTF8Dictionary(
+            request.topics.map { ($0.name, topic(named: $0.name, for: .delete, context)) })
         let cells = request.topics.flatMap { topic in
             topic.partitions.compactMap { found[topic.name]?[$0.partitionIndex] }
         }
@@ -30,7 +30,8 @@ extension BrokerLoop {
     }
 
     private func raiseLogStarts(
-        _ request: DeleteRecordsRequest, _ found: [String: FoundTopic], _ context: RequestContext
+        _ request: DeleteRecordsRequest, _ found: UTF8Dictionary<FoundTopic>,
+        _ context: RequestContext
     ) {
         let view = self.view
         let ticket = newTicket()

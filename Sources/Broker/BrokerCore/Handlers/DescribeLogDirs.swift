@@ -1,4 +1,5 @@
 import KafkaProtocol
+import KafkaText
 import KafkaWire
 import Replication
 
@@ -17,11 +18,11 @@ extension BrokerLoop {
     func describeLogDirs(_ request: DescribeLogDirsRequest, _ context: RequestContext) {
         let view = self.view
         inBackground(context) {
-            var wanted: [String: Set<Int32>]?
+            var wanted: UTF8Dictionary<Set<Int32>>?
             if let topics = request.topics {
-                wanted = Dictionary(
-                    topics.map { ($0.topic, Set($0.partitions)) },
-                    uniquingKeysWith: { $0.union($1) })
+                wanted = UTF8Dictionary(grouping: topics, by: \.topic).mapValues {
+                    Set($0.flatMap(\.partitions))
+                }
             }
             let results = view.directories.statuses().map { status in
                 describe(status, view, wanted)
@@ -32,7 +33,7 @@ extension BrokerLoop {
 }
 
 private func describe(
-    _ status: DirectoryStatus, _ view: BrokerView, _ wanted: [String: Set<Int32>]?
+    _ status: DirectoryStatus, _ view: BrokerView, _ wanted: UTF8Dictionary<Set<Int32>>?
 ) -> DescribeLogDirsResponse.DescribeLogDirsResult {
     var result = DescribeLogDirsResponse.DescribeLogDirsResult()
     result.logDir = status.path
@@ -41,7 +42,7 @@ private func describe(
     result.usableBytes = status.usableBytes
     result.isCordoned = status.isCordoned && view.image.metadataVersion.supportsCordonedDirectories
     guard status.error == .none else { return result }
-    var found: [String: [DescribeLogDirsResponse.DescribeLogDirsPartition]] = [:]
+    var found: UTF8Dictionary<[DescribeLogDirsResponse.DescribeLogDirsPartition]> = [:]
     func isWanted(_ partition: TopicPartition) -> Bool {
         wanted == nil || wanted?[partition.topic]?.contains(partition.partition) == true
     }

@@ -3,6 +3,7 @@ import Coordinators
 import KafkaConfig
 import KafkaProtocol
 import KafkaSecurity
+import KafkaText
 import KafkaWire
 
 extension API {
@@ -31,7 +32,7 @@ extension BrokerLoop {
         let resource: ACLResource = topic == .groups ? .group : .transactionalID
         let refused = asked.filter { !allows(.describe, resource, $0, context) }
         let search = CoordinatorSearch(
-            topic: topic, keys: asked, refused: Set(refused), refusal: resource.refusal,
+            topic: topic, keys: asked, refused: UTF8Set(refused), refusal: resource.refusal,
             context: context)
         guard view.image.topics[topic.name] == nil, refused.count < asked.count else {
             return answer(search.response(view.cluster(for: context)), to: context)
@@ -70,7 +71,7 @@ private struct CoordinatorSearch: Sendable {
     let topic: InternalTopic
     let keys: [String]
     /// Those of which the client may not learn, and what it is told of them.
-    let refused: Set<String>
+    let refused: UTF8Set
     let refusal: KafkaError
     let context: RequestContext
 

@@ -2,6 +2,7 @@ import ClusterController
 import KafkaConfig
 import KafkaProtocol
 import KafkaSecurity
+import KafkaText
 import KafkaWire
 
 extension API {
@@ -56,10 +57,10 @@ extension BrokerLoop {
     }
 
     /// Those topics that the client may not create.
-    private func uncreatable(_ names: [String], _ context: RequestContext) -> Set<String> {
+    private func uncreatable(_ names: [String], _ context: RequestContext) -> UTF8Set {
         let mayCreateAll = allows(
             .create, .cluster, ACLResource.clusterName, context, isAsked: false)
-        return mayCreateAll ? [] : Set(names.filter { !allows(.create, .topic, $0, context) })
+        return mayCreateAll ? [] : UTF8Set(names.filter { !allows(.create, .topic, $0, context) })
     }
 
     /// Asks for topics with the broker's defaults, and for those of coordinators as these would.
@@ -82,7 +83,10 @@ extension BrokerLoop {
         where topic.errorCode != KafkaError.none.rawValue
             && topic.errorCode != KafkaError.topicAlreadyExists.rawValue
         {
-            guard let index = response.topics.firstIndex(where: { $0.name == topic.name })
+            guard
+                let index = response.topics.firstIndex(where: {
+                    $0.name.hasSameBytes(as: topic.name)
+                })
             else { continue }
             let isFinal = topic.errorCode == KafkaError.invalidTopicException.rawValue
             response.topics[index].errorCode =

@@ -1,5 +1,6 @@
 import ClusterController
 import KafkaProtocol
+import KafkaText
 import KafkaWire
 import LogStorage
 import Replication
@@ -68,12 +69,12 @@ extension BrokerLoop {
     ) -> BrokerID? {
         guard !rack.isEmpty, view.settings.replication.selectsByRack, fetch.error == .none,
             fetch.divergingEpoch == nil, replica.leaderEpoch != nil,
-            view.image.brokers[view.settings.nodeID.rawValue]?.rack != rack
+            view.image.brokers[view.settings.nodeID.rawValue]?.rack?.hasSameBytes(as: rack) != true
         else { return nil }
         var nearest: (broker: BrokerID, logEndOffset: Offset)?
         for follower in replica.readableFollowers(at: interest.fetchOffset) {
             guard let broker = view.image.brokers[follower.broker.rawValue], !broker.isFenced,
-                broker.rack == rack
+                broker.rack.hasSameBytes(as: rack)
             else { continue }
             if let nearest, nearest.logEndOffset >= follower.logEndOffset { continue }
             nearest = follower

@@ -1,5 +1,6 @@
 import ClusterController
 public import KafkaSecurity
+import KafkaText
 
 /// Who has to log in where, as a node's configuration has it.
 public struct LoginSettings: Sendable {
@@ -65,7 +66,7 @@ struct LoginAccounts: SaslAccounts {
         ofToken id: String, _ hash: ScramHash
     ) -> (credential: ScramCredential, owner: LoggedIn)? {
         guard let settings = controller.settings.delegationTokens,
-            let token = image.security.delegationTokens[id], !token.isOver(now),
+            let token = image.security.delegationTokens[UTF8Key(id)], !token.isOver(now),
             let owner = Principal(token.owner)
         else { return nil }
         var client = LoggedIn(owner)

@@ -1,15 +1,18 @@
 import BrokerMetrics
+import KafkaText
 
 /// What one event loop tells of itself, once a second.
 public struct LoopReport: Sendable {
     /// Who is connected: by listener, and by what the clients say they are.
     struct ClientKind: Hashable, Comparable {
         var listener: String
-        var software: String
-        var version: String
+        @ComparedByBytes var software: String
+        @ComparedByBytes var version: String
 
         static func < (a: Self, b: Self) -> Bool {
-            (a.listener, a.software, a.version) < (b.listener, b.software, b.version)
+            (a.listener, UTF8Key(a.software), UTF8Key(a.version)) < (
+                b.listener, UTF8Key(b.software), UTF8Key(b.version)
+            )
         }
     }
 

@@ -1,5 +1,6 @@
 import ClusterController
 import KafkaProtocol
+import KafkaText
 import KafkaWire
 import LogStorage
 import Replication
@@ -9,7 +10,7 @@ import Replication
 /// Used on the controller's thread alone; event loops see it through the view that it makes.
 final class PartitionTable {
     private(set) var topics: [KafkaUUID: TopicCells] = [:]
-    private(set) var idsByName: [String: KafkaUUID] = [:]
+    private(set) var idsByName: UTF8Dictionary<KafkaUUID> = [:]
     /// Which partitions this node follows.
     private(set) var fetchers: FetcherPlans
     let quotas: ReplicationQuotas

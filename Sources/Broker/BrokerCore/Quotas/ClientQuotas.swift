@@ -1,4 +1,5 @@
 import ClusterController
+import KafkaText
 import LogStorage
 
 /// What quotas of clients are for; the names are their keys.
@@ -28,8 +29,8 @@ final class ClientQuotas: @unchecked Sendable {
     // Sendable: `buckets` is reached only with `lock` held.
     private struct Share: Hashable {
         let kind: ClientQuotaKind
-        let user: String?
-        let clientID: String?
+        let user: UTF8Key?
+        let clientID: UTF8Key?
     }
 
     private let makeLock: @Sendable () -> any PartitionLock
@@ -62,8 +63,8 @@ final class ClientQuotas: @unchecked Sendable {
             return nil
         }
         let share = Share(
-            kind: kind, user: found.isByUser ? user : nil,
-            clientID: found.isByClientID ? clientID : nil)
+            kind: kind, user: found.isByUser ? UTF8Key(user) : nil,
+            clientID: found.isByClientID ? UTF8Key(clientID) : nil)
         let rate = Int64(max(1, min(found.value * kind.scale, 1e15)))
         return ClientLimit(
             rate: rate, bucket: bucket(of: share, now), burst: Int(rate.saturatingProduct(seconds)),

@@ -1,10 +1,11 @@
 import ClusterController
+import KafkaText
 import KafkaWire
 
 /// Who a quota may be for.
 struct QuotaClient: Hashable {
-    let user: String
-    let clientID: String
+    @ComparedByBytes var user: String
+    @ComparedByBytes var clientID: String
 }
 
 /// How clients are kept within their quotas: an answer tells how long to wait, and nothing more is

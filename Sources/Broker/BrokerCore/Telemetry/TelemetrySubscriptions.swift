@@ -1,12 +1,13 @@
 import ClusterController
 import Coordinators
 import KafkaRecords
+import KafkaText
 import KafkaWire
 
 /// What a client is asked to push, and how often (KIP-714).
 struct TelemetrySubscription: Equatable {
     /// Prefixes of names, sorted; `*` alone for all; none for nothing.
-    var metrics: [String] = []
+    @ComparedByBytes var metrics: [String] = []
     var intervalMs: Int32 = 300_000
 
     /// Tells this subscription of a client from any other of it.
@@ -52,7 +53,7 @@ struct TelemetrySubscriptions {
         let configs = view.image.configs
         entries = configs.resources.filter { $0.type == .clientMetrics }.map { resource in
             func list(_ key: String) -> [String] {
-                (configs[resource][key] ?? "").split(separator: ",")
+                (configs[resource][key] ?? "").splitScalars(separator: ",")
                     .map { String($0.filter { $0 != " " }) }
             }
             var subscription = TelemetrySubscription(metrics: list("metrics"))
@@ -62,7 +63,7 @@ struct TelemetrySubscriptions {
             return Entry(
                 subscription: subscription,
                 selectors: list("match").map { text in
-                    let parts = text.split(separator: "=", maxSplits: 1)
+                    let parts = text.splitScalars(separator: "=", maxSplits: 1)
                     guard parts.count == 2 else { return (text, nil) }
                     return (String(parts[0]), try? TopicPattern(String(parts[1])))
                 })
@@ -71,13 +72,13 @@ struct TelemetrySubscriptions {
 
     /// All that subscriptions want of a client, together.
     func subscription(for client: TelemetryClientTraits) -> TelemetrySubscription {
-        var wanted = Set<String>()
+        var wanted = UTF8Set()
         var result = TelemetrySubscription()
         for entry in entries where entry.selects(client) {
             wanted.formUnion(entry.subscription.metrics)
             result.intervalMs = min(result.intervalMs, entry.subscription.intervalMs)
         }
-        result.metrics = wanted.contains("*") ? ["*"] : wanted.sorted()
+        result.metrics = wanted.contains("*") ? ["*"] : wanted.sortedByBytes()
         return result
     }
 }

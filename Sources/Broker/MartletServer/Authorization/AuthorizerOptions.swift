@@ -2,6 +2,7 @@ import BrokerCore
 import Foundation
 import KafkaConfig
 import KafkaSecurity
+import KafkaText
 
 extension Authorizer.Settings {
     /// The class by which Apache Kafka's configurations ask for access rules.
@@ -21,7 +22,7 @@ extension Authorizer.Settings {
         self.init()
         let texts = config.staticConfigs.texts
         // `;` stands between them, for there may be commas in the names of certificates.
-        for entry in (texts["super.users"] ?? "").split(separator: ";") {
+        for entry in (texts["super.users"] ?? "").splitScalars(separator: ";") {
             let text = entry.trimmingCharacters(in: .whitespaces)
             guard !text.isEmpty else { continue }
             guard let user = Principal(text) else {

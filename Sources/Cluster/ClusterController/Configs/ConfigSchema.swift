@@ -1,5 +1,6 @@
 import KafkaConfig
 import KafkaProtocol
+import KafkaText
 
 /// What may be set for each type of resource, and the checks of a whole set of configs.
 enum ConfigSchema {
@@ -46,7 +47,7 @@ enum ConfigSchema {
 
     /// Whether a pattern names something of a client; the regular expression is not read here.
     private static func isMatchPattern(_ pattern: String) -> Bool {
-        let parts = pattern.split(separator: "=", omittingEmptySubsequences: false)
+        let parts = pattern.splitScalars(separator: "=", omittingEmptySubsequences: false)
         guard parts.count == 2, !parts[1].isEmpty else { return false }
         return matchParameters.contains(String(parts[0].filter { $0 != " " }))
     }

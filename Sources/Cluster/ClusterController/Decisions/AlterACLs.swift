@@ -1,5 +1,6 @@
 public import KafkaProtocol
 import KafkaSecurity
+import KafkaText
 import KafkaWire
 
 extension Controller {
@@ -62,7 +63,7 @@ extension Controller {
 
     private func checkHost(_ host: String) throws(DecisionFailure) {
         if host.isEmpty { throw .init(.invalidRequest, "The host is empty; * means all.") }
-        guard host.contains("/") else { return }
+        guard host.unicodeScalars.contains("/") else { return }
         guard image.metadataVersion.supportsHostRanges else {
             throw .init(
                 .unsupportedVersion,
@@ -132,17 +133,24 @@ extension MetadataImage {
         }
         let found = security.acls.unorderedValues.compactMap(\.acl).filter(filter.matches)
             .sorted {
-                ($0.principal, $0.host, $0.operation.rawValue, $0.permission.rawValue)
-                    < ($1.principal, $1.host, $1.operation.rawValue, $1.permission.rawValue)
+                (
+                    UTF8Key($0.principal), UTF8Key($0.host), $0.operation.rawValue,
+                    $0.permission.rawValue
+                )
+                    < (
+                        UTF8Key($1.principal), UTF8Key($1.host), $1.operation.rawValue,
+                        $1.permission.rawValue
+                    )
             }
         let byResource = Dictionary(grouping: found) {
-            RuledResource(type: $0.resource.rawValue, name: $0.name, pattern: $0.pattern.rawValue)
+            RuledResource(
+                type: $0.resource.rawValue, name: UTF8Key($0.name), pattern: $0.pattern.rawValue)
         }
         return DescribeAclsResponse(
             errorMessage: nil,
             resources: byResource.keys.sorted().map { resource in
                 .init(
-                    resourceType: resource.type, resourceName: resource.name,
+                    resourceType: resource.type, resourceName: resource.name.string,
                     patternType: resource.pattern,
                     acls: (byResource[resource] ?? []).map { .init($0) })
             })
@@ -151,7 +159,7 @@ extension MetadataImage {
 
 private struct RuledResource: Hashable, Comparable {
     let type: Int8
-    let name: String
+    let name: UTF8Key
     let pattern: Int8
 
     static func < (a: Self, b: Self) -> Bool {

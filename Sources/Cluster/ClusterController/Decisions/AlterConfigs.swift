@@ -1,6 +1,7 @@
 import KafkaConfig
 import KafkaProtocol
 public import KafkaSecurity
+import KafkaText
 
 /// One change of one config key.
 struct ConfigChange: Equatable {
@@ -142,7 +143,7 @@ extension Controller {
             let value = try Self.value(after: change, from: old, of: resource)
             next[change.key] = value
             // Brokers re-read files that a config names, even when the config is what it was.
-            if current[change.key] != value || resource.type == .broker {
+            if !current[change.key].hasSameBytes(as: value) || resource.type == .broker {
                 records.append(ConfigRecord(resource, change.key, value))
             }
         }
@@ -186,8 +187,8 @@ extension Controller {
             var items = (start ?? "").commaSeparated.filter { !$0.isEmpty }
             for item in (change.value ?? "").commaSeparated where !item.isEmpty {
                 if !isAppend {
-                    items.removeAll { $0 == item }
-                } else if !items.contains(item) {
+                    items.removeAll { $0.hasSameBytes(as: item) }
+                } else if !items.containsBytes(of: item) {
                     items.append(item)
                 }
             }

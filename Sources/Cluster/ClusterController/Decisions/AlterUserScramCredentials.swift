@@ -1,5 +1,6 @@
 import KafkaProtocol
 import KafkaSecurity
+import KafkaText
 
 extension Controller {
     /// Decides over SCRAM credentials (KIP-554): what is kept of a password is enough to check it,
@@ -28,13 +29,13 @@ extension Controller {
             }
             decision.response.results.append(result)
         }
-        for deletion in request.deletions where !duplicates.contains(deletion.name) {
+        for deletion in request.deletions where !duplicates.containsBytes(of: deletion.name) {
             decide(deletion.name) { () throws(DecisionFailure) in try removal(deletion) }
         }
-        for upsertion in request.upsertions where !duplicates.contains(upsertion.name) {
+        for upsertion in request.upsertions where !duplicates.containsBytes(of: upsertion.name) {
             decide(upsertion.name) { () throws(DecisionFailure) in try Self.credential(upsertion) }
         }
-        for user in duplicates.sorted() {
+        for user in duplicates.sortedByBytes() {
             decide(user) { () throws(DecisionFailure) in
                 throw .init(
                     .duplicateResource,

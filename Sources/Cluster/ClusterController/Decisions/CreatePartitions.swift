@@ -1,5 +1,6 @@
 import KafkaProtocol
 import KafkaSecurity
+import KafkaText
 import KafkaWire
 
 extension Controller {
@@ -19,7 +20,7 @@ extension Controller {
             decision.response.results.append(
                 Self.result(name, DecisionFailure(.invalidRequest, "Duplicate topic name.")))
         }
-        for topic in request.topics where !duplicates.contains(topic.name) {
+        for topic in request.topics where !duplicates.containsBytes(of: topic.name) {
             do throws(DecisionFailure) {
                 guard context.allows(.alter, .topic, topic.name, true) else {
                     throw DecisionFailure(.topicAuthorizationFailed)

@@ -1,5 +1,6 @@
 import KafkaProtocol
 import KafkaSecurity
+import KafkaText
 import KafkaWire
 
 extension Controller {
@@ -21,7 +22,7 @@ extension Controller {
         let tooMany = asksForTooManyPartitions(request)
         let duplicates = Self.duplicates(request.topics.map(\.name))
         let mayCreateAll = context.allows(.create, .cluster, ACLResource.clusterName, false)
-        for topic in request.topics where !duplicates.contains(topic.name) {
+        for topic in request.topics where !duplicates.containsBytes(of: topic.name) {
             do throws(DecisionFailure) {
                 if topic.name != TopicName.clusterMetadata, !mayCreateAll,
                     !context.allows(.create, .topic, topic.name, true)
@@ -47,7 +48,7 @@ extension Controller {
 
     /// What occurs more than once in `names`, each once, in order of appearance.
     static func duplicates(_ names: [String]) -> [String] {
-        var counts: [String: Int] = [:]
+        var counts: UTF8Dictionary<Int> = [:]
         for name in names { counts[name, default: 0] += 1 }
         var found: [String] = []
         for name in names where (counts[name] ?? 0) > 1 {

@@ -1,5 +1,6 @@
 public import KafkaProtocol
 public import KafkaSecurity
+import KafkaText
 import KafkaWire
 
 /// How delegation tokens are made (KIP-48), the same at every node.
@@ -36,7 +37,8 @@ extension DelegationTokenRecord {
 
     /// Whether somebody may renew it, and end it.
     fileprivate func belongs(to principal: Principal) -> Bool {
-        owner == principal.description || renewers.contains(principal.description)
+        owner.hasSameBytes(as: principal.description)
+            || renewers.containsBytes(of: principal.description)
     }
 }
 
@@ -148,7 +150,7 @@ extension Controller {
         return Decision(
             (),
             records: expired.prefix(1000).map {
-                .removeDelegationTokenRecord(.init(tokenID: $0))
+                .removeDelegationTokenRecord(.init(tokenID: $0.string))
             })
     }
 
@@ -185,7 +187,7 @@ extension Controller {
                 errorCode: KafkaError.delegationTokenAuthDisabled.rawValue)
         }
         let owners = request.owners.map { owners in
-            Set(owners.map { "\($0.principalType):\($0.principalName)" })
+            UTF8Set(owners.map { "\($0.principalType):\($0.principalName)" })
         }
         let tokens = image.security.delegationTokens
         let found = tokens.sortedKeys.compactMap { tokens[$0] }.filter {

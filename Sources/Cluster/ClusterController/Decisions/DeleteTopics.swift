@@ -1,5 +1,6 @@
 import KafkaProtocol
 import KafkaSecurity
+import KafkaText
 import KafkaWire
 
 extension Controller {
@@ -31,13 +32,15 @@ extension Controller {
         func may(_ operation: ACLOperation, _ topic: String, _ isAsked: Bool) -> Bool {
             mayDeleteAll || context.allows(operation, .topic, topic, isAsked)
         }
-        var answered: Set<String> = []
+        var answered: UTF8Set = []
         for topic in wanted {
             // Duplicates get one answer each.
             let key = "\(topic.name ?? "")/\(topic.topicID)"
             let isNew = answered.insert(key).inserted
             if !isNew, topic.name != nil || topic.topicID != .zero { continue }
-            let repeated = wanted.count { $0.name == topic.name && $0.topicID == topic.topicID }
+            let repeated = wanted.count {
+                $0.name.hasSameBytes(as: topic.name) && $0.topicID == topic.topicID
+            }
             do throws(DecisionFailure) {
                 let found = try topicToDelete(
                     topic, repeated: repeated, uses: uses, may)

@@ -1,4 +1,5 @@
 import KafkaProtocol
+import KafkaText
 import KafkaWire
 
 extension Controller {
@@ -84,7 +85,7 @@ extension Controller {
     private func validateRegistration(
         _ request: BrokerRegistrationRequest
     ) throws(DecisionFailure) {
-        if request.clusterID != settings.clusterID {
+        if !request.clusterID.hasSameBytes(as: settings.clusterID) {
             throw .init(
                 .inconsistentClusterID,
                 "Expected cluster ID \(settings.clusterID), but got cluster ID "

@@ -1,4 +1,5 @@
 import KafkaProtocol
+import KafkaText
 import KafkaWire
 
 /// Where a node listens under one listener name.
@@ -30,7 +31,7 @@ public struct BrokerRegistration: Equatable, Sendable {
     public var endpoints: [Endpoint]
     /// By feature name.
     public var features: [String: VersionRange]
-    public var rack: String?
+    @ComparedByBytes public var rack: String?
     /// A fenced broker leads nothing, is in no ISR, and is not shown to clients.
     public var isFenced: Bool { didSet { if !isFenced { servedEpoch.value = epoch } } }
     /// The epoch of the last registration that it was not fenced with. Not in snapshots: after one

@@ -1,4 +1,5 @@
 import KafkaProtocol
+import KafkaText
 
 /// Whom a client quota limits: a user, a client id, both, or an IP (KIP-546, KIP-612).
 public struct ClientQuotaEntity: Hashable, Comparable, Sendable {
@@ -6,12 +7,12 @@ public struct ClientQuotaEntity: Hashable, Comparable, Sendable {
     public struct Part: Hashable, Comparable, Sendable {
         /// `user`, `client-id` or `ip`.
         public var type: String
-        public var name: String?
+        @ComparedByBytes public var name: String?
 
         public static func < (a: Part, b: Part) -> Bool {
             if a.type != b.type { return a.type < b.type }
             guard let x = a.name else { return b.name != nil }
-            return b.name.map { x < $0 } ?? false
+            return b.name.map { UTF8Key(x) < UTF8Key($0) } ?? false
         }
     }
 
@@ -83,6 +84,20 @@ public struct ClientQuotasImage: Equatable, Sendable {
     mutating func apply(_ record: ClientQuotaRecord) {
         let entity = ClientQuotaEntity(
             record.entity.map { .init(type: $0.entityType, name: $0.entityName) })
+        guard record.remove, self[entity][record.key] == nil else {
+            return apply(record, to: entity)
+        }
+        // A controller removes only quotas that are set. Martlet 0.1.0 found this one under
+        // canonically equivalent names, which `==` matches.
+        for other in entities
+        where other.parts.elementsEqual(
+            entity.parts, by: { $0.type == $1.type && $0.name == $1.name })
+        {
+            apply(record, to: other)
+        }
+    }
+
+    private mutating func apply(_ record: ClientQuotaRecord, to entity: ClientQuotaEntity) {
         var quotas = byEntity[entity] ?? [:]
         quotas[record.key] = record.remove ? nil : record.value
         byEntity[entity] = quotas.isEmpty ? nil : quotas

@@ -1,3 +1,5 @@
+import KafkaText
+
 /// What a set of configs belongs to.
 public struct ConfigResourceType: RawRepresentable, Hashable, Comparable, Sendable {
     /// Kafka's number of the type.
@@ -41,7 +43,7 @@ extension ConfigResourceType: CustomStringConvertible {
 /// name), a group, a subscription of client metrics.
 public struct ConfigResource: Hashable, Comparable, Sendable {
     public var type: ConfigResourceType
-    public var name: String
+    @ComparedByBytes public var name: String
 
     /// The resource `name` of `type`.
     public init(_ type: ConfigResourceType, _ name: String) {
@@ -58,6 +60,6 @@ public struct ConfigResource: Hashable, Comparable, Sendable {
     public static func topic(_ name: String) -> ConfigResource { .init(.topic, name) }
 
     public static func < (a: ConfigResource, b: ConfigResource) -> Bool {
-        (a.type, a.name) < (b.type, b.name)
+        (a.type, UTF8Key(a.name)) < (b.type, UTF8Key(b.name))
     }
 }

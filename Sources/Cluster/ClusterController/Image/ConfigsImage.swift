@@ -1,5 +1,6 @@
 import KafkaConfig
 import KafkaProtocol
+import KafkaText
 
 /// The dynamic configs of all resources, each read as its record is replayed; not defaulted.
 public struct ConfigsImage: Equatable, Sendable {
@@ -19,6 +20,17 @@ public struct ConfigsImage: Equatable, Sendable {
     mutating func apply(_ record: ConfigRecord) {
         let resource = ConfigResource(
             ConfigResourceType(rawValue: record.resourceType), record.resourceName)
+        guard record.value == nil, self[resource][record.name] == nil,
+            resource.name.mayHaveEquivalentSpelling
+        else { return apply(record, to: resource) }
+        // A controller deletes only configs that are set. Martlet 0.1.0 found this one under a
+        // canonically equivalent name, which `==` matches.
+        for other in resources where other.type == resource.type && other.name == resource.name {
+            apply(record, to: other)
+        }
+    }
+
+    private mutating func apply(_ record: ConfigRecord, to resource: ConfigResource) {
         let left = byResource.update(resource) { configs in
             configs[record.name] = record.value
             return configs.count

@@ -1,10 +1,11 @@
 import KafkaProtocol
 public import KafkaSecurity
+import KafkaText
 import KafkaWire
 
 /// Names one SCRAM credential: a user has at most one for each mechanism.
 public struct ScramCredentialKey: Hashable, Comparable, Sendable {
-    public var user: String
+    @ComparedByBytes public var user: String
     /// 1 SCRAM-SHA-256, 2 SCRAM-SHA-512.
     public var mechanism: Int8
 
@@ -29,7 +30,7 @@ public struct ScramCredentialKey: Hashable, Comparable, Sendable {
     }
 
     public static func < (a: ScramCredentialKey, b: ScramCredentialKey) -> Bool {
-        (a.mechanism, a.user) < (b.mechanism, b.user)
+        (a.mechanism, UTF8Key(a.user)) < (b.mechanism, UTF8Key(b.user))
     }
 }
 
@@ -54,7 +55,7 @@ public struct SecurityImage: Equatable, Sendable {
     public internal(set) var acls = ShardedMap<KafkaUUID, AccessControlEntryRecord>()
     public internal(set) var scram = ShardedMap<ScramCredentialKey, UserScramCredentialRecord>()
     /// By token id.
-    public internal(set) var delegationTokens = ShardedMap<String, DelegationTokenRecord>()
+    public internal(set) var delegationTokens = ShardedMap<UTF8Key, DelegationTokenRecord>()
 
     /// None of them.
     init() {}
@@ -72,17 +73,26 @@ public struct SecurityImage: Equatable, Sendable {
 
     mutating func apply(_ record: RemoveUserScramCredentialRecord) throws(ReplayError) {
         let key = ScramCredentialKey(user: record.name, mechanism: record.mechanism)
-        guard scram[key] != nil else {
+        if scram[key] != nil {
+            scram[key] = nil
+            return
+        }
+        guard record.name.mayHaveEquivalentSpelling else {
             throw .inconsistent("no SCRAM credential of user \(record.name)")
         }
-        scram[key] = nil
+        // Martlet 0.1.0 removed a credential under any canonically equivalent name, which `==`
+        // matches. There may be none left: its snapshots hold only one of the spellings.
+        for other in scram.sortedKeys
+        where other.mechanism == key.mechanism && other.user == key.user {
+            scram[other] = nil
+        }
     }
 
     mutating func apply(_ record: DelegationTokenRecord) {
-        delegationTokens[record.tokenID] = record
+        delegationTokens[UTF8Key(record.tokenID)] = record
     }
 
     mutating func apply(_ record: RemoveDelegationTokenRecord) {
-        delegationTokens[record.tokenID] = nil
+        delegationTokens[UTF8Key(record.tokenID)] = nil
     }
 }

@@ -1,10 +1,11 @@
 import KafkaProtocol
+import KafkaText
 import KafkaWire
 
 /// All topics, by id and by name.
 public struct TopicsImage: Equatable, Sendable {
     private var byID = ShardedMap<KafkaUUID, TopicImage>()
-    private var ids = ShardedMap<String, KafkaUUID>()
+    private var ids = ShardedMap<UTF8Key, KafkaUUID>()
     /// Names by their collision key, for those that have one; almost always one name each.
     private var collisions = ShardedMap<String, [String]>()
     /// How many partitions all topics have together.
@@ -16,14 +17,14 @@ public struct TopicsImage: Equatable, Sendable {
     /// How many topics there are.
     public var count: Int { byID.count }
     /// All names, sorted. Costs a sort.
-    public var names: [String] { ids.sortedKeys }
+    public var names: [String] { ids.sortedKeys.map(\.string) }
 
     /// The topic with this id.
     public subscript(id: KafkaUUID) -> TopicImage? { byID[id] }
     /// The topic with this name.
-    public subscript(name: String) -> TopicImage? { ids[name].flatMap { byID[$0] } }
+    public subscript(name: String) -> TopicImage? { ids[UTF8Key(name)].flatMap { byID[$0] } }
     /// The id of the topic with this name.
-    public func id(of name: String) -> KafkaUUID? { ids[name] }
+    public func id(of name: String) -> KafkaUUID? { ids[UTF8Key(name)] }
 
     /// All topics, sorted by name.
     public var sorted: [TopicImage] { names.compactMap { self[$0] } }
@@ -39,13 +40,13 @@ public struct TopicsImage: Equatable, Sendable {
 
 extension TopicsImage {
     mutating func add(_ record: TopicRecord) throws(ReplayError) {
-        if let existing = ids[record.name] {
+        if let existing = ids[UTF8Key(record.name)] {
             throw .inconsistent("topic \(record.name) exists with id \(existing)")
         }
         guard byID[record.topicID] == nil else {
             throw .inconsistent("topic id \(record.topicID) exists")
         }
-        ids[record.name] = record.topicID
+        ids[UTF8Key(record.name)] = record.topicID
         byID[record.topicID] = TopicImage(name: record.name, id: record.topicID)
         if let key = TopicName.collisionKey(of: record.name) {
             collisions[key] = ((collisions[key] ?? []) + [record.name]).sorted()
@@ -55,7 +56,7 @@ extension TopicsImage {
     mutating func remove(_ id: KafkaUUID) throws(ReplayError) -> TopicImage {
         guard let topic = byID[id] else { throw .inconsistent("no topic with id \(id)") }
         byID[id] = nil
-        ids[topic.name] = nil
+        ids[UTF8Key(topic.name)] = nil
         partitionCount -= topic.partitions.count
         if let key = TopicName.collisionKey(of: topic.name) {
             let others = (collisions[key] ?? []).filter { $0 != topic.name }
@@ -91,7 +92,7 @@ extension TopicsImage {
         var targets: [KafkaUUID] = []
         if name.isEmpty {
             targets = unordered.filter(\.hasEligibleLeaders).map(\.id)
-        } else if let id = ids[name] {
+        } else if let id = ids[UTF8Key(name)] {
             targets = [id]
         } else {
             throw .inconsistent("no topic \(name) to clear eligible leaders of")

@@ -1,4 +1,5 @@
 import KafkaProtocol
+import KafkaText
 import KafkaWire
 
 extension Controller {
@@ -75,7 +76,8 @@ extension Controller {
         for replica in replicas where !kept.contains(replica) {
             let rack = image.brokers[replica]?.rack
             let others = kept.indices.filter { !replicas.contains(kept[$0]) }
-            let index = others.last { image.brokers[kept[$0]]?.rack == rack } ?? others.last
+            let index =
+                others.last { rack.hasSameBytes(as: image.brokers[kept[$0]]?.rack) } ?? others.last
             if let index { kept[index] = replica }
         }
         return kept

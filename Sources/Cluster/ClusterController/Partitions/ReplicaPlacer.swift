@@ -1,4 +1,5 @@
 import KafkaProtocol
+import KafkaText
 import KafkaWire
 
 /// A broker that new replicas may be placed on.
@@ -74,7 +75,7 @@ public struct ReplicaPlacer {
         brokerCount = brokers.count
         unfencedCount = brokers.count { !$0.isFenced }
         for broker in brokers {
-            let known = racks.firstIndex { $0.name == broker.rack }
+            let known = racks.firstIndex { $0.name.hasSameBytes(as: broker.rack) }
             if known == nil { racks.append(Rack(name: broker.rack)) }
             let rack = known ?? racks.count - 1
             if broker.isFenced {
@@ -85,7 +86,7 @@ public struct ReplicaPlacer {
         }
         racks.sort { a, b in
             guard let x = a.name else { return b.name != nil }
-            return b.name.map { x < $0 } ?? false
+            return b.name.map { UTF8Key(x) < UTF8Key($0) } ?? false
         }
         for rack in racks.indices {
             racks[rack].fenced.randomizeStart(using: &generator)

@@ -1,4 +1,5 @@
 import KafkaProtocol
+import KafkaText
 
 /// How a filter component matches names; the numbers are the protocol's.
 private enum MatchType {
@@ -44,7 +45,7 @@ extension MetadataImage {
         return request.components.allSatisfy { component in
             guard let part = entity[component.entityType] else { return false }
             switch component.matchType {
-            case MatchType.exact: return part.name == component.match
+            case MatchType.exact: return part.name.hasSameBytes(as: component.match)
             case MatchType.defaultName: return part.name == nil
             default: return true
             }

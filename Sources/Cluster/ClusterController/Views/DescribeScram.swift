@@ -1,4 +1,5 @@
 import KafkaProtocol
+import KafkaText
 
 extension MetadataImage {
     /// Which SCRAM mechanisms users have, and with how many iterations: no secrets (KIP-554).
@@ -7,22 +8,22 @@ extension MetadataImage {
     public func describeUserScramCredentials(
         _ request: DescribeUserScramCredentialsRequest
     ) -> DescribeUserScramCredentialsResponse {
-        var byUser: [String: [UserScramCredentialRecord]] = [:]
+        var byUser: UTF8Dictionary<[UserScramCredentialRecord]> = [:]
         for key in security.scram.sortedKeys {
             if let credential = security.scram[key] {
                 byUser[key.user, default: []].append(credential)
             }
         }
         var asked = request.users?.map(\.name) ?? []
-        if asked.isEmpty { asked = byUser.keys.sorted() }
+        if asked.isEmpty { asked = byUser.keys }
         let duplicates = Controller.duplicates(asked)
         var response = DescribeUserScramCredentialsResponse()
         response.errorMessage = nil
-        for user in Set(asked).sorted() {
+        for user in UTF8Set(asked).sortedByBytes() {
             var result = DescribeUserScramCredentialsResponse.DescribeUserScramCredentialsResult()
             result.user = user
             result.errorMessage = nil
-            if duplicates.contains(user) {
+            if duplicates.containsBytes(of: user) {
                 result.errorCode = KafkaError.duplicateResource.rawValue
                 result.errorMessage =
                     "Cannot describe SCRAM credentials for the same user twice in a single "

@@ -1,4 +1,5 @@
 import KafkaProtocol
+import KafkaText
 import KafkaWire
 
 extension ClusterView {
@@ -29,7 +30,7 @@ extension ClusterView {
                 response.nextCursor = .init(topicName: name, partitionIndex: 0)
                 break
             }
-            let isCursor = request.cursor?.topicName == name
+            let isCursor = request.cursor?.topicName.hasSameBytes(as: name) == true
             let start = isCursor ? request.cursor?.partitionIndex ?? 0 : 0
             guard let topic = image.topics[name] else {
                 if !wantsAll { response.topics.append(Self.missing(name)) }
@@ -55,9 +56,9 @@ extension ClusterView {
         _ request: DescribeTopicPartitionsRequest
     ) throws(DecisionFailure) -> [String] {
         let first = request.cursor?.topicName ?? ""
-        let named = Set(request.topics.map(\.name))
-        let names = named.isEmpty ? image.topics.names : named.sorted()
-        let wanted = names.filter { $0 >= first }
+        let named = UTF8Set(request.topics.map(\.name))
+        let names = named.isEmpty ? image.topics.names : named.sortedByBytes()
+        let wanted = names.filter { UTF8Key($0) >= UTF8Key(first) }
         if let cursor = request.cursor {
             if !named.isEmpty, !named.contains(cursor.topicName) {
                 throw .init(

@@ -1,4 +1,5 @@
 import KafkaProtocol
+import KafkaText
 import KafkaWire
 
 extension ClusterView {
@@ -56,7 +57,7 @@ extension ClusterView {
     /// The topics that the request names, may create, and that do not exist: sorted, legal names.
     public func topicsToCreate(for request: MetadataRequest) -> [String] {
         guard request.allowAutoTopicCreation, let topics = request.topics else { return [] }
-        let names = Set(topics.filter { $0.topicID == .zero }.compactMap(\.name))
+        let names = UTF8Set(topics.filter { $0.topicID == .zero }.compactMap(\.name))
         return names.filter { image.topics.id(of: $0) == nil && TopicName.flaw(of: $0) == nil }
             .sorted()
     }
@@ -83,7 +84,7 @@ extension ClusterView {
         _ asked: [MetadataRequest.MetadataRequestTopic], version: Int16,
         mayDescribe: (String) -> Bool
     ) -> [MetadataResponse.MetadataResponseTopic] {
-        var seen: Set<String> = []
+        var seen: UTF8Set = []
         return asked.compactMap(\.name).filter { seen.insert($0).inserted }.map { name in
             if !mayDescribe(name) {
                 return .init(

@@ -1,4 +1,5 @@
 public import KafkaProtocol
+import KafkaText
 public import KafkaWire
 
 /// The groups and committed offsets of one partition of `__consumer_offsets`.
@@ -14,7 +15,7 @@ public final class GroupMachine: CoordinatorMachine {
             if environment.metadata.version != oldValue.metadata.version { noteTopicChanges() }
         }
     }
-    var groups: [String: Group] = [:]
+    var groups: UTF8Dictionary<Group> = [:]
     var offsets = OffsetStore()
     var timers = GroupTimers()
     var topicSubscriptions = TopicSubscriptions()
@@ -51,7 +52,12 @@ public final class GroupMachine: CoordinatorMachine {
     // MARK: Life
 
     public func loaded(_ now: Moment) {
-        for name in groups.keys.sorted() {
+        // Martlet 0.1.0 could delete a group but write the tombstones of its offsets under a
+        // canonically equivalent id. Offsets need a group to be listed, deleted and expired.
+        for name in offsets.committed.sortedGroups + offsets.open.sortedGroups {
+            replayGroupOfCommit(name)
+        }
+        for name in groups.keys.sortedByBytes() {
             switch groups[name] {
             case .classic(let group): classicLoaded(group, now)
             case .consumer(let group): consumerLoaded(group, now)
@@ -63,7 +69,7 @@ public final class GroupMachine: CoordinatorMachine {
     }
 
     public func unload(_ error: KafkaError) {
-        for name in groups.keys.sorted() {
+        for name in groups.keys.sortedByBytes() {
             switch groups[name] {
             case .classic(let group): classicUnload(group, error)
             case .consumer, .streams, nil: break

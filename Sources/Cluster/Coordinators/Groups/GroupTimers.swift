@@ -1,4 +1,5 @@
 import HeapModule
+import KafkaText
 
 /// Names a timer: what is due, of which group and member (empty where there is none).
 struct GroupTimer: Hashable {
@@ -27,8 +28,8 @@ struct GroupTimer: Hashable {
         case offsetExpiry
     }
     var kind: Kind
-    var group = ""
-    var member = ""
+    @ComparedByBytes var group = ""
+    @ComparedByBytes var member = ""
 }
 
 /// The timers of a shard's groups.

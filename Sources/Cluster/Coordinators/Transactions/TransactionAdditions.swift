@@ -1,4 +1,5 @@
 public import KafkaProtocol
+import KafkaText
 public import KafkaWire
 
 /// An addition that waits for the transaction before to be complete.
@@ -71,9 +72,11 @@ extension TransactionMachine {
 
     /// The id's transaction is complete: what waited for that goes on.
     func resumeParked(_ id: String, _ now: Moment) {
-        guard parked.contains(where: { $0.addition.transactionalID == id }) else { return }
-        let ready = parked.filter { $0.addition.transactionalID == id }
-        parked.removeAll { $0.addition.transactionalID == id }
+        guard parked.contains(where: { $0.addition.transactionalID.hasSameBytes(as: id) }) else {
+            return
+        }
+        let ready = parked.filter { $0.addition.transactionalID.hasSameBytes(as: id) }
+        parked.removeAll { $0.addition.transactionalID.hasSameBytes(as: id) }
         for one in ready { addPartitions(one.addition, one.respondent, now) }
     }
 

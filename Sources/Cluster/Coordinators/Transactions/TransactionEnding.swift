@@ -1,4 +1,5 @@
 public import KafkaProtocol
+import KafkaText
 public import KafkaWire
 
 /// A transaction whose outcome is decided, and what is still to be done for it.
@@ -191,7 +192,7 @@ extension TransactionMachine {
 
     func retryMarkers() {
         markerRetryMs = nil
-        for id in completions.keys.sorted() {
+        for id in completions.keys.sortedByBytes() {
             guard let transaction = transactions[id], let failed = completions[id]?.failed,
                 !failed.isEmpty
             else { continue }

@@ -1,4 +1,5 @@
 public import KafkaProtocol
+import KafkaText
 public import KafkaWire
 
 /// The transactional ids of one partition of `__transaction_state` (KIP-98, KIP-360, KIP-890).
@@ -19,14 +20,16 @@ public final class TransactionMachine: CoordinatorMachine {
     let coordinatorEpoch: LeaderEpoch
 
     /// All ids, as the log says.
-    var transactions: [String: Transaction] = [:]
+    var transactions: UTF8Dictionary<Transaction> = [:]
     /// The ids whose transaction is open.
-    private(set) var open: Set<String> = []
+    private(set) var open: UTF8Set = []
+    /// `nil` once the log is loaded.
+    private var mergedIDs: MergedTransactionalIDs? = MergedTransactionalIDs()
 
     // What follows is not in the log.
 
     /// Ended transactions, and the partitions that have no marker yet.
-    var completions: [String: Completion] = [:]
+    var completions: UTF8Dictionary<Completion> = [:]
     /// When markers are tried again, in monotonic milliseconds.
     var markerRetryMs: Int64?
     /// Additions that wait for the transaction before to be complete, in order of arrival.
@@ -45,6 +48,10 @@ public final class TransactionMachine: CoordinatorMachine {
     public func replay(_ record: TransactionRecord, at offset: Offset, by writer: RecordWriter) {
         let id = record.key.transactionalID
         let transaction = record.value.map { Transaction($0) }
+        if let superseded = mergedIDs?.replay(id, transaction, in: transactions) {
+            transactions[superseded] = nil
+            open.remove(superseded)
+        }
         transactions[id] = transaction
         if transaction?.state == .ongoing { open.insert(id) } else { open.remove(id) }
     }
@@ -66,7 +73,11 @@ public final class TransactionMachine: CoordinatorMachine {
     // MARK: Lifetime
 
     public func loaded(_ now: Moment) {
-        let prepared = transactions.filter { $0.value.state.isPrepared }.keys.sorted()
+        let superseded = mergedIDs?.superseded ?? []
+        mergedIDs = nil
+        // Without a tombstone, compaction would keep the outdated record forever.
+        writeTombstones(of: superseded.sortedByBytes())
+        let prepared = transactions.filter { $0.value.state.isPrepared }.keys.sortedByBytes()
         for id in prepared { beginCompletion(of: id, now) }
         watchTimeouts(now)
     }
@@ -109,7 +120,7 @@ public final class TransactionMachine: CoordinatorMachine {
     }
 
     private func abortTimedOut(_ now: Moment) {
-        for id in open.sorted() where !PlantedBug.noTimeout.isPlanted {
+        for id in open.sortedByBytes() where !PlantedBug.noTimeout.isPlanted {
             guard let transaction = transactions[id], transaction.isTimedOut(now.wallMs) else {
                 continue
             }
@@ -123,8 +134,12 @@ public final class TransactionMachine: CoordinatorMachine {
         let expired = transactions.filter {
             $0.value.state != .ongoing && !$0.value.state.isPrepared
                 && $0.value.lastUpdateMs <= now.wallMs - settings.idExpirationMs
-        }.keys.sorted()
-        var rest = expired[...]
+        }.keys.sortedByBytes()
+        writeTombstones(of: expired)
+    }
+
+    private func writeTombstones(of ids: [String]) {
+        var rest = ids[...]
         while !rest.isEmpty {
             write(
                 rest.prefix(TransactionSettings.tombstonesPerBatch).map {

@@ -1,4 +1,5 @@
 public import KafkaProtocol
+import KafkaText
 public import KafkaWire
 
 /// A record of `__transaction_state`: a transactional id and its state, `nil` once forgotten.
@@ -91,8 +92,13 @@ extension Transaction {
         version = value.clientTransactionVersion
         guard state != .empty else { return }
         for topic in value.transactionPartitions ?? [] {
+            // Martlet 0.1.0 accepted U+212A KELVIN SIGN for the "K" of a topic name. The markers
+            // must reach the topic that has the records.
+            let name = String(
+                String.UnicodeScalarView(
+                    topic.topic.unicodeScalars.map { $0 == "\u{212A}" ? "K" : $0 }))
             for partition in topic.partitionIDs {
-                partitions.insert(TopicPartition(topic: topic.topic, partition: partition))
+                partitions.insert(TopicPartition(topic: name, partition: partition))
             }
         }
     }
@@ -103,7 +109,7 @@ extension Collection where Element == TopicPartition {
     public var byTopic: [(topic: String, partitions: [Int32])] {
         var topics: [(topic: String, partitions: [Int32])] = []
         for partition in sorted() {
-            if topics.last?.topic == partition.topic {
+            if topics.last?.topic.hasSameBytes(as: partition.topic) == true {
                 topics[topics.count - 1].partitions.append(partition.partition)
             } else {
                 topics.append((partition.topic, [partition.partition]))

@@ -1,4 +1,5 @@
 public import KafkaProtocol
+import KafkaText
 import KafkaWire
 
 /// Which transactions ListTransactions asks for; an empty list lets all pass.
@@ -53,7 +54,7 @@ extension TransactionMachine {
         _ respondent: Respondent<[ListTransactionsResponse.TransactionState]>, _ now: Moment
     ) {
         let found = transactions.filter { filter.admits($0.value, now: now.wallMs) }
-            .sorted { $0.key < $1.key }
+            .sortedByKey()
         outbox.reply(
             respondent.reply(
                 .success(

@@ -1,4 +1,5 @@
 import KafkaProtocol
+import KafkaText
 import KafkaWire
 
 /// Requests of other members.
@@ -20,7 +21,7 @@ extension QuorumReplica {
     private func answer(
         to message: QuorumMessage, _ version: Int16, _ ticket: QuorumTicket
     ) throws(QuorumError) -> (any KafkaResponse)? {
-        if let claimed = message.clusterID, claimed != clusterID {
+        if let claimed = message.clusterID, !claimed.hasSameBytes(as: clusterID) {
             return message.failure(.inconsistentClusterID)
         }
         switch message {

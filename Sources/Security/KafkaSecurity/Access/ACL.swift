@@ -1,13 +1,15 @@
+import KafkaText
+
 /// One rule of who may do what: an entry of an access control list with what it is about.
 public struct ACL: Hashable, Sendable {
     public var resource: ACLResource
     public var pattern: ACLPattern
     /// Of the resource, as `pattern` says; `*` is any.
-    public var name: String
+    @ComparedByBytes public var name: String
     /// `User:alice`; `User:*` is everybody.
-    public var principal: String
+    @ComparedByBytes public var principal: String
     /// An address, a range of them (`10.1.0.0/16`), or `*`.
-    public var host: String
+    @ComparedByBytes public var host: String
     public var operation: ACLOperation
     public var permission: ACLPermission
 
@@ -32,7 +34,7 @@ public struct ACL: Hashable, Sendable {
     /// Whether the rule is about the resource with that name.
     public func covers(_ name: String) -> Bool {
         switch pattern {
-        case .literal: self.name == name || self.name == Self.wildcard
+        case .literal: self.name.hasSameBytes(as: name) || self.name == Self.wildcard
         case .prefixed: name.utf8.starts(with: self.name.utf8)
         }
     }
@@ -60,13 +62,14 @@ public struct ACLFilter: Sendable {
     /// Whether a rule is meant.
     public func matches(_ acl: ACL) -> Bool {
         if let resource, resource != acl.resource { return false }
-        if let principal, principal != acl.principal { return false }
-        if let host, host != acl.host { return false }
+        if let principal, !principal.hasSameBytes(as: acl.principal) { return false }
+        if let host, !host.hasSameBytes(as: acl.host) { return false }
         if let operation, operation != acl.operation { return false }
         if let permission, permission != acl.permission { return false }
         switch pattern {
         case .exactly(let pattern):
-            return (pattern == nil || pattern == acl.pattern) && (name == nil || name == acl.name)
+            return (pattern == nil || pattern == acl.pattern)
+                && (name == nil || name.hasSameBytes(as: acl.name))
         case .covering: return name.map(acl.covers) ?? true
         }
     }

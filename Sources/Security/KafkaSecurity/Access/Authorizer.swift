@@ -1,3 +1,5 @@
+import KafkaText
+
 /// Decides who may do what by Kafka's rules (KIP-11, KIP-290): a rule that denies beats all that
 /// allow, and what no rule allows is denied.
 ///
@@ -21,8 +23,8 @@ public final class Authorizer: Sendable {
 
     /// The rules of one kind of resource.
     private struct Section {
-        var literal: [String: [Rule]] = [:]
-        var prefixed: [String: [Rule]] = [:]
+        var literal: UTF8Dictionary<[Rule]> = [:]
+        var prefixed: UTF8Dictionary<[Rule]> = [:]
         /// The lengths of the prefixes, in UTF-8.
         var lengths: Set<Int> = []
 
@@ -31,7 +33,9 @@ public final class Authorizer: Sendable {
             var found = [literal[name], literal[ACL.wildcard]].compactMap(\.self)
             if name == ACL.wildcard, found.count == 2 { found.removeLast() }
             for length in lengths where length <= name.utf8.count {
-                if let prefix = String(name.utf8.prefix(length)), let rules = prefixed[prefix] {
+                // A length that ends inside a scalar is that of another name's prefix.
+                let prefix = String(validating: name.utf8.prefix(length), as: UTF8.self)
+                if let prefix, let rules = prefixed[prefix] {
                     found.append(rules)
                 }
             }
@@ -128,8 +132,8 @@ public final class Authorizer: Sendable {
     ) -> Bool {
         if settings.superUsers.contains(requester.principal) { return true }
         guard let section = sections[resource] else { return settings.allowsWithoutRules }
-        func names(_ rules: [String: [Rule]], _ permission: ACLPermission) -> Set<String> {
-            Set(
+        func names(_ rules: UTF8Dictionary<[Rule]>, _ permission: ACLPermission) -> UTF8Set {
+            UTF8Set(
                 rules.filter {
                     $0.value.contains {
                         $0.permission == permission && $0.isAbout(requester)

@@ -1,8 +1,10 @@
+import KafkaText
+
 /// Who does something, as access rules name them: `User:alice`.
 public struct Principal: Hashable, Sendable, CustomStringConvertible {
     /// `User`, as long as no plug-in names principals otherwise.
-    public let type: String
-    public let name: String
+    @ComparedByBytes public private(set) var type: String
+    @ComparedByBytes public private(set) var name: String
 
     /// The type of those who log in.
     public static let userType = "User"
@@ -22,8 +24,10 @@ public struct Principal: Hashable, Sendable, CustomStringConvertible {
 
     /// `nil` for a text that is not a type and a name with a colon between them.
     public init?(_ text: String) {
-        guard let colon = text.firstIndex(of: ":") else { return nil }
-        self.init(type: String(text[..<colon]), name: String(text[text.index(after: colon)...]))
+        let parts = text.splitScalars(
+            separator: ":", maxSplits: 1, omittingEmptySubsequences: false)
+        guard parts.count == 2 else { return nil }
+        self.init(type: String(parts[0]), name: String(parts[1]))
     }
 
     public var description: String { "\(type):\(name)" }

@@ -1,5 +1,6 @@
 import ClusterController
 import KafkaProtocol
+import KafkaText
 import KafkaWire
 
 extension API {
@@ -84,8 +85,9 @@ extension AlterUserScramCredentialsRequest: ControllerRequest {
         active.decide { controller, _ in controller.alterUserScramCredentials(self) }
     }
     var blankAnswer: AlterUserScramCredentialsResponse {
-        let users = Set(deletions.map(\.name) + upsertions.map(\.name))
-        return AlterUserScramCredentialsResponse(results: users.sorted().map { .init(user: $0) })
+        let users = UTF8Set(deletions.map(\.name) + upsertions.map(\.name))
+        return AlterUserScramCredentialsResponse(
+            results: users.sortedByBytes().map { .init(user: $0) })
     }
 }
 

@@ -1,6 +1,7 @@
 import Coordinators
 import KafkaProtocol
 import KafkaSecurity
+import KafkaText
 import KafkaWire
 
 extension API {
@@ -53,7 +54,7 @@ extension BrokerLoop {
         gather(context, parts) { [view] parts in
             var groups = parts.flatMap { ($0 as? ConsumerGroupDescribeResponse)?.groups ?? [] }
             for index in groups.indices where groups[index].errorCode == 0 {
-                let names = Set(groups[index].topicNames)
+                let names = UTF8Set(groups[index].topicNames)
                 guard names.allSatisfy({ view.allows(.describe, .topic, $0, context) }) else {
                     groups[index] = .init(
                         errorCode: KafkaError.topicAuthorizationFailed.rawValue,

@@ -1,6 +1,7 @@
 import Coordinators
 import KafkaProtocol
 import KafkaSecurity
+import KafkaText
 import KafkaWire
 
 extension API {
@@ -66,7 +67,7 @@ extension BrokerLoop {
     }
 
     func deleteGroups(_ request: DeleteGroupsRequest, _ context: RequestContext) {
-        var seen: Set<String> = []
+        var seen: UTF8Set = []
         let groups = request.groupsNames.filter { seen.insert($0).inserted }
         let parts = groups.map { group in
             GatheredPart<GroupMachine>(cell: groupShard(of: group, for: .delete, context)) {

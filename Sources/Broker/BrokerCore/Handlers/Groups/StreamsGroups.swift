@@ -2,6 +2,7 @@ import ClusterController
 import Coordinators
 import KafkaProtocol
 import KafkaSecurity
+import KafkaText
 import KafkaWire
 
 extension API {
@@ -104,12 +105,12 @@ extension BrokerLoop {
 
 extension StreamsGroupHeartbeatRequest.Topology {
     fileprivate var topicNames: [String] {
-        Set(
+        UTF8Set(
             subtopologies.flatMap {
                 $0.sourceTopics + $0.repartitionSinkTopics + $0.repartitionSourceTopics.map(\.name)
                     + $0.stateChangelogTopics.map(\.name)
             }
-        ).sorted()
+        ).sortedByBytes()
     }
 }
 

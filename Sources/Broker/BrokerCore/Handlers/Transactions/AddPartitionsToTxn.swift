@@ -2,6 +2,7 @@ import ClusterController
 import Coordinators
 import KafkaProtocol
 import KafkaSecurity
+import KafkaText
 import KafkaWire
 
 extension API {
@@ -62,15 +63,15 @@ extension BrokerLoop {
         guard version >= 4 || allows(.write, .transactionalID, id, context) else {
             return then(partitions.mapped { _ in .transactionalIDAuthorizationFailed })
         }
-        let mayWrite = Dictionary(
-            Set(partitions.map(\.topic)).map {
+        let mayWrite = UTF8Dictionary(
+            UTF8Set(partitions.map(\.topic)).map {
                 (
                     $0,
                     version >= 4
                         || !TopicName.isInternal($0) && allows(.write, .topic, $0, context)
                 )
             }
-        ) { first, _ in first }
+        )
         let faults = partitions.mapped { partition in
             if mayWrite[partition.topic] == false { return .topicAuthorizationFailed }
             let isKnown = view.image.topics[partition.topic]?[partition.partition] != nil

@@ -1,4 +1,5 @@
 import KafkaProtocol
+import KafkaText
 import KafkaWire
 
 /// Where a classic group stands. `Dead` is the answer for a group that is not there.
@@ -35,18 +36,18 @@ final class ClassicGroup {
     var protocolName: String?
     var generation: Int32 = 0
     var leaderID: String?
-    private(set) var members: [String: ClassicMember] = [:]
+    private(set) var members: UTF8Dictionary<ClassicMember> = [:]
     /// Member ids by instance id.
-    private(set) var staticMembers: [String: String] = [:]
+    private(set) var staticMembers: UTF8Dictionary<String> = [:]
     /// Ids that were given out and have not joined yet (KIP-394).
-    var pendingJoinMembers: Set<String> = []
+    var pendingJoinMembers: UTF8Set = []
     /// Members of the generation that have not asked for their assignment yet.
-    var pendingSyncMembers: Set<String> = []
+    var pendingSyncMembers: UTF8Set = []
     /// What the members read; `nil` when that cannot be told.
-    var subscribedTopics: Set<String>?
+    var subscribedTopics: UTF8Set?
     /// While a first generation is delayed: for how long yet.
     var initialDelay: InitialDelay?
-    private var supporters: [String: Int] = [:]
+    private var supporters: UTF8Dictionary<Int> = [:]
     private var nextNumber: UInt64 = 0
 
     /// How a group's first generation waits for more members.
@@ -97,7 +98,7 @@ final class ClassicGroup {
     /// The longest time that a member wants for a rebalance.
     var rebalanceTimeoutMs: Int32 { members.values.map(\.rebalanceTimeoutMs).max() ?? 0 }
 
-    func isLeader(_ memberID: String) -> Bool { leaderID == memberID }
+    func isLeader(_ memberID: String) -> Bool { leaderID.hasSameBytes(as: memberID) }
 
     /// - Precondition: the group supports one of its protocols; its instance id is not taken.
     func add(_ member: ClassicMember, type: String) {
@@ -154,7 +155,7 @@ final class ClassicGroup {
     func fault(of memberID: String, instanceID: String?) -> KafkaError {
         if let instanceID {
             guard let current = staticMembers[instanceID] else { return .unknownMemberID }
-            if current != memberID { return .fencedInstanceID }
+            if !current.hasSameBytes(as: memberID) { return .fencedInstanceID }
         }
         return members[memberID] == nil ? .unknownMemberID : .none
     }
@@ -175,15 +176,15 @@ final class ClassicGroup {
     /// Whether somebody with these protocols can be a member.
     func supports(_ type: String, _ protocols: [ClassicMember.OfferedProtocol]) -> Bool {
         guard state != .empty else { return !type.isEmpty && !protocols.isEmpty }
-        return protocolType == type
+        return protocolType.hasSameBytes(as: type)
             && protocols.contains { supporters[$0.name, default: 0] == members.count }
     }
 
     /// The protocol that all support and most prefer; the oldest member decides between equals.
     func selectProtocol() -> String? {
         let sorted = sortedMembers
-        let candidates = Set(supporters.filter { $0.value == members.count }.keys)
-        var votes: [String: Int] = [:]
+        let candidates = UTF8Set(supporters.filter { $0.value == members.count }.keys)
+        var votes: UTF8Dictionary<Int> = [:]
         for member in sorted {
             if let vote = member.vote(candidates) { votes[vote, default: 0] += 1 }
         }
@@ -193,11 +194,11 @@ final class ClassicGroup {
 
     /// The topics that the members of a consumer group say they read; `nil` for groups of another
     /// kind, and when a member cannot be understood.
-    private func readSubscribedTopics() -> Set<String>? {
+    private func readSubscribedTopics() -> UTF8Set? {
         guard protocolType == "consumer" else { return nil }
         if members.isEmpty { return [] }
         guard let protocolName else { return nil }
-        var topics: Set<String> = []
+        var topics: UTF8Set = []
         for member in members.values {
             guard let read = Self.topics(inSubscription: member.metadata(of: protocolName)) else {
                 return nil

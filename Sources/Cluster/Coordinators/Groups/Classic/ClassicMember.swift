@@ -1,4 +1,5 @@
 import KafkaProtocol
+import KafkaText
 import KafkaWire
 
 /// A member of a classic group.
@@ -61,21 +62,23 @@ final class ClassicMember {
     var isExcusedFromHeartbeats: Bool { !isNew && (joinWaiter != nil || syncWaiter != nil) }
 
     /// The names of its protocols, without repetition.
-    var protocolNames: Set<String> { Set(protocols.map(\.name)) }
+    var protocolNames: UTF8Set { UTF8Set(protocols.map(\.name)) }
 
     /// What the member tells the others under a protocol.
     func metadata(of name: String) -> [UInt8] {
-        protocols.first { $0.name == name }?.metadata ?? []
+        protocols.first { $0.name.hasSameBytes(as: name) }?.metadata ?? []
     }
 
     /// Whether it offers exactly these protocols.
     func offers(_ other: [OfferedProtocol]) -> Bool {
         protocols.count == other.count
-            && zip(protocols, other).allSatisfy { $0.name == $1.name && $0.metadata == $1.metadata }
+            && zip(protocols, other).allSatisfy {
+                $0.name.hasSameBytes(as: $1.name) && $0.metadata == $1.metadata
+            }
     }
 
     /// The protocol of its choice among `candidates`.
-    func vote(_ candidates: Set<String>) -> String? {
+    func vote(_ candidates: UTF8Set) -> String? {
         protocols.first { candidates.contains($0.name) }?.name
     }
 }

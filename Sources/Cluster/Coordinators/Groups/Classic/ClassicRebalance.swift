@@ -1,4 +1,5 @@
 import KafkaProtocol
+import KafkaText
 import KafkaWire
 
 /// How a classic group passes from one generation to the next, and what its timers do.
@@ -142,7 +143,7 @@ extension GroupMachine {
             group.state == .completingRebalance || group.state == .stable,
             !group.pendingSyncMembers.isEmpty
         else { return }
-        for memberID in group.pendingSyncMembers.sorted() {
+        for memberID in group.pendingSyncMembers.sortedByBytes() {
             group.remove(memberID)
             cancelSession(memberID, of: group)
         }

@@ -1,4 +1,5 @@
 public import KafkaProtocol
+import KafkaText
 import KafkaWire
 
 /// JoinGroup (key 11): how a member becomes part of a classic group's next generation.
@@ -177,7 +178,7 @@ extension GroupMachine {
         group.update(member, join.request)
         member.joinWaiter = join.waiter
         switch group.state {
-        case .stable where group.selectProtocol() == group.protocolName:
+        case .stable where group.selectProtocol().hasSameBytes(as: group.protocolName):
             // Nobody else needs to know: the assignment stays (KIP-814).
             writeWithoutReplay([group.record])
             let skips = join.version >= 9 && group.isLeader(memberID)

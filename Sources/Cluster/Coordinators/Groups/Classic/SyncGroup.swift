@@ -1,4 +1,5 @@
 public import KafkaProtocol
+import KafkaText
 import KafkaWire
 
 /// SyncGroup (key 14): the leader says who gets what, the others learn it.
@@ -44,7 +45,7 @@ extension GroupMachine {
         guard fault == .none else { return fault }
         guard request.generationID == group.generation else { return .illegalGeneration }
         func differ(_ asked: String?, _ current: String?) -> Bool {
-            if let asked, let current { asked != current } else { false }
+            if let asked, let current { !asked.hasSameBytes(as: current) } else { false }
         }
         let isOther =
             differ(request.protocolType, group.protocolType)
@@ -57,8 +58,7 @@ extension GroupMachine {
         _ assignments: [SyncGroupRequest.SyncGroupRequestAssignment], _ group: ClassicGroup,
         _ now: Moment
     ) {
-        let byMember = Dictionary(
-            assignments.map { ($0.memberID, $0.assignment) }, uniquingKeysWith: { $1 })
+        let byMember = UTF8Dictionary(assignments.map { ($0.memberID, $0.assignment) })
         for member in group.members.values { member.assignment = byMember[member.memberID] ?? [] }
         writeWithoutReplay([group.record])
         group.transition(to: .stable, now)

@@ -1,4 +1,5 @@
 import KafkaProtocol
+import KafkaText
 import KafkaWire
 
 /// A group whose members speak the consumer protocol (KIP-848): the coordinator assigns.
@@ -18,7 +19,7 @@ final class ConsumerGroup: CoordinatedGroup {
     var groupID: String { state.groupID }
 
     /// Takes over a record; the topics that the group is subscribed to since, or no longer.
-    func apply(_ record: GroupRecord) -> Set<String> {
+    func apply(_ record: GroupRecord) -> UTF8Set {
         state.apply(record)
         return state.takeTurnedTopics()
     }

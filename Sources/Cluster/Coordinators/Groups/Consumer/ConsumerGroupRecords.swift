@@ -1,4 +1,5 @@
 import KafkaProtocol
+import KafkaText
 import KafkaWire
 
 /// The records of consumer groups, as Kafka 4.4 writes them.
@@ -47,10 +48,11 @@ extension ConsumerGroupState {
 
     /// The end of the group, in the order that readers rely on.
     func tombstones() -> [GroupRecord] {
-        let ids = members.keys.sorted()
+        let ids = members.keys.sortedByBytes()
         return ids.map(assignmentTombstone) + ids.map(targetTombstone)
             + [.targetMetadata(ConsumerGroupTargetAssignmentMetadataKey(groupID: groupID), nil)]
-            + ids.map(memberTombstone) + patterns.keys.sorted().map { patternRecord($0, nil) }
+            + ids.map(memberTombstone)
+            + patterns.keys.sortedByBytes().map { patternRecord($0, nil) }
             + [
                 partitionMetadataTombstone,
                 .consumerGroup(ConsumerGroupMetadataKey(groupID: groupID), nil),

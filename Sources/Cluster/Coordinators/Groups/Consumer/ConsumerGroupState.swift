@@ -1,4 +1,5 @@
 import KafkaProtocol
+import KafkaText
 import KafkaWire
 
 /// What the log says of a consumer group: the replay of its records.
@@ -30,28 +31,28 @@ struct ConsumerGroupState: LoggedGroup {
     /// When it was made (ms since 1970); 0 when not known.
     private(set) var assignmentTimestamp: Int64 = 0
 
-    private(set) var members: [String: ConsumerGroupMember] = [:]
+    private(set) var members: UTF8Dictionary<ConsumerGroupMember> = [:]
     /// Static members by instance id.
-    private(set) var staticMembers: [String: String] = [:]
-    private(set) var targets: [String: PartitionsByTopic] = [:]
+    private(set) var staticMembers: UTF8Dictionary<String> = [:]
+    private(set) var targets: UTF8Dictionary<PartitionsByTopic> = [:]
     /// Who has each partition, or has yet to give it up.
     private(set) var owners: [KafkaUUID: [Int32: String]] = [:]
 
-    private(set) var subscribers: [String: Subscribers] = [:]
+    private(set) var subscribers: UTF8Dictionary<Subscribers> = [:]
     /// How many members are subscribed to each pattern.
-    private(set) var patternMembers: [String: Int] = [:]
-    private(set) var patterns: [String: ResolvedPattern] = [:]
+    private(set) var patternMembers: UTF8Dictionary<Int> = [:]
+    private(set) var patterns: UTF8Dictionary<ResolvedPattern> = [:]
     /// How many members ask for each assignor.
-    private(set) var assignorVotes: [String: Int] = [:]
+    private(set) var assignorVotes: UTF8Dictionary<Int> = [:]
     private(set) var classicMemberCount = 0
     /// How many members that speak the classic protocol know each of its assignors.
-    private(set) var classicProtocolVotes: [String: Int] = [:]
+    private(set) var classicProtocolVotes: UTF8Dictionary<Int> = [:]
     /// Whether a version before 4.1 left a record that is to be deleted.
     private(set) var hasPartitionMetadata = false
     /// Whether a record has taken the group out of the log.
     private(set) var isDeleted = false
     /// Topics that the group has been subscribed to or no longer is since `takeTurnedTopics`.
-    private var turnedTopics: Set<String> = []
+    private var turnedTopics: UTF8Set = []
 
     init(_ groupID: String) { self.groupID = groupID }
 
@@ -75,8 +76,8 @@ struct ConsumerGroupState: LoggedGroup {
     }
 
     /// The topics that a member is subscribed to, by name and by pattern.
-    func topics(of member: ConsumerGroupMember) -> Set<String> {
-        Set(member.topicNames).union(patterns[member.topicRegex]?.topics ?? [])
+    func topics(of member: ConsumerGroupMember) -> UTF8Set {
+        UTF8Set(member.topicNames).union(patterns[member.topicRegex]?.topics ?? [])
     }
 
     /// `Empty`, `Assigning`, `Reconciling` or `Stable`.
@@ -150,18 +151,18 @@ struct ConsumerGroupState: LoggedGroup {
     // MARK: Counts
 
     /// Topics that the group has been subscribed to or no longer is since the last call.
-    mutating func takeTurnedTopics() -> Set<String> {
+    mutating func takeTurnedTopics() -> UTF8Set {
         defer { turnedTopics = [] }
         return turnedTopics
     }
 
     /// Counts what a member wants in place of what it wanted.
     private mutating func recount(_ old: ConsumerGroupMember?, _ new: ConsumerGroupMember?) {
-        if let instance = old?.instanceID, staticMembers[instance] == old?.id {
+        if let instance = old?.instanceID, staticMembers[instance].hasSameBytes(as: old?.id) {
             staticMembers[instance] = nil
         }
         if let new, let instance = new.instanceID { staticMembers[instance] = new.id }
-        if old?.topicNames != new?.topicNames {
+        if !(old?.topicNames ?? []).hasSameBytes(as: new?.topicNames ?? []) {
             for name in old?.topicNames ?? [] { count(name) { $0.byName -= 1 } }
             for name in new?.topicNames ?? [] { count(name) { $0.byName += 1 } }
         }
@@ -199,7 +200,8 @@ struct ConsumerGroupState: LoggedGroup {
     private mutating func release(
         _ topic: KafkaUUID, _ partitions: some Sequence<Int32>, of member: String
     ) {
-        for partition in partitions where owners[topic]?[partition] == member {
+        for partition in partitions
+        where owners[topic]?[partition]?.hasSameBytes(as: member) == true {
             owners[topic]?[partition] = nil
         }
         if owners[topic]?.isEmpty == true { owners[topic] = nil }
@@ -221,8 +223,8 @@ struct ConsumerGroupState: LoggedGroup {
     }
 
     /// Counts `new` in place of `old`; empty and `nil` count for nothing.
-    private static func shift(_ counts: inout [String: Int], _ old: String?, _ new: String?) {
-        guard old != new else { return }
+    private static func shift(_ counts: inout UTF8Dictionary<Int>, _ old: String?, _ new: String?) {
+        guard !old.hasSameBytes(as: new) else { return }
         if let old, let count = counts[old] { counts[old] = count > 1 ? count - 1 : nil }
         if let new, !new.isEmpty { counts[new, default: 0] += 1 }
     }

@@ -1,3 +1,4 @@
+import KafkaText
 import KafkaWire
 
 /// What metrics tell of one group.
@@ -19,7 +20,7 @@ public struct GroupMeasures: Sendable {
 extension GroupMachine {
     /// All groups of this shard, in order of their ids. Changes nothing.
     public func measures() -> [GroupMeasures] {
-        groups.sorted { $0.key < $1.key }.map { name, group in
+        groups.sortedByKey().map { name, group in
             GroupMeasures(
                 groupID: name, state: group.common.stateName, memberCount: group.memberCount,
                 positions: offsets.committed.sorted(name).flatMap { topic, partitions in

@@ -1,4 +1,5 @@
 public import KafkaProtocol
+import KafkaText
 import KafkaWire
 
 /// ListGroups (key 16).
@@ -8,7 +9,7 @@ extension GroupMachine {
     public func listGroups(_ request: ListGroupsRequest, _ caller: Caller) {
         let states = Set(request.statesFilter.map { Self.trimmed($0.lowercased()) })
         let types = Set(request.typesFilter.map { $0.lowercased() })
-        let listed = groups.keys.sorted().compactMap { groups[$0]?.common }.filter { group in
+        let listed = groups.keys.sortedByBytes().compactMap { groups[$0]?.common }.filter { group in
             (states.isEmpty || states.contains(group.stateName.lowercased()))
                 && (types.isEmpty || types.contains(group.typeName))
         }

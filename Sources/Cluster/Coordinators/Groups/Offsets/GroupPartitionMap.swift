@@ -1,8 +1,9 @@
+import KafkaText
 import KafkaWire
 
 /// Values by group, topic and partition; levels are never empty.
 struct GroupPartitionMap<Value> {
-    private var groups: [String: [String: [Int32: Value]]] = [:]
+    private var groups: UTF8Dictionary<UTF8Dictionary<[Int32: Value]>> = [:]
 
     /// Whether there is anything of the group.
     func contains(group: String) -> Bool { groups[group] != nil }
@@ -38,11 +39,11 @@ struct GroupPartitionMap<Value> {
 
     /// Everything of a group, in order of topic and partition.
     func sorted(_ group: String) -> [(topic: String, partitions: [(number: Int32, value: Value)])] {
-        (groups[group] ?? [:]).sorted { $0.key < $1.key }.map { topic, partitions in
+        (groups[group] ?? [:]).sortedByKey().map { topic, partitions in
             (topic, partitions.sorted { $0.key < $1.key }.map { ($0.key, $0.value) })
         }
     }
 
     /// All groups that have something, sorted.
-    var sortedGroups: [String] { groups.keys.sorted() }
+    var sortedGroups: [String] { groups.keys.sortedByBytes() }
 }

@@ -1,3 +1,4 @@
+import KafkaText
 public import KafkaWire
 
 /// How committed offsets and groups without use come to an end.
@@ -15,7 +16,7 @@ extension GroupMachine {
     /// Removes offsets whose retention is over, and groups that have neither members nor offsets.
     func expireOffsets(_ now: Moment) {
         var records: [GroupRecord] = []
-        for name in groups.keys.sorted() {
+        for name in groups.keys.sortedByBytes() {
             guard let group = groups[name]?.common else { continue }
             let expired = expiredOffsets(of: group, now)
             records += expired.tombstones

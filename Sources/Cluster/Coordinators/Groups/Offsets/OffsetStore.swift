@@ -1,4 +1,5 @@
 import KafkaProtocol
+import KafkaText
 import KafkaWire
 
 /// An offset that a group has committed for a partition.
@@ -135,16 +136,16 @@ struct OffsetStore {
             for group in map.sortedGroups {
                 for (partition, commit) in map.partitions(group, name) ?? [:] where isMeant(commit)
                 {
-                    keys.insert(OffsetCommitKeyParts(group: group, partition: partition))
+                    keys.insert(OffsetCommitKeyParts(group: UTF8Key(group), partition: partition))
                 }
             }
         }
-        return keys.sorted().map { .tombstone($0.group, name, $0.partition) }
+        return keys.sorted().map { .tombstone($0.group.string, name, $0.partition) }
     }
 }
 
 private struct OffsetCommitKeyParts: Hashable, Comparable {
-    var group: String
+    var group: UTF8Key
     var partition: Int32
     static func < (a: Self, b: Self) -> Bool { (a.group, a.partition) < (b.group, b.partition) }
 }

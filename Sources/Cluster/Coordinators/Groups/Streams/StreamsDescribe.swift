@@ -1,4 +1,5 @@
 public import KafkaProtocol
+import KafkaText
 import KafkaWire
 
 /// StreamsGroupDescribe (KIP-1071).
@@ -25,7 +26,7 @@ extension GroupMachine {
             groupID: groupID, groupState: state.name, groupEpoch: state.groupEpoch,
             assignmentEpoch: state.assignmentEpoch,
             topology: state.topology.map(StreamsGroupDescribeResponse.Topology.init),
-            members: state.members.values.sorted { $0.id < $1.id }.map { member in
+            members: state.members.valuesSortedByKey().map { member in
                 described(member, state.target(of: member.id), group.offsets[member.id])
             }, assignorName: "sticky")
     }
@@ -50,8 +51,8 @@ extension GroupMachine {
             rackID: member.rackID, clientID: member.clientID, clientHost: member.clientHost,
             topologyEpoch: member.topologyEpoch, processID: member.processID,
             userEndpoint: member.userEndpoint.map { .init(host: $0.host, port: $0.port) },
-            clientTags: member.clientTags.sorted { $0.key < $1.key }.map {
-                .init(key: $0.key, value: $0.value)
+            clientTags: member.clientTags.sortedByKey().map {
+                .init(key: $0.key, value: $0.value.string)
             }, taskOffsets: list(offsets?.reached), taskEndOffsets: list(offsets?.ends),
             assignment: tasks(member.assigned), targetAssignment: tasks(target))
     }
@@ -78,13 +79,15 @@ extension StreamsGroupDescribeResponse.Topology {
         }
         self.init(
             epoch: topology.epoch,
-            subtopologies: topology.subtopologies.sorted { $0.subtopologyID < $1.subtopologyID }
-                .map { part in
-                    .init(
-                        subtopologyID: part.subtopologyID, sourceTopics: part.sourceTopics.sorted(),
-                        repartitionSinkTopics: part.repartitionSinkTopics.sorted(),
-                        stateChangelogTopics: told(part.stateChangelogTopics),
-                        repartitionSourceTopics: told(part.repartitionSourceTopics))
-                })
+            subtopologies: topology.subtopologies.sorted {
+                UTF8Key($0.subtopologyID) < UTF8Key($1.subtopologyID)
+            }
+            .map { part in
+                .init(
+                    subtopologyID: part.subtopologyID, sourceTopics: part.sourceTopics.sorted(),
+                    repartitionSinkTopics: part.repartitionSinkTopics.sorted(),
+                    stateChangelogTopics: told(part.stateChangelogTopics),
+                    repartitionSourceTopics: told(part.repartitionSourceTopics))
+            })
     }
 }

@@ -1,4 +1,5 @@
 import KafkaProtocol
+import KafkaText
 import KafkaWire
 
 /// A group whose members run a streams application (KIP-1071): the coordinator assigns its tasks,
@@ -15,7 +16,7 @@ final class StreamsGroup: CoordinatedGroup {
     var topics: StreamsTopics?
     /// How far members have the state of tasks on their disks; those of members that are gone do
     /// not count.
-    var offsets: [String: TaskOffsets] = [:]
+    var offsets: UTF8Dictionary<TaskOffsets> = [:]
     /// Grows when members have other tasks, or answer queries elsewhere.
     var endpointEpoch: Int32 = 0
     /// Who has asked that the whole application stops.
@@ -23,7 +24,7 @@ final class StreamsGroup: CoordinatedGroup {
     /// Topics that are being made.
     var isCreatingTopics = false
     /// Why some could not be made.
-    var creationFaults: [String: String] = [:]
+    var creationFaults: UTF8Dictionary<String> = [:]
 
     /// What a member has reported of its state: up to which offset of the changelogs it has it, and
     /// where these end.
@@ -67,7 +68,7 @@ final class StreamsGroup: CoordinatedGroup {
         guard let member = state.members[committer.memberID],
             committer.generationOrEpoch != member.epoch
         else { return .none }
-        let part = state.topology?.subtopologies.first { $0.sources.contains(topic.name) }
+        let part = state.topology?.subtopologies.first { $0.sources.containsBytes(of: topic.name) }
         let task = part.map { StreamsTask(subtopology: $0.subtopologyID, partition: partition) }
         guard let epoch = task.flatMap({ member.assignmentEpochs[$0] }),
             committer.generationOrEpoch >= epoch
@@ -84,7 +85,9 @@ final class StreamsGroup: CoordinatedGroup {
     var offsetDeletionFault: KafkaError { .none }
     var deletionFault: KafkaError { isEmpty ? .none : .nonEmptyGroup }
     func isSubscribed(to topic: String) -> Bool {
-        !isEmpty && state.topology?.subtopologies.contains { $0.sources.contains(topic) } ?? false
+        !isEmpty
+            && state.topology?.subtopologies.contains { $0.sources.containsBytes(of: topic) }
+                ?? false
     }
     func retentionStart(ofCommitAt commitMs: Int64) -> Int64? { commitMs }
     func tombstones() -> [GroupRecord] { state.tombstones() }

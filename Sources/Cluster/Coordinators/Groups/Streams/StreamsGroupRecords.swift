@@ -1,4 +1,5 @@
 import KafkaProtocol
+import KafkaText
 
 /// The records of streams groups, as Kafka 4.4 writes them.
 extension StreamsGroupState {
@@ -6,13 +7,13 @@ extension StreamsGroupState {
     ///   - topologyEpoch: of a topology whose topics are all there, else -1.
     ///   - configs: what the target assignment is made by.
     func epochRecord(
-        _ epoch: Int32, metadataHash: Int64, topologyEpoch: Int32, configs: [String: String]
+        _ epoch: Int32, metadataHash: Int64, topologyEpoch: Int32, configs: UTF8Dictionary<String>
     ) -> GroupRecord {
         .streamsGroup(
             StreamsGroupMetadataKey(groupID: groupID),
             StreamsGroupMetadataValue(
                 epoch: epoch, metadataHash: metadataHash, validatedTopologyEpoch: topologyEpoch,
-                lastAssignmentConfigs: configs.sorted { $0.key < $1.key }.map {
+                lastAssignmentConfigs: configs.sortedByKey().map {
                     .init(key: $0.key, value: $0.value)
                 }, storedDescriptionTopologyEpoch: descriptions.stored,
                 failedDescriptionTopologyEpoch: descriptions.failed))
@@ -52,7 +53,7 @@ extension StreamsGroupState {
 
     /// The end of the group, in the order that readers rely on.
     func tombstones() -> [GroupRecord] {
-        let ids = members.keys.sorted()
+        let ids = members.keys.sortedByBytes()
         return ids.map(assignmentTombstone) + ids.map(targetTombstone)
             + [.streamsTarget(StreamsGroupTargetAssignmentMetadataKey(groupID: groupID), nil)]
             + ids.map(memberTombstone)

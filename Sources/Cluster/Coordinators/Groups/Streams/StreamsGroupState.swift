@@ -1,4 +1,5 @@
 import KafkaProtocol
+import KafkaText
 
 /// What the log says of a streams group: the replay of its records.
 struct StreamsGroupState: LoggedGroup {
@@ -10,7 +11,7 @@ struct StreamsGroupState: LoggedGroup {
     /// Of the topology whose topics were all there; -1 for none.
     private(set) var validatedTopologyEpoch: Int32 = -1
     /// Of the target assignment.
-    private(set) var assignmentConfigs: [String: String] = [:]
+    private(set) var assignmentConfigs: UTF8Dictionary<String> = [:]
     /// For which epochs a plug-in of Apache Kafka has kept a topology's description.
     private(set) var descriptions: (stored: Int32, failed: Int32) = (-1, -1)
     private(set) var topology: StreamsGroupTopologyValue?
@@ -19,11 +20,11 @@ struct StreamsGroupState: LoggedGroup {
     private(set) var assignmentEpoch: Int32 = 1
     /// When it was made (ms since 1970); 0 when not known.
     private(set) var assignmentTimestamp: Int64 = 0
-    private(set) var targets: [String: StreamsTasks] = [:]
+    private(set) var targets: UTF8Dictionary<StreamsTasks> = [:]
 
-    private(set) var members: [String: StreamsGroupMember] = [:]
+    private(set) var members: UTF8Dictionary<StreamsGroupMember> = [:]
     /// Static members by instance id.
-    private(set) var staticMembers: [String: String] = [:]
+    private(set) var staticMembers: UTF8Dictionary<String> = [:]
     /// Which processes have each task, or have yet to give it up, and in how many members.
     private(set) var holders = TaskHolders()
     /// Whether a record has taken the group out of the log.
@@ -59,9 +60,8 @@ struct StreamsGroupState: LoggedGroup {
             groupEpoch = value.epoch
             metadataHash = value.metadataHash
             validatedTopologyEpoch = value.validatedTopologyEpoch
-            assignmentConfigs = Dictionary(
-                (value.lastAssignmentConfigs ?? []).map { ($0.key, $0.value) },
-                uniquingKeysWith: { $1 })
+            assignmentConfigs = UTF8Dictionary(
+                (value.lastAssignmentConfigs ?? []).map { ($0.key, $0.value) })
             descriptions = (
                 value.storedDescriptionTopologyEpoch, value.failedDescriptionTopologyEpoch
             )
@@ -108,7 +108,7 @@ struct StreamsGroupState: LoggedGroup {
 
     private mutating func forget(_ member: StreamsGroupMember) {
         holders.remove(member)
-        if let instance = member.instanceID, staticMembers[instance] == member.id {
+        if let instance = member.instanceID, staticMembers[instance].hasSameBytes(as: member.id) {
             staticMembers[instance] = nil
         }
     }
@@ -116,7 +116,7 @@ struct StreamsGroupState: LoggedGroup {
 
 /// Which processes have tasks, counted by member.
 struct TaskHolders {
-    private typealias Processes = [String: Int]
+    private typealias Processes = UTF8Dictionary<Int>
     private var active: [StreamsTask: Processes] = [:]
     private var standby: [StreamsTask: Processes] = [:]
     private var warmup: [StreamsTask: Processes] = [:]

@@ -1,3 +1,4 @@
+import KafkaText
 import KafkaWire
 
 /// The range assignor: the partitions of each topic are cut into as many ranges as the topic has
@@ -32,7 +33,7 @@ struct RangeShares {
     private func order() -> [Int] {
         task.members.indices.sorted { a, b in
             switch (task.members[a].instanceID, task.members[b].instanceID) {
-            case (let x?, let y?): (x, a) < (y, b)
+            case (let x?, let y?): (UTF8Key(x), a) < (UTF8Key(y), b)
             case (_?, nil): true
             case (nil, _?): false
             case (nil, nil): a < b

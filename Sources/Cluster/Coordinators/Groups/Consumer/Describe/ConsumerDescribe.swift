@@ -1,4 +1,5 @@
 public import KafkaProtocol
+import KafkaText
 import KafkaWire
 
 /// ConsumerGroupDescribe (KIP-848).
@@ -25,7 +26,7 @@ extension GroupMachine {
             groupID: groupID, groupState: state.name, groupEpoch: state.groupEpoch,
             assignmentEpoch: state.assignmentEpoch,
             assignorName: state.preferredAssignor ?? preferredAssignor(of: state).rawValue,
-            members: state.members.values.sorted { $0.id < $1.id }.map { member in
+            members: state.members.valuesSortedByKey().map { member in
                 described(member, target: state.target(of: member.id))
             })
     }

@@ -1,3 +1,4 @@
+import KafkaText
 import KafkaWire
 
 /// The hash by which a consumer group notices that its topics have changed (KIP-1101): it is part
@@ -27,7 +28,7 @@ enum MetadataHash {
     }
 
     /// The hash of a group that is subscribed to topics with these hashes; 0 for none.
-    static func group(_ topics: [String: Int64]) -> Int64 {
+    static func group(_ topics: UTF8Dictionary<Int64>) -> Int64 {
         guard !topics.isEmpty else { return 0 }
         var bytes: [UInt8] = []
         bytes.reserveCapacity(topics.count * 8)

@@ -1,4 +1,5 @@
 import KafkaProtocol
+import KafkaText
 import KafkaWire
 
 /// Members that leave, and those that are put out.
@@ -45,13 +46,13 @@ extension GroupMachine {
     /// Takes members out of the group.
     func fence(_ ids: [String], of state: ConsumerGroupState, now: Moment) {
         guard !ids.isEmpty else { return }
-        if isToDowngrade(state, without: Set(ids)) {
+        if isToDowngrade(state, without: UTF8Set(ids)) {
             return downgrade(
-                state, to: state, without: Set(ids), isRebalancing: true, now: now)
+                state, to: state, without: UTF8Set(ids), isRebalancing: true, now: now)
         }
         var draft = ConsumerGroupDraft(state)
         for id in ids { draft.write(state.tombstones(of: id)) }
-        for pattern in state.patternMembers.keys.sorted()
+        for pattern in state.patternMembers.keys.sortedByBytes()
         where draft.state.patternMembers[pattern] == nil {
             draft.write(state.patternRecord(pattern, nil))
         }
@@ -125,7 +126,7 @@ extension GroupMachine {
     /// The log has been replayed: the group's members have a session from now on.
     func consumerLoaded(_ group: ConsumerGroup, _ now: Moment) {
         let limits = consumerLimits(of: group.groupID)
-        for member in group.state.members.values.sorted(by: { $0.id < $1.id }) {
+        for member in group.state.members.valuesSortedByKey() {
             setTimers(
                 of: member, changedFrom: ConsumerGroupMember(id: member.id), in: group.groupID,
                 limits, now: now)

@@ -1,4 +1,5 @@
 import KafkaProtocol
+import KafkaText
 import KafkaWire
 
 /// Finds the group and the member that a request speaks of, or makes them.
@@ -62,7 +63,7 @@ extension GroupMachine {
         guard let holder else {
             throw GroupFault(.unknownMemberID, "Instance id \(instanceID) is unknown.")
         }
-        guard holder.id == memberID else {
+        guard holder.id.hasSameBytes(as: memberID) else {
             throw GroupFault(
                 .fencedInstanceID,
                 "Static member \(memberID) with instance id \(instanceID) was fenced by member "

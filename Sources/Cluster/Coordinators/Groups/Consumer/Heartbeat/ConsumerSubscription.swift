@@ -1,4 +1,5 @@
 import KafkaProtocol
+import KafkaText
 import KafkaWire
 
 /// What a heartbeat changes of a member's subscription, and what that means for the group.
@@ -41,11 +42,15 @@ extension GroupMachine {
         _ before: ConsumerGroupMember, to member: ConsumerGroupMember, from client: GroupClient,
         in draft: inout ConsumerGroupDraft, now: Moment
     ) throws(GroupFault) -> SubscriptionChange {
-        let hasOtherNames = member.topicNames != before.topicNames
+        let hasOtherNames = !member.topicNames.hasSameBytes(as: before.topicNames)
         var change = SubscriptionChange(isOther: hasOtherNames, mustBump: hasOtherNames)
         let isKnown = draft.state.members[member.id] != nil
-        if member != before || !isKnown { draft.write(member.metadataRecord(of: draft.groupID)) }
-        if member.topicRegex != before.topicRegex {
+        let protocols = member.classicProtocolNames
+        if member != before || !isKnown || !protocols.hasSameBytes(as: before.classicProtocolNames)
+        {
+            draft.write(member.metadataRecord(of: draft.groupID))
+        }
+        if !member.topicRegex.hasSameBytes(as: before.topicRegex) {
             change.isOther = true
             if !before.topicRegex.isEmpty, draft.state.patternMembers[before.topicRegex] == nil {
                 draft.write(draft.state.patternRecord(before.topicRegex, nil))
@@ -81,18 +86,26 @@ extension GroupMachine {
     private func refreshPatterns(
         of draft: inout ConsumerGroupDraft, for client: GroupClient, now: Moment
     ) -> Bool {
-        let known = draft.state.patterns.values
-        guard !draft.state.patternMembers.isEmpty,
+        guard arePatternsStale(in: draft.state, now: now) else { return false }
+        // What cannot be read any more, for a version before took it, matches nothing.
+        let patterns = draft.state.patternMembers.keys.sortedByBytes().map {
+            ($0, try? TopicPattern($0))
+        }
+        return lookUp(patterns, for: client, in: &draft, now: now)
+    }
+
+    /// Returns whether a subscribed pattern is unresolved, or the resolutions are out of date.
+    private func arePatternsStale(in state: ConsumerGroupState, now: Moment) -> Bool {
+        // Martlet 0.1.0 stored one resolution for all canonically equivalent patterns.
+        if state.patternMembers.contains(where: { state.patterns[$0.key] == nil }) { return true }
+        let known = state.patterns.values
+        guard !state.patternMembers.isEmpty,
             let last = known.map(\.timestamp).max(), let version = known.map(\.version).min(),
             now.wallMs > last.saturatingSum(Self.patternRefreshIntervalMs)
         else { return false }
         let interval = Int64(settings.consumer.regexRefreshIntervalMs)
-        let isDue =
-            version < topicSubscriptions.lastCreation || now.wallMs > last.saturatingSum(interval)
-        guard isDue else { return false }
-        // What cannot be read any more, for a version before took it, matches nothing.
-        let patterns = draft.state.patternMembers.keys.sorted().map { ($0, try? TopicPattern($0)) }
-        return lookUp(patterns, for: client, in: &draft, now: now)
+        return version < topicSubscriptions.lastCreation
+            || now.wallMs > last.saturatingSum(interval)
     }
 
     /// Writes which topics patterns match; whether that has changed.

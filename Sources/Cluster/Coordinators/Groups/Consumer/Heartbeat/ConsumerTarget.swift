@@ -1,4 +1,5 @@
 import KafkaProtocol
+import KafkaText
 import KafkaWire
 
 /// The target assignment of a group, and a member's way to it.
@@ -28,7 +29,7 @@ extension GroupMachine {
     }
 
     private func assignmentTask(of state: ConsumerGroupState) -> AssignmentTask {
-        var ids: [String: KafkaUUID] = [:]
+        var ids: UTF8Dictionary<KafkaUUID> = [:]
         var counts: [KafkaUUID: Int32] = [:]
         for name in state.subscribers.keys {
             guard let id = environment.metadata.topicID(of: name),
@@ -39,9 +40,11 @@ extension GroupMachine {
         }
         // Members mostly want the same; then they share one array, which compares at once.
         var last: (names: [String], pattern: String, topics: [KafkaUUID])?
-        let members = state.members.values.sorted { $0.id < $1.id }.map { member in
+        let members = state.members.valuesSortedByKey().map { member in
             let topics: [KafkaUUID]
-            if let last, last.pattern == member.topicRegex, last.names == member.topicNames {
+            if let last, last.pattern.hasSameBytes(as: member.topicRegex),
+                last.names.hasSameBytes(as: member.topicNames)
+            {
                 topics = last.topics
             } else {
                 topics = state.topics(of: member).compactMap { ids[$0] }.sorted()

@@ -1,4 +1,5 @@
 import KafkaProtocol
+import KafkaText
 import KafkaWire
 
 /// Partitions of a member by topic, each with the epoch at which the member got it.
@@ -22,15 +23,15 @@ struct ConsumerGroupMember: Equatable {
     static let leaving: Int32 = -1
     static let leavingStatic: Int32 = -2
 
-    let id: String
-    var instanceID: String?
-    var rackID: String?
-    var clientID = ""
+    @ComparedByBytes private(set) var id: String
+    @ComparedByBytes var instanceID: String?
+    @ComparedByBytes var rackID: String?
+    @ComparedByBytes var clientID = ""
     var clientHost = ""
     /// Sorted, each once.
-    var topicNames: [String] = []
+    @ComparedByBytes var topicNames: [String] = []
     /// Empty for none.
-    var topicRegex = ""
+    @ComparedByBytes var topicRegex = ""
     /// How long it may take to give up partitions, in ms.
     var rebalanceTimeoutMs: Int32 = -1
     /// The assignor that it asks for.
@@ -67,6 +68,9 @@ struct ConsumerGroupMember: Equatable {
 
     var usesClassicProtocol: Bool { classic != nil }
 
+    /// The protocols that a classic member offers. `==` of members does not compare their bytes.
+    var classicProtocolNames: [String] { classic?.supportedProtocols.map(\.name) ?? [] }
+
     /// Whether the member has all of the target of `targetEpoch`, and nothing else.
     func isReconciled(to targetEpoch: Int32) -> Bool { state == .stable && epoch == targetEpoch }
 
@@ -76,7 +80,7 @@ struct ConsumerGroupMember: Equatable {
     }
 
     /// Sorts topic names and drops repeated ones.
-    static func normalized(_ names: [String]) -> [String] { Set(names).sorted() }
+    static func normalized(_ names: [String]) -> [String] { UTF8Set(names).sortedByBytes() }
 }
 
 // MARK: Records

@@ -1,4 +1,5 @@
 import KafkaProtocol
+import KafkaText
 import KafkaWire
 
 /// JoinGroup of a member of the classic protocol in a consumer group.
@@ -117,7 +118,9 @@ extension GroupMachine {
     private func isToDowngrade(
         _ state: ConsumerGroupState, replacing member: ConsumerGroupMember
     ) -> Bool {
-        state.members.values.allSatisfy { $0.id == member.id || $0.usesClassicProtocol }
+        state.members.values.allSatisfy {
+            $0.id.hasSameBytes(as: member.id) || $0.usesClassicProtocol
+        }
             && migrationPolicy.allowsDowngrade && state.members.count <= Int(settings.maxSize)
     }
 

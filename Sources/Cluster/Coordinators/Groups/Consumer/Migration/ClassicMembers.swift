@@ -1,4 +1,5 @@
 import KafkaProtocol
+import KafkaText
 import KafkaWire
 
 /// SyncGroup, Heartbeat and LeaveGroup of members of the classic protocol in a consumer group.
@@ -12,7 +13,7 @@ extension GroupMachine {
                 request.memberID, request.groupInstanceID, request.generationID, in: group.state)
             let name = member.classic?.supportedProtocols.first?.name
             if request.protocolType ?? "consumer" != "consumer"
-                || request.protocolName ?? name != name
+                || !name.hasSameBytes(as: request.protocolName ?? name)
             {
                 throw GroupFault(.inconsistentGroupProtocol, "the protocol is another one")
             }
@@ -101,13 +102,15 @@ extension GroupMachine {
     func leave(
         _ identities: [LeaveGroupRequest.MemberIdentity], group: ConsumerGroup, _ now: Moment
     ) -> [KafkaError] {
-        var leaving: Set<String> = []
+        var leaving: UTF8Set = []
         let outcomes = identities.map { identity -> KafkaError in
             let member: ConsumerGroupMember?
             if let instanceID = identity.groupInstanceID {
                 member = group.state.staticMember(instanceID)
                 // An administrator names the instance alone.
-                if let member, !identity.memberID.isEmpty, member.id != identity.memberID {
+                if let member, !identity.memberID.isEmpty,
+                    !member.id.hasSameBytes(as: identity.memberID)
+                {
                     return .fencedInstanceID
                 }
             } else {
@@ -117,7 +120,7 @@ extension GroupMachine {
             leaving.insert(member.id)
             return .none
         }
-        fence(leaving.sorted(), of: group.state, now: now)
+        fence(leaving.sortedByBytes(), of: group.state, now: now)
         return outcomes
     }
 }

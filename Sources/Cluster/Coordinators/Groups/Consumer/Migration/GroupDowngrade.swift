@@ -1,4 +1,5 @@
 import KafkaProtocol
+import KafkaText
 import KafkaWire
 
 /// A consumer group becomes a classic group when its last member of the consumer protocol goes.
@@ -7,7 +8,7 @@ import KafkaWire
 /// called to the next generation unless nothing has changed.
 extension GroupMachine {
     /// Whether the group is to become a classic one without the members `ids`.
-    func isToDowngrade(_ state: ConsumerGroupState, without ids: Set<String>) -> Bool {
+    func isToDowngrade(_ state: ConsumerGroupState, without ids: UTF8Set) -> Bool {
         let rest = state.members.values.filter { !ids.contains($0.id) }
         return !rest.isEmpty && rest.allSatisfy(\.usesClassicProtocol)
             && migrationPolicy.allowsDowngrade && rest.count <= Int(settings.maxSize)
@@ -17,11 +18,11 @@ extension GroupMachine {
     ///
     /// - Parameter next: the group that goes on, its members all of the classic protocol.
     func downgrade(
-        _ former: ConsumerGroupState, to next: ConsumerGroupState, without ids: Set<String>,
+        _ former: ConsumerGroupState, to next: ConsumerGroupState, without ids: UTF8Set,
         isRebalancing: Bool, now: Moment
     ) {
         let classic = ClassicGroup(former.groupID, stateSinceMs: now.wallMs)
-        for member in next.members.values.sorted(by: { $0.id < $1.id })
+        for member in next.members.valuesSortedByKey()
         where !ids.contains(member.id) {
             guard let said = member.classic else { continue }
             classic.add(

@@ -1,4 +1,5 @@
 import KafkaProtocol
+import KafkaText
 import KafkaWire
 
 /// A classic group becomes a consumer group when the first member of that protocol joins it.
@@ -115,7 +116,7 @@ extension GroupMachine {
 
     /// Gives the classic members of a group that was upgraded their sessions.
     func beginClassicSessions(of state: ConsumerGroupState, _ now: Moment) {
-        for member in state.members.values.sorted(by: { $0.id < $1.id }) {
+        for member in state.members.valuesSortedByKey() {
             guard let classic = member.classic else { continue }
             setClassicSession(of: member.id, in: state.groupID, classic.sessionTimeoutMs, now)
         }

@@ -1,10 +1,11 @@
+import KafkaText
 import KafkaWire
 
 /// What a shard keeps for all groups that it assigns partitions or tasks to: who needs which
 /// topics, and what these hash to.
 struct TopicSubscriptions {
-    private var groupsByTopic: [String: Set<String>] = [:]
-    private var hashes: [String: Int64] = [:]
+    private var groupsByTopic: UTF8Dictionary<UTF8Set> = [:]
+    private var hashes: UTF8Dictionary<Int64> = [:]
     /// Up to where changes of topics have been looked at.
     private var seenVersion: Int64 = -1
     /// When a topic was last created: what patterns matched before is to be looked at again.
@@ -12,7 +13,7 @@ struct TopicSubscriptions {
 
     /// A group has been subscribed to `topics` or no longer is.
     mutating func update(
-        _ group: String, turned topics: Set<String>, isSubscribed: (String) -> Bool
+        _ group: String, turned topics: UTF8Set, isSubscribed: (String) -> Bool
     ) {
         for topic in topics {
             if isSubscribed(topic) {
@@ -33,7 +34,7 @@ struct TopicSubscriptions {
 
     /// The metadata have changed: the groups that are subscribed to a topic that has; all of them
     /// (`nil`) when too much has happened.
-    mutating func noteChanges(_ metadata: any GroupMetadataSource) -> Set<String>? {
+    mutating func noteChanges(_ metadata: any GroupMetadataSource) -> UTF8Set? {
         let since = seenVersion
         seenVersion = metadata.version
         guard let changes = metadata.topicChanges(since: since) else {
@@ -41,7 +42,7 @@ struct TopicSubscriptions {
             lastCreation = metadata.version
             return nil
         }
-        var groups: Set<String> = []
+        var groups: UTF8Set = []
         for change in changes {
             hashes[change.topic] = nil
             if change.isCreation { lastCreation = max(lastCreation, change.version) }
@@ -54,7 +55,7 @@ struct TopicSubscriptions {
     mutating func metadataHash(
         of topics: some Sequence<String>, _ metadata: any GroupMetadataSource
     ) -> Int64 {
-        var hashes: [String: Int64] = [:]
+        var hashes: UTF8Dictionary<Int64> = [:]
         for name in topics {
             if let hash = hash(of: name, metadata) { hashes[name] = hash }
         }

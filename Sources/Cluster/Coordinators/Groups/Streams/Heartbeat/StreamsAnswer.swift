@@ -1,4 +1,5 @@
 import KafkaProtocol
+import KafkaText
 
 /// What an answer to a heartbeat says beside the tasks.
 struct Statuses {
@@ -81,7 +82,7 @@ extension GroupMachine {
         guard refused.isEmpty else {
             return "; Unauthorized to CREATE on topics \(refused.joined(separator: ", "))."
         }
-        let faults = group.creationFaults.sorted { $0.key < $1.key }
+        let faults = group.creationFaults.sortedByKey()
         if !group.isCreatingTopics {
             group.isCreatingTopics = true
             outbox.perform(.createTopics(topics, group: group.groupID))
@@ -110,7 +111,7 @@ extension GroupMachine {
     private func endpoints(
         of group: StreamsGroup, _ topics: StreamsTopics
     ) -> [StreamsGroupHeartbeatResponse.EndpointToPartitions] {
-        group.state.members.values.sorted { $0.id < $1.id }.compactMap { member in
+        group.state.members.valuesSortedByKey().compactMap { member in
             member.userEndpoint.map { endpoint in
                 let copies = member.assigned.standby.union(member.assigned.warmup)
                 return .init(
@@ -124,7 +125,7 @@ extension GroupMachine {
     private func partitions(
         of tasks: Set<StreamsTask>, _ topics: StreamsTopics
     ) -> [StreamsGroupHeartbeatResponse.TopicPartition] {
-        var found: [String: [Int32]] = [:]
+        var found: UTF8Dictionary<[Int32]> = [:]
         for task in tasks.sorted() {
             for topic in topics.parts[task.subtopology]?.sources ?? [] {
                 // One that is joined with a larger one has no partition for the last tasks.
@@ -133,6 +134,6 @@ extension GroupMachine {
                 if task.partition < count { found[topic, default: []].append(task.partition) }
             }
         }
-        return found.sorted { $0.key < $1.key }.map { .init(topic: $0.key, partitions: $0.value) }
+        return found.sortedByKey().map { .init(topic: $0.key, partitions: $0.value) }
     }
 }

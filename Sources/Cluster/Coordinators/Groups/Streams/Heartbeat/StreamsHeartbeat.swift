@@ -1,4 +1,5 @@
 public import KafkaProtocol
+import KafkaText
 import KafkaWire
 
 /// StreamsGroupHeartbeat (KIP-1071): join, go on, leave.
@@ -94,7 +95,7 @@ extension GroupMachine {
     ) throws(GroupFault) {
         guard let given = request.topology.map(StreamsGroupTopologyValue.init) else { return }
         if let known = draft.state.topology {
-            guard known.epoch <= given.epoch, known != given else { return }
+            guard known.epoch <= given.epoch, !known.isIdentical(to: given) else { return }
             guard isFirst else {
                 throw GroupFault(.invalidRequest, "Topology updates are not supported yet.")
             }
@@ -105,7 +106,7 @@ extension GroupMachine {
     /// What the topology needs of topics, looked at again when these have changed.
     private func topics(of state: StreamsGroupState) throws(GroupFault) -> StreamsTopics {
         if case .streams(let group) = groups[state.groupID], !group.isToRefresh,
-            let topics = group.topics, group.state.topology == state.topology
+            let topics = group.topics, group.state.topology?.isIdentical(to: state.topology) == true
         {
             return topics
         }
@@ -124,7 +125,7 @@ extension GroupMachine {
     /// Has the draft's records written, and keeps what the log does not have.
     private func commit(
         _ draft: consuming StreamsGroupDraft, _ topics: StreamsTopics,
-        _ offsets: [String: StreamsGroup.TaskOffsets]
+        _ offsets: UTF8Dictionary<StreamsGroup.TaskOffsets>
     ) {
         let groupID = draft.groupID
         let records = draft.records
@@ -139,6 +140,14 @@ extension GroupMachine {
 }
 
 extension StreamsGroupTopologyValue {
+    /// Returns whether both topologies are equal, with all strings compared by their bytes.
+    fileprivate func isIdentical(to other: Self?) -> Bool {
+        guard let other, self == other else { return false }
+        return zip(subtopologies, other.subtopologies).allSatisfy {
+            $0.strings.hasSameBytes(as: $1.strings)
+        }
+    }
+
     init(_ topology: StreamsGroupHeartbeatRequest.Topology) {
         func written(
             _ topics: [StreamsGroupHeartbeatRequest.TopicInfo]
@@ -165,5 +174,16 @@ extension StreamsGroupTopologyValue {
                             repartitionSourceTopics: $0.repartitionSourceTopics)
                     })
             })
+    }
+}
+
+extension StreamsGroupTopologyValue.Subtopology {
+    /// All strings of the subtopology, in a fixed order.
+    fileprivate var strings: [String] {
+        let internalTopics = (stateChangelogTopics + repartitionSourceTopics).flatMap { topic in
+            [topic.name] + topic.topicConfigs.flatMap { [$0.key, $0.value] }
+        }
+        let names = [[subtopologyID], sourceTopics, sourceTopicRegex, repartitionSinkTopics]
+        return names.flatMap(\.self) + internalTopics
     }
 }

@@ -1,4 +1,5 @@
 import KafkaProtocol
+import KafkaText
 
 /// Members that leave, and those that are put out.
 extension GroupMachine {
@@ -74,7 +75,7 @@ extension GroupMachine {
     /// The log has been replayed: the group's members have a session from now on.
     func streamsLoaded(_ group: StreamsGroup, _ now: Moment) {
         let limits = streamsLimits(of: group.groupID)
-        for member in group.state.members.values.sorted(by: { $0.id < $1.id }) {
+        for member in group.state.members.valuesSortedByKey() {
             setTimers(
                 of: member, changedFrom: StreamsGroupMember(id: member.id), in: group.groupID,
                 limits, now: now)

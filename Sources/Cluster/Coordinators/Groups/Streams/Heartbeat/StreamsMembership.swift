@@ -1,4 +1,5 @@
 import KafkaProtocol
+import KafkaText
 
 /// Finds the member that a heartbeat speaks of, or makes it.
 extension GroupMachine {
@@ -63,8 +64,8 @@ extension GroupMachine {
     /// What all members have reported of their state, this one's news included.
     func offsets(
         in request: StreamsGroupHeartbeatRequest
-    ) throws(GroupFault) -> [String: StreamsGroup.TaskOffsets] {
-        var offsets: [String: StreamsGroup.TaskOffsets] = [:]
+    ) throws(GroupFault) -> UTF8Dictionary<StreamsGroup.TaskOffsets> {
+        var offsets: UTF8Dictionary<StreamsGroup.TaskOffsets> = [:]
         if case .streams(let group) = groups[request.groupID] { offsets = group.offsets }
         guard request.taskOffsets != nil || request.taskEndOffsets != nil else { return offsets }
         var own = offsets[request.memberID] ?? .init()

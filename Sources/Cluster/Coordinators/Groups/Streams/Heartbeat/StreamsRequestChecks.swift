@@ -1,4 +1,5 @@
 import KafkaProtocol
+import KafkaText
 
 /// What a heartbeat has to have.
 extension StreamsGroupHeartbeatRequest {
@@ -92,8 +93,7 @@ extension StreamsGroupMember {
         member.clientHost = client.host
         member.processID = request.processID ?? processID
         if let tags = request.clientTags {
-            member.clientTags = Dictionary(
-                tags.map { ($0.key, $0.value) }, uniquingKeysWith: { $1 })
+            member.clientTags = UTF8Dictionary(tags.map { ($0.key, UTF8Key($0.value)) })
         }
         let endpoint = request.userEndpoint.map { Endpoint(host: $0.host, port: $0.port) }
         // Whoever joins says all of itself.

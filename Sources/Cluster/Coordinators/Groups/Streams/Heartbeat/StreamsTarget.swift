@@ -1,4 +1,5 @@
 import KafkaProtocol
+import KafkaText
 import KafkaWire
 
 /// The target assignment of a streams group, and a member's way to it.
@@ -13,7 +14,8 @@ extension GroupMachine {
         guard
             mustBump || topics.metadataHash != state.metadataHash
                 || topologyEpoch != state.validatedTopologyEpoch
-                || limits.assignmentConfigs != state.assignmentConfigs
+                || limits.assignmentConfigs.mapValues(\.utf8Keys)
+                    != state.assignmentConfigs.mapValues(\.utf8Keys)
         else { return }
         draft.write(
             state.epochRecord(
@@ -44,9 +46,9 @@ extension GroupMachine {
     /// - Returns: what each member is to have now.
     func updateTarget(
         _ draft: inout StreamsGroupDraft, _ topics: StreamsTopics,
-        _ offsets: [String: StreamsGroup.TaskOffsets], _ limits: StreamsLimits,
+        _ offsets: UTF8Dictionary<StreamsGroup.TaskOffsets>, _ limits: StreamsLimits,
         _ statuses: inout Statuses, now: Moment
-    ) -> [String: StreamsTasks] {
+    ) -> UTF8Dictionary<StreamsTasks> {
         let state = draft.state
         let delay = GroupTimer(kind: .streamsDelay, group: state.groupID)
         guard timers.deadline(of: delay) == nil else {
@@ -61,7 +63,7 @@ extension GroupMachine {
                 .assignmentDelayed, "Assignment delayed due to the configured assignment interval.")
             return state.targets
         }
-        let members = state.members.values.sorted { $0.id < $1.id }.map { member in
+        let members = state.members.valuesSortedByKey().map { member in
             StickyTaskAssignor.Member(
                 id: member.id, process: member.processID, tasks: member.assigned,
                 offsets: offsets[member.id]?.reached ?? [:])
@@ -69,7 +71,7 @@ extension GroupMachine {
         var assignor = StickyTaskAssignor(
             topics.isReady ? topics.parts : [:], standbys: limits.standbys, members)
         let targets = assignor.assign()
-        for (member, tasks) in targets.sorted(by: { $0.key < $1.key })
+        for (member, tasks) in targets.sortedByKey()
         where state.targets[member] != tasks {
             draft.write(state.targetRecord(of: member, tasks))
         }
@@ -81,7 +83,7 @@ extension GroupMachine {
     ///
     /// - Parameter reported: what the member says it has; `nil` when it does not say.
     func reconcile(
-        _ memberID: String, _ targets: [String: StreamsTasks], reported: StreamsTasks?,
+        _ memberID: String, _ targets: UTF8Dictionary<StreamsTasks>, reported: StreamsTasks?,
         in draft: inout StreamsGroupDraft
     ) throws(GroupFault) {
         let state = draft.state
@@ -115,8 +117,8 @@ extension GroupMachine {
         var tags: [String]
 
         /// What the group's record says the assignment was made by.
-        var assignmentConfigs: [String: String] {
-            var configs = ["num.standby.replicas": "\(standbys)"]
+        var assignmentConfigs: UTF8Dictionary<String> {
+            var configs: UTF8Dictionary = ["num.standby.replicas": "\(standbys)"]
             if !tags.isEmpty {
                 configs["rack.aware.assignment.tags"] = tags.joined(separator: ",")
             }

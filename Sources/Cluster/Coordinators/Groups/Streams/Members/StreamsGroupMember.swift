@@ -1,4 +1,5 @@
 import KafkaProtocol
+import KafkaText
 
 /// A member of a streams group (KIP-1071), as the log has it: a thread of an application.
 ///
@@ -13,19 +14,19 @@ struct StreamsGroupMember: Equatable {
     }
     typealias Endpoint = StreamsGroupMemberMetadataValue.Endpoint
 
-    let id: String
-    var instanceID: String?
-    var rackID: String?
-    var clientID = ""
+    @ComparedByBytes private(set) var id: String
+    @ComparedByBytes var instanceID: String?
+    @ComparedByBytes var rackID: String?
+    @ComparedByBytes var clientID = ""
     var clientHost = ""
     /// How long it may take to give up tasks, in ms.
     var rebalanceTimeoutMs: Int32 = -1
     var topologyEpoch: Int32 = -1
     /// Members of one process share its disk, and have no task twice.
-    var processID = ""
+    @ComparedByBytes var processID = ""
     /// Where it answers queries.
     var userEndpoint: Endpoint?
-    var clientTags: [String: String] = [:]
+    var clientTags: UTF8Dictionary<UTF8Key> = [:]
 
     var epoch: Int32 = 0
     /// The one before, in case the answer with the new one was lost.
@@ -62,8 +63,8 @@ struct StreamsGroupMember: Equatable {
 
     /// What the assignment depends on.
     func isPlaced(like other: StreamsGroupMember) -> Bool {
-        topologyEpoch == other.topologyEpoch && rackID == other.rackID
-            && clientTags == other.clientTags && processID == other.processID
+        topologyEpoch == other.topologyEpoch && rackID.hasSameBytes(as: other.rackID)
+            && clientTags == other.clientTags && processID.hasSameBytes(as: other.processID)
     }
 }
 
@@ -80,8 +81,7 @@ extension StreamsGroupMember {
         topologyEpoch = value.topologyEpoch
         processID = value.processID
         userEndpoint = value.userEndpoint
-        clientTags = Dictionary(
-            value.clientTags.map { ($0.key, $0.value) }, uniquingKeysWith: { $1 })
+        clientTags = UTF8Dictionary(value.clientTags.map { ($0.key, UTF8Key($0.value)) })
     }
 
     /// Takes over what a record says of the member's tasks.
@@ -114,8 +114,8 @@ extension StreamsGroupMember {
                 instanceID: instanceID, rackID: rackID, clientID: clientID,
                 clientHost: clientHost, rebalanceTimeoutMs: rebalanceTimeoutMs,
                 topologyEpoch: topologyEpoch, processID: processID, userEndpoint: userEndpoint,
-                clientTags: clientTags.sorted { $0.key < $1.key }.map {
-                    .init(key: $0.key, value: $0.value)
+                clientTags: clientTags.sortedByKey().map {
+                    .init(key: $0.key, value: $0.value.string)
                 }))
     }
 

@@ -1,12 +1,13 @@
 import KafkaProtocol
+import KafkaText
 
 /// A task of a streams application: a part of its topology over one partition.
 struct StreamsTask: Hashable, Comparable {
-    var subtopology: String
+    @ComparedByBytes var subtopology: String
     var partition: Int32
 
     static func < (a: StreamsTask, b: StreamsTask) -> Bool {
-        (a.subtopology, a.partition) < (b.subtopology, b.partition)
+        (UTF8Key(a.subtopology), a.partition) < (UTF8Key(b.subtopology), b.partition)
     }
 }
 
@@ -61,7 +62,7 @@ extension Set<StreamsTask> {
 
     /// Sorted, so that records and answers are the same each time.
     func lists<List: TaskList>(_: List.Type = List.self) -> [List] {
-        Dictionary(grouping: self, by: \.subtopology).sorted { $0.key < $1.key }.map {
+        UTF8Dictionary(grouping: self, by: \.subtopology).sortedByKey().map {
             List(subtopologyID: $0.key, partitions: $0.value.map(\.partition).sorted())
         }
     }

@@ -1,3 +1,5 @@
+import KafkaText
+
 /// Shares an application's tasks out: evenly, and where they were (KIP-1071, `sticky`).
 ///
 /// Active tasks stay with their members, else go to whoever has a copy of their state, else to the
@@ -13,12 +15,12 @@ struct StickyTaskAssignor {
         let offsets: [StreamsTask: Int64]
     }
 
-    private let parts: [String: StreamsTopics.Part]
+    private let parts: UTF8Dictionary<StreamsTopics.Part>
     private let standbys: Int
     private let members: [Member]
-    private var processes: [String: Load] = [:]
-    private var loads: [String: Int] = [:]
-    private var result: [String: StreamsTasks]
+    private var processes: UTF8Dictionary<Load> = [:]
+    private var loads: UTF8Dictionary<Int> = [:]
+    private var result: UTF8Dictionary<StreamsTasks>
     /// How many more tasks a member takes before it has its share, of active ones and of all.
     private var activeQuota: Quota
     private var quota: Quota
@@ -48,7 +50,7 @@ struct StickyTaskAssignor {
     }
 
     /// - Parameter standbys: how many copies each task with state has beside the active one.
-    init(_ parts: [String: StreamsTopics.Part], standbys: Int, _ members: [Member]) {
+    init(_ parts: UTF8Dictionary<StreamsTopics.Part>, standbys: Int, _ members: [Member]) {
         self.parts = parts
         self.standbys = standbys
         self.members = members
@@ -56,8 +58,7 @@ struct StickyTaskAssignor {
         let stateful = parts.values.reduce(0) { $0 + ($1.isStateful ? Int($1.taskCount) : 0) }
         activeQuota = Quota(tasks: active, members: members.count)
         quota = Quota(tasks: active + stateful * standbys, members: members.count)
-        result = Dictionary(
-            members.map { ($0.id, StreamsTasks()) }, uniquingKeysWith: { a, _ in a })
+        result = UTF8Dictionary(members.map { ($0.id, StreamsTasks()) })
         for member in members {
             processes[member.process, default: Load()].members.append(member.id)
             loads[member.id] = 0
@@ -87,7 +88,7 @@ struct StickyTaskAssignor {
     }
 
     /// The tasks of each member.
-    mutating func assign() -> [String: StreamsTasks] {
+    mutating func assign() -> UTF8Dictionary<StreamsTasks> {
         guard !members.isEmpty else { return [:] }
         assignActive()
         if standbys > 0 { assignStandbys() }
@@ -101,7 +102,7 @@ struct StickyTaskAssignor {
     }
 
     private static func byPartition(_ a: StreamsTask, _ b: StreamsTask) -> Bool {
-        (a.partition, a.subtopology) < (b.partition, b.subtopology)
+        (a.partition, UTF8Key(a.subtopology)) < (b.partition, UTF8Key(b.subtopology))
     }
 
     // MARK: Active tasks
@@ -188,9 +189,12 @@ struct StickyTaskAssignor {
     @discardableResult
     private mutating func giveToLeastLoaded(_ task: StreamsTask, isActive: Bool) -> Bool {
         let free = processes.filter { !$0.value.tasks.contains(task) }
-        guard let process = free.min(by: { ($0.value.value, $0.key) < ($1.value.value, $1.key) }),
+        guard
+            let process = free.min(by: {
+                ($0.value.value, UTF8Key($0.key)) < ($1.value.value, UTF8Key($1.key))
+            }),
             let member = process.value.members.min(by: {
-                (loads[$0] ?? 0, $0) < (loads[$1] ?? 0, $1)
+                (loads[$0] ?? 0, UTF8Key($0)) < (loads[$1] ?? 0, UTF8Key($1))
             })
         else { return false }
         give(task, to: member, in: process.key, isActive: isActive)

@@ -1,4 +1,5 @@
 import KafkaProtocol
+import KafkaText
 
 /// What a topology needs of topics: how many partitions those have that it makes itself, and which
 /// of them are missing; and so, how many tasks there are.
@@ -22,7 +23,7 @@ struct StreamsTopics {
         var detail: String
     }
 
-    private(set) var parts: [String: Part] = [:]
+    private(set) var parts: UTF8Dictionary<Part> = [:]
     /// With the partitions, replicas and configs that the application wants.
     private(set) var missing: [NewTopic] = []
     private(set) var fault: Fault?
@@ -36,7 +37,7 @@ struct StreamsTopics {
             metadata.topicID(of: name).flatMap { metadata.partitionCount(of: $0) }
         }
         do throws(Fault) {
-            let lost = Set(topology.subtopologies.flatMap(\.sourceTopics)).filter {
+            let lost = UTF8Set(topology.subtopologies.flatMap(\.sourceTopics)).filter {
                 existing($0) == nil
             }
             guard lost.isEmpty else {
@@ -73,7 +74,7 @@ struct StreamsTopics {
         let own = topology.subtopologies.flatMap {
             $0.repartitionSourceTopics + $0.stateChangelogTopics
         }
-        var seen: Set<String> = []
+        var seen: UTF8Set = []
         for topic in own where seen.insert(topic.name).inserted {
             let wanted = topic.partitions > 0 ? topic.partitions : sizes.decided[topic.name] ?? 0
             if let found = existing(topic.name) {
@@ -100,7 +101,7 @@ struct StreamsTopics {
     /// The names, of many the first.
     private static func summary(_ topics: some Collection<String>) -> String {
         let most = 3
-        let first = topics.sorted().prefix(most).joined(separator: ", ")
+        let first = topics.sortedByBytes().prefix(most).joined(separator: ", ")
         let rest = topics.count - most
         return rest > 0 ? "\(first) and \(rest) additional topics" : first
     }
@@ -119,8 +120,8 @@ enum StreamsStatus: Int8 {
 
 extension StreamsGroupTopologyValue {
     /// All topics that have to be there for its tasks to run.
-    var requiredTopics: Set<String> {
-        Set(subtopologies.flatMap { $0.sources + $0.stateChangelogTopics.map(\.name) })
+    var requiredTopics: UTF8Set {
+        UTF8Set(subtopologies.flatMap { $0.sources + $0.stateChangelogTopics.map(\.name) })
     }
 }
 
@@ -132,7 +133,7 @@ extension StreamsGroupTopologyValue.Subtopology {
 private struct TopicSizes {
     typealias Topology = StreamsGroupTopologyValue
     private let existing: (String) -> Int32?
-    private(set) var decided: [String: Int32] = [:]
+    private(set) var decided: UTF8Dictionary<Int32> = [:]
 
     init(existing: @escaping (String) -> Int32?) { self.existing = existing }
 
@@ -183,21 +184,21 @@ private struct TopicSizes {
         within part: Topology.Subtopology, of topology: Topology
     ) throws(StreamsTopics.Fault) {
         let own = topology.subtopologies.flatMap(\.repartitionSourceTopics)
-        let fixed = Set(own.filter { $0.partitions > 0 }.map(\.name))
-        let flexible = Set(own.filter { $0.partitions == 0 }.map(\.name))
+        let fixed = UTF8Set(own.filter { $0.partitions > 0 }.map(\.name))
+        let flexible = UTF8Set(own.filter { $0.partitions == 0 }.map(\.name))
         for group in part.copartitionGroups {
             let outer = group.sourceTopics.compactMap { part.sourceTopics[safe: $0] }
             let inner = group.repartitionSourceTopics.compactMap {
                 part.repartitionSourceTopics[safe: $0]?.name
             }
-            let names = Set(outer + inner)
+            let names = UTF8Set(outer + inner)
             let made = names.filter { fixed.contains($0) || flexible.contains($0) }
             let given = names.subtracting(made)
             // What there is decides; then what the application has fixed; then the largest.
-            let leading = given.isEmpty ? made.intersection(fixed) : given
+            let leading = given.isEmpty ? made.filter(fixed.contains) : Array(given)
             let counts = Set(leading.compactMap { self[$0] })
             guard counts.count <= 1 else {
-                let list = leading.sorted().map { "\($0)=\(self[$0] ?? 0)" }
+                let list = leading.sortedByBytes().map { "\($0)=\(self[$0] ?? 0)" }
                 throw StreamsTopics.Fault(
                     status: .incorrectlyPartitionedTopics,
                     detail: "Following topics do not have the same number of partitions: "
