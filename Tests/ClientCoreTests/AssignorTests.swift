@@ -1,3 +1,4 @@
+import KafkaText
 import KafkaWire
 import Testing
 
@@ -12,7 +13,7 @@ import Testing
         member.generation = owns.isEmpty ? -1 : generation
         return member
     }
-    private func numbers(_ result: [String: [TopicPartition]], _ id: String) -> [Int32]? {
+    private func numbers(_ result: UTF8Dictionary<[TopicPartition]>, _ id: String) -> [Int32]? {
         result[id]?.map(\.partition)
     }
 
@@ -59,7 +60,9 @@ import Testing
     @Test(arguments: Assignor.allCases, 1...40)
     func everyPartitionGoesToOneSubscriber(assignor: Assignor, seed: UInt64) {
         var random = SplitMix64(seed: seed)
-        let counts = ["t": Int.random(in: 1...9, using: &random), "u": 3, "nobody": 2]
+        let counts: UTF8Dictionary = [
+            "t": Int.random(in: 1...9, using: &random), "u": 3, "nobody": 2,
+        ]
         let members = (0..<Int.random(in: 1...5, using: &random)).map { index in
             member("m\(index)", Bool.random(using: &random) ? ["t", "u"] : ["t"])
         }

@@ -7,6 +7,7 @@
 @_exported public import enum KafkaSecurity.SaslMechanism
 @_exported public import enum KafkaSecurity.ScramHash
 @_exported public import struct KafkaSecurity.Secret
+@_exported public import struct KafkaText.UTF8Dictionary
 @_exported public import struct KafkaWire.BrokerID
 @_exported public import struct KafkaWire.KafkaUUID
 @_exported public import struct KafkaWire.LeaderEpoch

@@ -69,9 +69,12 @@ struct ReplicaDistribution {
         guard brokers.allSatisfy({ $0.rack != nil || !$0.takesReplicas }) else {
             return (brokers.map { _ in 0 }, 1)
         }
-        let names = Set(brokers.compactMap(\.rack)).sorted()
+        // Racks are identified by their bytes.
+        let names = Set(brokers.compactMap { $0.rack.map { Array($0.utf8) } }).sorted {
+            $0.lexicographicallyPrecedes($1)
+        }
         let numbers = Dictionary(uniqueKeysWithValues: names.enumerated().map { ($1, $0) })
-        let racks = brokers.map { $0.rack.flatMap { numbers[$0] } ?? -1 }
+        let racks = brokers.map { $0.rack.flatMap { numbers[Array($0.utf8)] } ?? -1 }
         let kept = Set(zip(racks, drained).filter { !$0.1 && $0.0 >= 0 }.map(\.0))
         return (racks, max(1, kept.count))
     }

@@ -1,4 +1,5 @@
 public import KafkaProtocol
+import KafkaText
 public import KafkaWire
 
 /// Whom a request of an admin client is for.
@@ -12,6 +13,17 @@ public enum AdminTarget: Sendable, Hashable {
     case group(String)
     /// The coordinator of a transactional id.
     case transaction(String)
+
+    /// Compares group ids and transactional ids by their UTF-8 bytes.
+    public static func == (a: AdminTarget, b: AdminTarget) -> Bool {
+        switch (a, b) {
+        case (.any, .any), (.controller, .controller): true
+        case (.broker(let a), .broker(let b)): a == b
+        case (.group(let a), .group(let b)), (.transaction(let a), .transaction(let b)):
+            a.hasSameBytes(as: b)
+        default: false
+        }
+    }
 }
 
 /// How an admin client works; names and defaults are Kafka's.

@@ -1,4 +1,5 @@
 import KafkaProtocol
+import KafkaText
 import KafkaWire
 
 extension ConsumerCore {
@@ -95,7 +96,7 @@ extension ConsumerCore {
             return
         }
         for item in request.items {
-            let part = answer.topics.first { $0.name == item.partition.topic }?
+            let part = answer.topics.first { $0.name.hasSameBytes(as: item.partition.topic) }?
                 .partitions.first { $0.partitionIndex == item.partition.partition }
             guard let part else {
                 let reason = "ListOffsets says nothing of \(item.partition)"
@@ -255,7 +256,9 @@ extension ConsumerCore {
             let part = OffsetForLeaderEpochRequest.OffsetForLeaderPartition(
                 partition: partition.id.partition, currentLeaderEpoch: epoch.rawValue,
                 leaderEpoch: partition.fetchEpoch.rawValue)
-            if let place = request.topics.firstIndex(where: { $0.topic == partition.id.topic }) {
+            if let place = request.topics.firstIndex(where: {
+                $0.topic.hasSameBytes(as: partition.id.topic)
+            }) {
                 request.topics[place].partitions.append(part)
             } else {
                 request.topics.append(.init(topic: partition.id.topic, partitions: [part]))
@@ -282,7 +285,7 @@ extension ConsumerCore {
                 case .validating = partition.state
             else { continue }
             partition.retryAt = nil
-            let part = try? answer.get().topics.first { $0.topic == id.topic }?
+            let part = try? answer.get().topics.first { $0.topic.hasSameBytes(as: id.topic) }?
                 .partitions.first { $0.partition == id.partition }
             guard let part, part.errorCode == 0 else {
                 network.refresh.request()

@@ -1,4 +1,5 @@
 import KafkaProtocol
+import KafkaText
 public import KafkaWire
 
 /// An offset that was looked up.
@@ -56,7 +57,9 @@ extension ListOffsetsRequest {
                 partitionIndex: item.partition.partition,
                 currentLeaderEpoch: version >= 4 ? epochs(item.partition).rawValue : -1,
                 timestamp: item.timestamp)
-            if let place = topics.firstIndex(where: { $0.name == item.partition.topic }) {
+            if let place = topics.firstIndex(where: {
+                $0.name.hasSameBytes(as: item.partition.topic)
+            }) {
                 topics[place].partitions.append(part)
             } else {
                 topics.append(.init(name: item.partition.topic, partitions: [part]))

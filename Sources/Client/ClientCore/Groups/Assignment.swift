@@ -1,3 +1,4 @@
+import KafkaText
 import KafkaWire
 
 extension Assignor {
@@ -6,12 +7,12 @@ extension Assignor {
     /// - Parameter counts: partitions of each topic; topics without are left out.
     /// - Returns: the partitions of each member; every member is there.
     func assign(
-        _ members: [MemberSubscription], counts: [String: Int]
-    ) -> [String: [TopicPartition]] {
+        _ members: [MemberSubscription], counts: UTF8Dictionary<Int>
+    ) -> UTF8Dictionary<[TopicPartition]> {
         // Static members sort by their own names, so that a restart changes nothing (KIP-345).
         let sorted = members.sorted {
-            ($0.instanceID == nil ? 1 : 0, $0.instanceID ?? $0.memberID)
-                < ($1.instanceID == nil ? 1 : 0, $1.instanceID ?? $1.memberID)
+            ($0.instanceID == nil ? 1 : 0, UTF8Key($0.instanceID ?? $0.memberID))
+                < ($1.instanceID == nil ? 1 : 0, UTF8Key($1.instanceID ?? $1.memberID))
         }
         switch self {
         case .range: return Self.ranges(sorted, counts)
@@ -24,12 +25,11 @@ extension Assignor {
     }
 
     private static func ranges(
-        _ members: [MemberSubscription], _ counts: [String: Int]
-    ) -> [String: [TopicPartition]] {
-        var result = Dictionary(
-            members.map { ($0.memberID, [TopicPartition]()) }, uniquingKeysWith: { $1 })
-        for (topic, count) in counts.sorted(by: { $0.key < $1.key }) {
-            let takers = members.filter { $0.topics.contains(topic) }
+        _ members: [MemberSubscription], _ counts: UTF8Dictionary<Int>
+    ) -> UTF8Dictionary<[TopicPartition]> {
+        var result = UTF8Dictionary(members.map { ($0.memberID, [TopicPartition]()) })
+        for (topic, count) in counts.sortedByKey() {
+            let takers = members.filter { $0.topics.containsBytes(of: topic) }
             guard !takers.isEmpty else { continue }
             var next = 0
             for (index, taker) in takers.enumerated() {
@@ -44,14 +44,17 @@ extension Assignor {
     }
 
     private static func roundRobin(
-        _ members: [MemberSubscription], _ counts: [String: Int]
-    ) -> [String: [TopicPartition]] {
-        var result = Dictionary(
-            members.map { ($0.memberID, [TopicPartition]()) }, uniquingKeysWith: { $1 })
+        _ members: [MemberSubscription], _ counts: UTF8Dictionary<Int>
+    ) -> UTF8Dictionary<[TopicPartition]> {
+        var result = UTF8Dictionary(members.map { ($0.memberID, [TopicPartition]()) })
         var turn = 0
         for partition in StickyAssignment.all(counts) {
-            guard members.contains(where: { $0.topics.contains(partition.topic) }) else { continue }
-            while !members[turn % members.count].topics.contains(partition.topic) { turn += 1 }
+            guard members.contains(where: { $0.topics.containsBytes(of: partition.topic) }) else {
+                continue
+            }
+            while !members[turn % members.count].topics.containsBytes(of: partition.topic) {
+                turn += 1
+            }
             result[members[turn % members.count].memberID]?.append(partition)
             turn += 1
         }
@@ -61,8 +64,8 @@ extension Assignor {
     /// Leaves out what another member still owns: it gives that up first, and the group assigns
     /// it in the rebalance that follows (KIP-429).
     private static func withoutTransfers(
-        _ assignment: [String: [TopicPartition]], _ members: [MemberSubscription]
-    ) -> [String: [TopicPartition]] {
+        _ assignment: UTF8Dictionary<[TopicPartition]>, _ members: [MemberSubscription]
+    ) -> UTF8Dictionary<[TopicPartition]> {
         var owners: [TopicPartition: String] = [:]
         let latest = members.map(\.generation).max() ?? -1
         for member in members where member.generation == latest || member.generation < 0 {
@@ -70,7 +73,9 @@ extension Assignor {
         }
         var result = assignment
         for (member, partitions) in assignment {
-            result[member] = partitions.filter { owners[$0].map { $0 == member } ?? true }
+            result[member] = partitions.filter {
+                owners[$0].map { $0.hasSameBytes(as: member) } ?? true
+            }
         }
         return result
     }
@@ -81,19 +86,18 @@ extension Assignor {
 /// Invariants at the end: no member could take a partition from another that has two more of them;
 /// of the partitions of the last generation, none moved that balance did not ask for.
 struct StickyAssignment {
-    private(set) var result: [String: [TopicPartition]] = [:]
-    private let topics: [String: Set<String>]
+    private(set) var result: UTF8Dictionary<[TopicPartition]> = [:]
+    private let topics: UTF8Dictionary<UTF8Set>
     private let order: [String]
 
-    static func all(_ counts: [String: Int]) -> [TopicPartition] {
-        counts.sorted { $0.key < $1.key }.flatMap { topic, count in
+    static func all(_ counts: UTF8Dictionary<Int>) -> [TopicPartition] {
+        counts.sortedByKey().flatMap { topic, count in
             (0..<count).map { TopicPartition(topic: topic, partition: Int32($0)) }
         }
     }
 
-    init(_ members: [MemberSubscription], _ counts: [String: Int]) {
-        topics = Dictionary(
-            members.map { ($0.memberID, Set($0.topics)) }, uniquingKeysWith: { $1 })
+    init(_ members: [MemberSubscription], _ counts: UTF8Dictionary<Int>) {
+        topics = UTF8Dictionary(members.map { ($0.memberID, UTF8Set($0.topics)) })
         order = members.map(\.memberID)
         for member in order { result[member] = [] }
         let free = keepOwned(members, counts)
@@ -107,13 +111,13 @@ struct StickyAssignment {
 
     /// Gives members what they have; where two claim the same, the later generation has it.
     private mutating func keepOwned(
-        _ members: [MemberSubscription], _ counts: [String: Int]
+        _ members: [MemberSubscription], _ counts: UTF8Dictionary<Int>
     ) -> [TopicPartition] {
         var owner: [TopicPartition: (member: String, generation: Int32)] = [:]
         var contested: Set<TopicPartition> = []
         for member in members {
             for partition in member.owned
-            where member.topics.contains(partition.topic)
+            where member.topics.containsBytes(of: partition.topic)
                 && Int(partition.partition) < counts[partition.topic] ?? 0
             {
                 if let other = owner[partition] {

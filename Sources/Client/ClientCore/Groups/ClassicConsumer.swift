@@ -1,4 +1,5 @@
 import KafkaProtocol
+import KafkaText
 import KafkaWire
 
 /// What a consumer knows of the generation that its classic group is in.
@@ -9,7 +10,7 @@ struct ClassicShares {
     /// Whether the group keeps the assignment that it has (KIP-814).
     var keepsAssignment = false
     /// What the assignment was computed from: partitions of the group's topics.
-    var counts: [String: Int]?
+    var counts: UTF8Dictionary<Int>?
     /// The topics that we last joined with.
     var topics: [String] = []
     /// What we had in the last generation, for assignors that are sticky.
@@ -43,7 +44,7 @@ extension ConsumerCore {
     private func hasSubscriptionChanged(_ group: ConsumerGroup) -> Bool {
         guard let counts = group.shares.counts else { return false }
         if case .pattern = group.subscription,
-            group.topics(network.metadata) != group.shares.topics
+            !group.topics(network.metadata).hasSameBytes(as: group.shares.topics)
         {
             return true
         }
@@ -115,7 +116,7 @@ extension ConsumerCore {
             let parts =
                 shares.keepsAssignment ? [:] : assignor.assign(shares.members, counts: counts)
             do throws(WireError) {
-                for (member, part) in parts.sorted(by: { $0.key < $1.key }) {
+                for (member, part) in parts.sortedByKey() {
                     assignments.append((member, try MemberAssignment.encoded(part)))
                 }
             } catch {
@@ -127,9 +128,10 @@ extension ConsumerCore {
     }
 
     /// The partitions of all topics that members subscribe to; `nil` until the metadata is there.
-    private mutating func countPartitions(of members: [MemberSubscription]) -> [String: Int]? {
-        var counts: [String: Int] = [:]
-        for topic in Set(members.flatMap(\.topics)).sorted() {
+    private mutating func countPartitions(of members: [MemberSubscription]) -> UTF8Dictionary<Int>?
+    {
+        var counts: UTF8Dictionary<Int> = [:]
+        for topic in UTF8Set(members.flatMap(\.topics)).sortedByBytes() {
             network.refresh.add(topic)
             guard let known = network.metadata.topics[topic] else {
                 if network.refresh.wantsAll { continue }

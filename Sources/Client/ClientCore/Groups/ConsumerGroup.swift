@@ -1,4 +1,5 @@
 import KafkaProtocol
+import KafkaText
 public import KafkaWire
 
 /// What changes in a consumer's partitions, told in order.
@@ -60,7 +61,7 @@ struct ConsumerGroup {
     func topics(_ metadata: ClusterMetadata) -> [String] {
         switch subscription {
         case nil: []
-        case .topics(let names): Set(names).sorted()
+        case .topics(let names): UTF8Set(names).sortedByBytes()
         case .pattern(_, let matches):
             metadata.topics.values.filter { !$0.isInternal && matches($0.name) }.map(\.name)
                 .sorted()
@@ -149,7 +150,7 @@ extension ConsumerCore {
     /// Has the metadata of the topics that matter now asked for, and of no others.
     mutating func followTopics() {
         guard !network.refresh.wantsAll else { return }
-        var topics = Set(order.map(\.topic))
+        var topics = UTF8Set(order.map(\.topic))
         if case .topics(let names)? = group?.subscription { topics.formUnion(names) }
         for member in group?.shares.members ?? [] { topics.formUnion(member.topics) }
         for question in questions.values { topics.formUnion(question.open.keys.map(\.topic)) }

@@ -1,13 +1,15 @@
+import KafkaText
+
 /// A consumer as a member of its group, for those who commit offsets on its behalf (KIP-447).
 public struct ConsumerGroupMetadata: Sendable, Hashable {
     /// `group.id`
-    public var groupID: String
+    @ComparedByBytes public var groupID: String
     /// The generation, or the member's epoch; -1 for a group without members.
     public var generation: Int32
     /// Empty for a group without members.
-    public var memberID: String
+    @ComparedByBytes public var memberID: String
     /// `group.instance.id`
-    public var instanceID: String?
+    @ComparedByBytes public var instanceID: String?
 
     public init(
         groupID: String, generation: Int32 = -1, memberID: String = "", instanceID: String? = nil

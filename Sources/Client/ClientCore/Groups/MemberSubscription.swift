@@ -1,4 +1,5 @@
 import KafkaProtocol
+import KafkaText
 import KafkaWire
 
 /// What a member of a classic group tells the one that assigns.
@@ -109,8 +110,7 @@ package enum MemberAssignment {
 extension Sequence<TopicPartition> {
     /// The partitions of each topic, both sorted.
     var byTopic: [(topic: String, partitions: [Int32])] {
-        Dictionary(grouping: self, by: \.topic)
+        UTF8Dictionary(grouping: self, by: \.topic).sortedByKey()
             .map { ($0.key, $0.value.map(\.partition).sorted()) }
-            .sorted { $0.0 < $1.0 }
     }
 }

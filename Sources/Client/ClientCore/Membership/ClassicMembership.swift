@@ -1,4 +1,5 @@
 import KafkaProtocol
+import KafkaText
 
 /// Groups in which a member assigns: JoinGroup, SyncGroup, Heartbeat, LeaveGroup. What members tell
 /// each other is bytes here.
@@ -78,7 +79,7 @@ extension GroupMember {
             memberID = answer.memberID
             epoch = answer.generationID
             failures = 0
-            let leads = answer.leader == answer.memberID
+            let leads = answer.leader.hasSameBytes(as: answer.memberID)
             let generation = Generation(
                 protocolName: name,
                 peers: leads

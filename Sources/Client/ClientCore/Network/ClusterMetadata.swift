@@ -1,4 +1,5 @@
 public import KafkaProtocol
+import KafkaText
 public import KafkaWire
 
 /// What a client knows of its cluster: brokers, and the leaders of the topics that it asks for.
@@ -28,7 +29,7 @@ public struct ClusterMetadata: Sendable {
     /// Known brokers.
     public private(set) var brokers: [BrokerID: Broker] = [:]
     /// Topics by name; those with an error too.
-    public private(set) var topics: [String: Topic] = [:]
+    public private(set) var topics: UTF8Dictionary<Topic> = [:]
     private var names: [KafkaUUID: String] = [:]
     public private(set) var clusterID: String?
     /// A broker that takes controller requests; `.none` when unknown.
@@ -65,7 +66,7 @@ public struct ClusterMetadata: Sendable {
     ///
     /// A leader of an older epoch than the known one is not believed: brokers learn of elections
     /// at different times (KIP-320).
-    mutating func update(_ response: MetadataResponse, asked: Set<String>?) {
+    mutating func update(_ response: MetadataResponse, asked: UTF8Set?) {
         brokers = [:]
         for broker in response.brokers {
             guard let port = UInt16(exactly: broker.port) else { continue }
@@ -74,7 +75,7 @@ public struct ClusterMetadata: Sendable {
         }
         clusterID = response.clusterID ?? clusterID
         controller = BrokerID(response.controllerID)
-        var fresh: [String: Topic] = [:]
+        var fresh: UTF8Dictionary<Topic> = [:]
         for answer in response.topics {
             guard let name = answer.name else { continue }
             fresh[name] = topic(name, answer)
@@ -85,14 +86,14 @@ public struct ClusterMetadata: Sendable {
                 error: .invalidTopicException)
         }
         if let asked { topics = topics.filter { !asked.contains($0.key) } } else { topics = [:] }
-        topics.merge(fresh) { $1 }
+        for (name, topic) in fresh { topics[name] = topic }
         names = [:]
         for topic in topics.values where topic.id != .zero { names[topic.id] = topic.name }
         version += 1
     }
 
     /// Knows nothing of these topics any more.
-    mutating func forget(_ unwanted: Set<String>) {
+    mutating func forget(_ unwanted: UTF8Set) {
         for name in unwanted {
             guard let topic = topics.removeValue(forKey: name) else { continue }
             names[topic.id] = nil

@@ -1,10 +1,11 @@
 import KafkaProtocol
+import KafkaText
 import KafkaWire
 
 /// When metadata is asked for, and about what.
 struct MetadataRefresh {
     /// Topics that the client uses.
-    private(set) var topics: Set<String> = []
+    private(set) var topics: UTF8Set = []
     /// Whether all topics are asked for (subscription by pattern).
     var wantsAll = false
     /// Whether a question may create a topic that is not there, where the settings allow it.
@@ -24,12 +25,12 @@ struct MetadataRefresh {
     /// Adds a topic to those that are asked for.
     mutating func add(_ topic: String) { if topics.insert(topic).inserted { requestNow() } }
     /// Asks for these topics and no others.
-    mutating func replace(_ wanted: Set<String>) {
+    mutating func replace(_ wanted: UTF8Set) {
         if !wanted.isSubset(of: topics) { requestNow() }
         topics = wanted
     }
     /// Asks for these no more.
-    mutating func remove(_ unwanted: Set<String>) { topics.subtract(unwanted) }
+    mutating func remove(_ unwanted: UTF8Set) { topics = topics.subtracting(unwanted) }
 
     private mutating func requestNow() {
         isRequested = true
@@ -94,7 +95,7 @@ extension Network {
             return decline(key, .unsupportedRequest(.metadata, broker: "\(key)"), now: now)
         }
         let asked = refresh.wantsAll ? nil : refresh.topics
-        let names = asked?.filter { ClusterMetadata.canName($0) }.sorted()
+        let names = asked?.filter { ClusterMetadata.canName($0) }.sortedByBytes()
         var request = MetadataRequest(
             topics: names?.map { MetadataRequest.MetadataRequestTopic(name: $0) })
         if version >= 4 {
@@ -111,7 +112,7 @@ extension Network {
     }
 
     mutating func takeMetadata(
-        _ frame: [UInt8], from key: NodeKey, version: Int16, asked: Set<String>?,
+        _ frame: [UInt8], from key: NodeKey, version: Int16, asked: UTF8Set?,
         _ now: ClientInstant
     ) {
         let answer: MetadataResponse

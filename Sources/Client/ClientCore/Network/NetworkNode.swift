@@ -1,5 +1,6 @@
 import KafkaConnection
 import KafkaProtocol
+import KafkaText
 
 /// One broker as a client sees it: the connection to it and what waits for answers.
 ///
@@ -19,7 +20,7 @@ struct NetworkNode<Tag> {
 
     /// What a request is for, other than for the connection itself.
     enum Purpose {
-        case metadata(asked: Set<String>?)
+        case metadata(asked: UTF8Set?)
         case telemetry
         case controllers
         case role(Tag)

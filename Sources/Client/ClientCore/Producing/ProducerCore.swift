@@ -1,5 +1,6 @@
 import KafkaProtocol
 import KafkaRecords
+import KafkaText
 public import KafkaWire
 
 /// A producer without its sockets, threads and clock: records and the time go in, requests and
@@ -57,7 +58,7 @@ public struct ProducerCore: ClientMachine {
 
     public let settings: ProducerSettings
     var network: Network<Tag>
-    var topics: [String: TopicQueues] = [:]
+    var topics: UTF8Dictionary<TopicQueues> = [:]
     /// The topic of the last record: most go to the same.
     var recent: TopicQueues?
     /// Queues with work, in the order in which they got it; `drain` begins with another each time.

@@ -1,4 +1,5 @@
 import KafkaProtocol
+import KafkaText
 import KafkaWire
 
 /// Which topics a producer knows: those that records are sent to.
@@ -6,7 +7,7 @@ extension ProducerCore {
     /// The queues of a topic, once its partitions are known.
     @inline(__always)
     mutating func queues(of name: String) -> TopicQueues? {
-        if let recent, recent.name == name { return recent }
+        if let recent, recent.name.hasSameBytes(as: name) { return recent }
         recent = open(name)
         return recent
     }
@@ -38,8 +39,8 @@ extension ProducerCore {
     /// otherwise create it anew.
     mutating func forgetIdleTopics(_ now: ClientInstant) {
         guard network.refresh.isDue(now) else { return }
-        let awaited = Set(waits.topics.map(\.topic))
-        var idle: Set<String> = []
+        let awaited = UTF8Set(waits.topics.map(\.topic))
+        var idle: UTF8Set = []
         network.refresh.mayCreate = false
         for (name, topic) in topics where topic.stage != .forgotten {
             if awaited.contains(name) || !topic.isEmpty { topic.lastUsed = now }
@@ -58,7 +59,7 @@ extension ProducerCore {
         forget(idle)
     }
 
-    private mutating func forget(_ idle: Set<String>) {
+    private mutating func forget(_ idle: UTF8Set) {
         guard !idle.isEmpty else { return }
         for name in idle {
             topics[name]?.stage = .forgotten

@@ -1,4 +1,5 @@
 import KafkaProtocol
+import KafkaText
 import KafkaWire
 
 /// Where a transactional producer stands.
@@ -44,7 +45,7 @@ final class TransactionState {
     var participants: [PartitionQueue] = []
     var offsets: [Offsets] = []
     /// Groups that the coordinator has been told of.
-    var groups: Set<String> = []
+    var groups: UTF8Set = []
     /// Whether the coordinator may know of the transaction.
     var hasBegun = false
     /// Whether sequences are in doubt: nothing more can be written in this epoch.

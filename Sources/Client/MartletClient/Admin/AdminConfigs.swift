@@ -1,5 +1,6 @@
 public import ClientCore
 import KafkaProtocol
+import KafkaText
 public import KafkaWire
 
 /// What configs belong to.
@@ -13,7 +14,7 @@ public struct ConfigResource: Sendable, Hashable, Comparable {
     }
     public var kind: Kind
     /// Empty for the default of all brokers.
-    public var name: String
+    @ComparedByBytes public var name: String
 
     public init(_ kind: Kind, _ name: String) {
         self.kind = kind
@@ -24,7 +25,7 @@ public struct ConfigResource: Sendable, Hashable, Comparable {
     public static func group(_ id: String) -> ConfigResource { .init(.group, id) }
 
     public static func < (a: ConfigResource, b: ConfigResource) -> Bool {
-        (a.kind.rawValue, a.name) < (b.kind.rawValue, b.name)
+        (a.kind.rawValue, UTF8Key(a.name)) < (b.kind.rawValue, UTF8Key(b.name))
     }
 
     /// Configs of a broker itself are known to that broker only.

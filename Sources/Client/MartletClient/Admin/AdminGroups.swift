@@ -1,12 +1,13 @@
 public import ClientCore
 import KafkaProtocol
+import KafkaText
 public import KafkaWire
 
 /// A group in a list.
 public struct GroupListing: Sendable, Hashable {
-    public var id: String
+    @ComparedByBytes public var id: String
     /// `consumer` and the like; empty for a group that has only committed offsets.
-    public var protocolType: String
+    @ComparedByBytes public var protocolType: String
     /// As Kafka names it: `Stable`, `Empty` and so on; empty for brokers before 2.6.
     public var state: String
     /// `Classic`, `Consumer`, `Share` or `Streams`; empty for brokers before 3.8.
@@ -16,10 +17,10 @@ public struct GroupListing: Sendable, Hashable {
 /// A group and its members.
 public struct GroupDescription: Sendable, Hashable {
     public struct Member: Sendable, Hashable {
-        public var id: String
+        @ComparedByBytes public var id: String
         /// `group.instance.id`
-        public var instanceID: String?
-        public var clientID: String
+        @ComparedByBytes public var instanceID: String?
+        @ComparedByBytes public var clientID: String
         public var host: String
         /// `nil` in a classic group.
         public var epoch: Int32?
@@ -32,7 +33,7 @@ public struct GroupDescription: Sendable, Hashable {
         /// Whether it speaks the classic protocol; `nil` where the broker does not say.
         public var isClassic: Bool?
     }
-    public var id: String
+    @ComparedByBytes public var id: String
     /// `Classic` or `Consumer`.
     public var type: String
     public var state: String
@@ -43,7 +44,7 @@ public struct GroupDescription: Sendable, Hashable {
     public var targetEpoch: Int32?
     public var assignor: String
     /// `consumer` and the like.
-    public var protocolType: String
+    @ComparedByBytes public var protocolType: String
     public var members: [Member]
 }
 
@@ -77,14 +78,24 @@ extension Admin {
         }
         var all: Set<GroupListing> = []
         for broker in brokers { all.formUnion(try found.one(broker) as [GroupListing]) }
-        return all.sorted { $0.id < $1.id }
+        return all.sorted { UTF8Key($0.id) < UTF8Key($1.id) }
     }
 
     /// Groups of the consumer protocol and classic ones, with their members.
+    ///
+    /// Canonically equivalent ids share one entry. To separate them, use
+    /// ``describeGroups(exactIDs:)``.
     public func describeGroups(
         _ ids: [String]
     ) async -> [String: Result<GroupDescription, ClientError>] {
-        await each(ids) { id throws(ClientError) in
+        Dictionary(merging: await describeGroups(exactIDs: ids))
+    }
+
+    /// Like ``describeGroups(_:)``, with one result for each id whose UTF-8 bytes differ.
+    public func describeGroups(
+        exactIDs ids: [String]
+    ) async -> UTF8Dictionary<Result<GroupDescription, ClientError>> {
+        await each(id: ids) { id throws(ClientError) in
             var reason: ClientError
             do throws(ClientError) { return try await self.describeConsumerGroup(id) } catch {
                 // A classic group, or a broker that has no others.
@@ -171,8 +182,20 @@ extension Admin {
     }
 
     /// Deletes groups without members.
-    public func deleteGroups(_ ids: [String]) async -> [String: Result<Void, ClientError>] {
-        await each(ids) { id throws(ClientError) in
+    ///
+    /// Canonically equivalent ids share one entry. To separate them, use
+    /// ``deleteGroups(exactIDs:)``.
+    public func deleteGroups(
+        _ ids: [String]
+    ) async -> [String: Result<Void, ClientError>] {
+        Dictionary(merging: await deleteGroups(exactIDs: ids))
+    }
+
+    /// Like ``deleteGroups(_:)``, with one result for each id whose UTF-8 bytes differ.
+    public func deleteGroups(
+        exactIDs ids: [String]
+    ) async -> UTF8Dictionary<Result<Void, ClientError>> {
+        await each(id: ids) { id throws(ClientError) in
             try await self.call(.group(id), DeleteGroupsRequest(groupsNames: [id])) {
                 answer throws(ClientError) in
                 guard let result = answer.results.first else {
@@ -215,8 +238,7 @@ extension Admin {
         ) { answer, _ throws(ClientError) in
             try ClientError.check(code: answer.errorCode)
             return Dictionary(
-                answer.members.map { (name($0), outcome($0.errorCode, nil, ())) },
-                uniquingKeysWith: { $1 })
+                results: answer.members.map { (name($0), outcome($0.errorCode, nil, ())) })
         }
     }
 }

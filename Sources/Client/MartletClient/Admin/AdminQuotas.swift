@@ -20,9 +20,20 @@ extension Admin {
     /// - Parameters:
     ///   - matches: by type of entity.
     ///   - isStrict: whether entities with further types are left out.
+    /// - Returns: The quotas. Entities with canonically equivalent names share one entry;
+    ///   ``listClientQuotas(_:isStrict:)`` separates them.
     public func describeClientQuotas(
         _ matches: [String: ClientQuotaMatch], isStrict: Bool = false
     ) async throws(ClientError) -> [ClientQuotaEntity: [String: Double]] {
+        let quotas = try await listClientQuotas(matches, isStrict: isStrict)
+        return Dictionary(quotas.map { ($0.entity, $0.values) }) { first, _ in first }
+    }
+
+    /// Like ``describeClientQuotas(_:isStrict:)``, with one element for each entity of the
+    /// response, in its order.
+    public func listClientQuotas(
+        _ matches: [String: ClientQuotaMatch], isStrict: Bool = false
+    ) async throws(ClientError) -> [(entity: ClientQuotaEntity, values: [String: Double])] {
         let request = DescribeClientQuotasRequest(
             components: matches.sorted { $0.key < $1.key }.map { type, match in
                 switch match {
@@ -33,14 +44,13 @@ extension Admin {
             }, strict: isStrict)
         return try await call(.any, request) { answer throws(ClientError) in
             try ClientError.check(code: answer.errorCode, answer.errorMessage)
-            var quotas: [ClientQuotaEntity: [String: Double]] = [:]
-            for entry in answer.entries ?? [] {
+            return (answer.entries ?? []).map { entry in
                 let entity = Dictionary(
                     entry.entity.map { ($0.entityType, $0.entityName) }, uniquingKeysWith: { $1 })
-                quotas[entity] = Dictionary(
+                let values = Dictionary(
                     entry.values.map { ($0.key, $0.value) }, uniquingKeysWith: { $1 })
+                return (entity, values)
             }
-            return quotas
         }
     }
 

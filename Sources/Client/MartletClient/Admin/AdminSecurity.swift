@@ -1,6 +1,7 @@
 public import ClientCore
 import KafkaProtocol
 public import KafkaSecurity
+import KafkaText
 
 /// A mechanism of RFC 5802.
 public enum ScramMechanism: Int8, Sendable {
@@ -65,12 +66,12 @@ public struct AccessRule: Sendable, Hashable {
         case allow = 3
     }
     public var resource: Resource?
-    public var name: String?
+    @ComparedByBytes public var name: String?
     public var pattern: Pattern?
     /// `User:alice`
-    public var principal: String?
+    @ComparedByBytes public var principal: String?
     /// An address, or `*`.
-    public var host: String?
+    @ComparedByBytes public var host: String?
     public var operation: Operation?
     public var permission: Permission?
 
@@ -102,14 +103,25 @@ extension Admin {
     // MARK: SCRAM
 
     /// Mechanisms and iterations of users' credentials; of all users without a list.
+    ///
+    /// Canonically equivalent names share one entry; ``describeScramCredentials(exactUsers:)``
+    /// separates them.
     public func describeScramCredentials(
         _ users: [String]? = nil
     ) async throws(ClientError) -> [String: Result<[ScramMechanism: Int32], ClientError>] {
+        Dictionary(merging: try await describeScramCredentials(exactUsers: users))
+    }
+
+    /// Like ``describeScramCredentials(_:)``, with one result for each name whose UTF-8 bytes
+    /// differ.
+    public func describeScramCredentials(
+        exactUsers users: [String]?
+    ) async throws(ClientError) -> UTF8Dictionary<Result<[ScramMechanism: Int32], ClientError>> {
         let request = DescribeUserScramCredentialsRequest(
             users: users.map { $0.map { .init(name: $0) } })
         return try await call(.any, request) { answer throws(ClientError) in
             try ClientError.check(code: answer.errorCode, answer.errorMessage)
-            return Dictionary(
+            return UTF8Dictionary(
                 answer.results.map { result in
                     var known: [ScramMechanism: Int32] = [:]
                     for info in result.credentialInfos {
@@ -119,7 +131,7 @@ extension Admin {
                         known[mechanism] = info.iterations
                     }
                     return (result.user, outcome(result.errorCode, result.errorMessage, known))
-                }, uniquingKeysWith: { $1 })
+                })
         }
     }
 
@@ -141,8 +153,9 @@ extension Admin {
         return try await call(.controller, request) { answer throws(ClientError) in
             try Self.checkController(answer.results.map(\.errorCode))
             return Dictionary(
-                answer.results.map { ($0.user, outcome($0.errorCode, $0.errorMessage, ())) },
-                uniquingKeysWith: { $1 })
+                results: answer.results.map {
+                    ($0.user, outcome($0.errorCode, $0.errorMessage, ()))
+                })
         }
     }
 

@@ -1,19 +1,20 @@
 public import ClientCore
 import KafkaProtocol
+import KafkaText
 public import KafkaWire
 
 /// A share group and its members (KIP-932).
 public struct ShareGroupDescription: Sendable, Hashable {
     public struct Member: Sendable, Hashable {
-        public var id: String
+        @ComparedByBytes public var id: String
         public var rack: String?
         public var epoch: Int32
-        public var clientID: String
+        @ComparedByBytes public var clientID: String
         public var host: String
         public var subscribedTopics: [String]
         public var assignment: [TopicPartition]
     }
-    public var id: String
+    @ComparedByBytes public var id: String
     public var state: String
     public var epoch: Int32
     public var assignmentEpoch: Int32
@@ -32,10 +33,20 @@ public struct ShareGroupOffset: Sendable, Hashable {
 
 extension Admin {
     /// Share groups with their members.
+    ///
+    /// Canonically equivalent ids share one entry. To separate them, use
+    /// ``describeShareGroups(exactIDs:)``.
     public func describeShareGroups(
         _ ids: [String]
     ) async -> [String: Result<ShareGroupDescription, ClientError>] {
-        await each(ids) { id throws(ClientError) in
+        Dictionary(merging: await describeShareGroups(exactIDs: ids))
+    }
+
+    /// Like ``describeShareGroups(_:)``, with one result for each id whose UTF-8 bytes differ.
+    public func describeShareGroups(
+        exactIDs ids: [String]
+    ) async -> UTF8Dictionary<Result<ShareGroupDescription, ClientError>> {
+        await each(id: ids) { id throws(ClientError) in
             let request = ShareGroupDescribeRequest(groupIDs: [id])
             return try await self.call(.group(id), request) { answer throws(ClientError) in
                 guard let group = answer.groups.first else {

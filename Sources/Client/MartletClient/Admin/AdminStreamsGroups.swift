@@ -1,5 +1,6 @@
 public import ClientCore
 import KafkaProtocol
+import KafkaText
 public import KafkaWire
 
 /// A group of Kafka Streams and its members (KIP-1071). Its offsets are those of any group:
@@ -7,7 +8,7 @@ public import KafkaWire
 public struct StreamsGroupDescription: Sendable, Hashable {
     /// A part of the topology that works on its own.
     public struct Subtopology: Sendable, Hashable {
-        public var id: String
+        @ComparedByBytes public var id: String
         public var sourceTopics: [String]
         public var repartitionSinkTopics: [String]
         public var repartitionSourceTopics: [String]
@@ -15,11 +16,11 @@ public struct StreamsGroupDescription: Sendable, Hashable {
     }
     /// A subtopology's work on one partition.
     public struct Task: Sendable, Hashable, Comparable {
-        public var subtopology: String
+        @ComparedByBytes public var subtopology: String
         public var partition: Int32
 
         public static func < (a: Task, b: Task) -> Bool {
-            (a.subtopology, a.partition) < (b.subtopology, b.partition)
+            (UTF8Key(a.subtopology), a.partition) < (UTF8Key(b.subtopology), b.partition)
         }
     }
     public struct Assignment: Sendable, Hashable {
@@ -28,13 +29,13 @@ public struct StreamsGroupDescription: Sendable, Hashable {
         public var warmup: [Task]
     }
     public struct Member: Sendable, Hashable {
-        public var id: String
+        @ComparedByBytes public var id: String
         public var epoch: Int32
-        public var instanceID: String?
+        @ComparedByBytes public var instanceID: String?
         public var rack: String?
-        public var clientID: String
+        @ComparedByBytes public var clientID: String
         public var host: String
-        public var processID: String
+        @ComparedByBytes public var processID: String
         public var topologyEpoch: Int32
         /// Where its interactive queries are served.
         public var endpoint: BrokerAddress?
@@ -47,7 +48,7 @@ public struct StreamsGroupDescription: Sendable, Hashable {
         /// Whether it speaks the classic protocol.
         public var isClassic: Bool
     }
-    public var id: String
+    @ComparedByBytes public var id: String
     public var state: String
     public var epoch: Int32
     public var assignmentEpoch: Int32
@@ -59,10 +60,20 @@ public struct StreamsGroupDescription: Sendable, Hashable {
 
 extension Admin {
     /// Groups of Kafka Streams with their topologies and members.
+    ///
+    /// Canonically equivalent ids share one entry. To separate them, use
+    /// ``describeStreamsGroups(exactIDs:)``.
     public func describeStreamsGroups(
         _ ids: [String]
     ) async -> [String: Result<StreamsGroupDescription, ClientError>] {
-        await each(ids) { id throws(ClientError) in
+        Dictionary(merging: await describeStreamsGroups(exactIDs: ids))
+    }
+
+    /// Like ``describeStreamsGroups(_:)``, with one result for each id whose UTF-8 bytes differ.
+    public func describeStreamsGroups(
+        exactIDs ids: [String]
+    ) async -> UTF8Dictionary<Result<StreamsGroupDescription, ClientError>> {
+        await each(id: ids) { id throws(ClientError) in
             let request = StreamsGroupDescribeRequest(groupIDs: [id])
             return try await self.call(.group(id), request) { answer throws(ClientError) in
                 guard let group = answer.groups.first else {

@@ -1,21 +1,22 @@
 public import ClientCore
 import KafkaProtocol
 public import KafkaSecurity
+import KafkaText
 
 /// A token by which somebody may authenticate as another (KIP-48).
 public struct DelegationToken: Sendable, Hashable {
     public var id: String
     /// As whom it authenticates, as `User:alice`.
-    public var owner: String
+    @ComparedByBytes public var owner: String
     /// Who asked for it; `nil` for brokers before 3.3.
-    public var requester: String?
+    @ComparedByBytes public var requester: String?
     /// Milliseconds since the epoch.
     public var issued: Int64
     public var expires: Int64
     /// However often it is renewed.
     public var expiresAtLatest: Int64
     /// Who may renew it, besides its owner.
-    public var renewers: [String]
+    @ComparedByBytes public var renewers: [String]
     /// What proves it: the password of the token's id under SCRAM, as base64.
     public var hmac: TokenSecret
 }
@@ -140,7 +141,8 @@ extension Admin {
     private static func principal(
         _ text: String
     ) throws(ClientError) -> (type: String, name: String) {
-        let parts = text.split(separator: ":", maxSplits: 1, omittingEmptySubsequences: false)
+        let parts = text.splitScalars(
+            separator: ":", maxSplits: 1, omittingEmptySubsequences: false)
         guard parts.count == 2, !parts[0].isEmpty else {
             throw .invalidSetting(key: "principal", value: text, reason: "give TYPE:NAME")
         }

@@ -96,7 +96,7 @@ extension Admin {
         return try await call(.controller, request) { answer throws(ClientError) in
             try Self.checkController(answer.topics.map(\.errorCode))
             return Dictionary(
-                answer.topics.map { topic in
+                results: answer.topics.map { topic in
                     (
                         topic.name,
                         outcome(
@@ -105,7 +105,7 @@ extension Admin {
                                 id: topic.topicID, partitions: topic.numPartitions,
                                 replicationFactor: topic.replicationFactor))
                     )
-                }, uniquingKeysWith: { $1 })
+                })
         }
     }
 
@@ -132,9 +132,9 @@ extension Admin {
         ) { answer, _ throws(ClientError) in
             try Self.checkController(answer.responses.map(\.errorCode))
             return Dictionary(
-                answer.responses.map {
+                results: answer.responses.map {
                     ($0.name ?? "", outcome($0.errorCode, $0.errorMessage, ()))
-                }, uniquingKeysWith: { $1 })
+                })
         }
     }
 
@@ -166,8 +166,9 @@ extension Admin {
         return try await call(.controller, request) { answer throws(ClientError) in
             try Self.checkController(answer.results.map(\.errorCode))
             return Dictionary(
-                answer.results.map { ($0.name, outcome($0.errorCode, $0.errorMessage, ())) },
-                uniquingKeysWith: { $1 })
+                results: answer.results.map {
+                    ($0.name, outcome($0.errorCode, $0.errorMessage, ()))
+                })
         }
     }
 
@@ -189,8 +190,9 @@ extension Admin {
     ) async throws(ClientError) -> [String: Result<TopicDescription, ClientError>] {
         let topics = try await metadata(names).topics
         return Dictionary(
-            topics.map { ($0.name ?? "", outcome($0.errorCode, nil, Self.description($0))) },
-            uniquingKeysWith: { $1 })
+            results: topics.map {
+                ($0.name ?? "", outcome($0.errorCode, nil, Self.description($0)))
+            })
     }
 
     static func description(

@@ -1,10 +1,11 @@
 public import ClientCore
 import KafkaProtocol
+import KafkaText
 public import KafkaWire
 
 /// A transactional id in a list.
 public struct TransactionListing: Sendable, Hashable {
-    public var transactionalID: String
+    @ComparedByBytes public var transactionalID: String
     public var coordinator: BrokerID
     public var producerID: ProducerID
     /// As Kafka names it: `Ongoing`, `CompleteCommit` and so on.
@@ -61,14 +62,24 @@ extension Admin {
         }
         var all: [TransactionListing] = []
         for broker in brokers { all += try found.one(broker) }
-        return all.sorted { $0.transactionalID < $1.transactionalID }
+        return all.sorted { UTF8Key($0.transactionalID) < UTF8Key($1.transactionalID) }
     }
 
     /// What their coordinators know of transactional ids (KIP-664).
+    ///
+    /// Canonically equivalent ids share one entry. To separate them, use
+    /// ``describeTransactions(exactIDs:)``.
     public func describeTransactions(
         _ ids: [String]
     ) async throws(ClientError) -> [String: Result<TransactionDescription, ClientError>] {
-        await each(ids) { id throws(ClientError) in
+        Dictionary(merging: await describeTransactions(exactIDs: ids))
+    }
+
+    /// Like ``describeTransactions(_:)``, with one result for each id whose UTF-8 bytes differ.
+    public func describeTransactions(
+        exactIDs ids: [String]
+    ) async -> UTF8Dictionary<Result<TransactionDescription, ClientError>> {
+        await each(id: ids) { id throws(ClientError) in
             let request = DescribeTransactionsRequest(transactionalIDs: [id])
             return try await self.exchange(.transaction(id), { _ in request }) {
                 answer throws(ClientError) in
@@ -90,10 +101,20 @@ extension Admin {
     }
 
     /// Fences the producers with these transactional ids; what they left open is aborted.
+    ///
+    /// Canonically equivalent ids share one entry. To separate them, use
+    /// ``fenceProducers(exactIDs:)``.
     public func fenceProducers(
         _ ids: [String]
     ) async throws(ClientError) -> [String: Result<Void, ClientError>] {
-        await each(ids) { id throws(ClientError) in
+        Dictionary(merging: await fenceProducers(exactIDs: ids))
+    }
+
+    /// Like ``fenceProducers(_:)``, with one result for each id whose UTF-8 bytes differ.
+    public func fenceProducers(
+        exactIDs ids: [String]
+    ) async -> UTF8Dictionary<Result<Void, ClientError>> {
+        await each(id: ids) { id throws(ClientError) in
             try await self.call(
                 .transaction(id), atMost: 5,
                 { _ in InitProducerIDRequest(transactionalID: id, transactionTimeoutMs: 1) }

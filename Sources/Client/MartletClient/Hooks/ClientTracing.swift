@@ -1,5 +1,6 @@
 public import ClientCore
 import KafkaRecords
+import KafkaText
 import KafkaWire
 public import Tracing
 
@@ -148,12 +149,12 @@ extension ConsumerRecord {
 /// A trace's context as headers of a record.
 private struct HeaderCarrier: Injector, Extractor {
     func inject(_ value: String, forKey key: String, into headers: inout [RecordHeader]) {
-        headers.removeAll { $0.key == key }
+        headers.removeAll { $0.key.hasSameBytes(as: key) }
         headers.append(RecordHeader(key: key, value: Array(value.utf8)))
     }
 
     func extract(key: String, from headers: [RecordHeader]) -> String? {
-        headers.last { $0.key == key }?.value.map { Self.text($0) }
+        headers.last { $0.key.hasSameBytes(as: key) }?.value.map { Self.text($0) }
     }
 
     static func text(_ bytes: [UInt8]) -> String { String(decoding: bytes, as: UTF8.self) }

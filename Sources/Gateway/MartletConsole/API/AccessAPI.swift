@@ -48,7 +48,7 @@ extension ConsoleAPI {
 
     private func users(_ call: ConsoleCall) async throws -> ConnectValue {
         let page = try ListPage(call.query, sort: "name")
-        let found = try await admin.describeScramCredentials().compactMap {
+        let found = try await admin.describeScramCredentials(exactUsers: nil).compactMap {
             (name, result) -> (name: String, mechanisms: [ScramMechanism: Int32])? in
             guard page.finds(name), case .success(let mechanisms) = result else { return nil }
             return (name, mechanisms)

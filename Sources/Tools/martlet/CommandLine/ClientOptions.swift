@@ -14,7 +14,7 @@ enum ClientOptions {
     static func pairs(_ arguments: [String]) -> [String: String] {
         var pairs: [String: String] = [:]
         for argument in arguments {
-            let parts = argument.split(
+            let parts = argument.splitScalars(
                 separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
             pairs[String(parts[0])] = parts.count > 1 ? String(parts[1]) : ""
         }

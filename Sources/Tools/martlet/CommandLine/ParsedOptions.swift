@@ -1,3 +1,5 @@
+import KafkaText
+
 /// The options of one invocation, parsed by Kafka's rules.
 ///
 /// `--name value` and `--name=value` are the same; an option that takes a value takes the next
@@ -52,12 +54,10 @@ struct ParsedOptions {
         _ argument: String, _ rest: inout ArraySlice<String>, _ specs: [OptionSpec],
         _ allowsAbbreviations: Bool
     ) throws(Failure) -> Occurrence {
-        var name = argument[...]
-        var attached: String?
-        if let equals = argument.firstIndex(of: "=") {
-            name = argument[..<equals]
-            attached = String(argument[argument.index(after: equals)...])
-        }
+        let parts = argument.splitScalars(
+            separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
+        let name = parts[0]
+        var attached = parts.count > 1 ? String(parts[1]) : nil
         guard let spec = spec(String(name), in: specs, allowsAbbreviations) else {
             throw .usage("\(name) is not a recognized option.")
         }

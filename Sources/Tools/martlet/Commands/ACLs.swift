@@ -1,3 +1,4 @@
+import KafkaText
 import MartletClient
 
 /// `martlet acls`, `kafka-acls.sh`: who may do what.
@@ -89,28 +90,32 @@ enum ACLsTool: Tool {
             found.formUnion(try cluster.ask { try await $0.describeACLs(filter) })
         }
         let sorted = found.sorted {
-            ($0.resourceText, $0.entryText) < ($1.resourceText, $1.entryText)
+            (UTF8Key($0.resourceText), UTF8Key($0.entryText)) < (
+                UTF8Key($1.resourceText), UTF8Key($1.entryText)
+            )
         }
         if asJSON {
             let shown = sorted.filter {
-                wanted.principals.isEmpty || wanted.principals.contains($0.principal ?? "")
+                wanted.principals.isEmpty || wanted.principals.containsBytes(of: $0.principal ?? "")
             }
             return console.print(JSON.array(shown.map(\.json)).text)
         }
         guard !wanted.principals.isEmpty else { return show(sorted, console) }
         for principal in wanted.principals {
             console.print("ACLs for principal `\(principal)`")
-            show(sorted.filter { $0.principal == principal }, console)
+            show(sorted.filter { $0.principal.hasSameBytes(as: principal) }, console)
         }
     }
 
     private static func show(_ rules: [AccessRule], _ console: Console) {
         for (index, rule) in rules.enumerated() {
-            if index == 0 || rules[index - 1].resourceText != rule.resourceText {
+            if index == 0 || !rules[index - 1].resourceText.hasSameBytes(as: rule.resourceText) {
                 console.print("Current ACLs for resource `\(rule.resourceText)`:")
             }
             console.print("\t\(rule.entryText)")
-            if index == rules.count - 1 || rules[index + 1].resourceText != rule.resourceText {
+            if index == rules.count - 1
+                || !rules[index + 1].resourceText.hasSameBytes(as: rule.resourceText)
+            {
                 console.print()
             }
         }

@@ -39,7 +39,7 @@ enum ApplicationResetTool: Tool {
                 "----Dry run displays the actions which will be performed when running Streams "
                     + "Reset Tool----")
         }
-        let topics = Set(try cluster.ask { try await $0.listTopics() }.map(\.name))
+        let topics = UTF8Set(try cluster.ask { try await $0.listTopics() }.map(\.name))
         let inputs = list("--input-topics", options)
         let middles = list("--intermediate-topics", options)
         var code: Int32 = 0
@@ -105,7 +105,7 @@ enum ApplicationResetTool: Tool {
 
     /// Whether the application has made the topic for itself.
     private static func isOwn(_ topic: String, of id: String) -> Bool {
-        topic.hasPrefix("\(id)-")
+        topic.hasBytePrefix("\(id)-")
             && [
                 "-changelog", "-repartition", "-subscription-registration-topic",
                 "-subscription-response-topic",
@@ -117,7 +117,7 @@ enum ApplicationResetTool: Tool {
         _ console: Console
     ) throws {
         let named = list("--internal-topics", options)
-        if let other = named.first(where: { !own.contains($0) }) {
+        if let other = named.first(where: { !own.containsBytes(of: $0) }) {
             throw Failure(
                 "ERROR: \(other) of --internal-topics is no topic of the application's own.",
                 remedy: "Run with --dry-run and without --internal-topics to see those.")

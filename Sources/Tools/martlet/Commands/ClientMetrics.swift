@@ -1,3 +1,4 @@
+import KafkaText
 import MartletClient
 
 /// `martlet client-metrics`, `kafka-client-metrics.sh` (KIP-714).
@@ -103,7 +104,7 @@ enum ClientMetricsTool: Tool {
     ) throws {
         var names = try cluster.names(of: .clientMetrics)
         if let name = options.value("--name") {
-            names = names.filter { $0 == name }
+            names = names.filter { $0.hasSameBytes(as: name) }
             if names.isEmpty, !options.has("--json") {
                 return console.print(
                     "The client metric resource \(name) doesn't exist and doesn't have dynamic "

@@ -32,7 +32,7 @@ enum ConfigChanges {
                     remedy: "All configs to be added must be in the format \"key=val\" or "
                         + "\"key=[val1,val2]\" to group values which contain commas.")
             }
-            let value = halves[1].filter { $0 != "[" && $0 != "]" }
+            let value = String(halves[1].unicodeScalars.filter { $0 != "[" && $0 != "]" })
             pairs.removeAll { $0.name == halves[0].trimmed }
             pairs.append((halves[0].trimmed, value.trimmed))
         }

@@ -1,3 +1,4 @@
+import KafkaText
 import MartletClient
 
 /// `martlet consumer-groups`, `kafka-consumer-groups.sh`.
@@ -84,7 +85,9 @@ enum ConsumerGroupsTool: Tool {
 
     /// The groups that `--group` or `--all-groups` names, sorted.
     static func groups(_ options: ParsedOptions, _ cluster: AdminSession) throws -> [String] {
-        guard options.has("--all-groups") else { return Set(options.values("--group")).sorted() }
+        guard options.has("--all-groups") else {
+            return UTF8Set(options.values("--group")).sortedByBytes()
+        }
         let types = [GroupType.classic, .consumer].map(\.rawValue)
         return try cluster.ask { try await $0.listGroups(types: types) }
             .filter(\.isOfConsumers).map(\.id)

@@ -1,3 +1,4 @@
+import KafkaText
 import MartletClient
 
 /// `martlet groups`, `kafka-groups.sh`.
@@ -50,7 +51,7 @@ enum GroupsTool: Tool {
         if options.has("--streams") { return group.groupType == .streams }
         let name = options.value("--protocol")
         return (type == nil || group.groupType == type)
-            && (name == nil || group.protocolType == name)
+            && (name == nil || name.hasSameBytes(as: group.protocolType))
     }
 
     private static func show(

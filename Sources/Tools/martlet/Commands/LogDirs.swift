@@ -1,3 +1,4 @@
+import KafkaText
 import MartletClient
 
 /// `martlet log-dirs`, `kafka-log-dirs.sh`.
@@ -20,7 +21,7 @@ enum LogDirsTool: Tool {
         guard options.has("--describe") else {
             throw .usage("Missing required argument \"--describe\".") as Failure
         }
-        let topics = Set(
+        let topics = UTF8Set(
             (options.value("--topic-list") ?? "").split(separator: ",").map(String.init))
         let cluster = try AdminSession(options, id: name)
         defer { cluster.close() }
@@ -59,7 +60,7 @@ enum LogDirsTool: Tool {
     }
 
     private static func directories(
-        _ directories: [String: LogDirDescription], _ topics: Set<String>
+        _ directories: [String: LogDirDescription], _ topics: UTF8Set
     ) -> [JSON] {
         directories.sorted { $0.key < $1.key }.map { path, directory in
             let replicas = directory.replicas.sorted { $0.key < $1.key }.filter {

@@ -1,3 +1,4 @@
+import KafkaText
 import MartletClient
 
 /// `configs` of users, clients and ips: their quotas, and the SCRAM credentials of users.
@@ -30,15 +31,17 @@ struct QuotaConfigs {
     func describe(_ cluster: AdminSession, isJSON: Bool) throws {
         let quotas = try quotas(cluster).map { entity, values in
             (entity: entity, values: values.sorted { $0.key < $1.key })
-        }.sorted { Self.subject($0.entity) < Self.subject($1.entity) }
-        var credentials: [String: Result<[ScramMechanism: Int32], ClientError>] = [:]
+        }.sorted { UTF8Key(Self.subject($0.entity)) < UTF8Key(Self.subject($1.entity)) }
+        var credentials: UTF8Dictionary<Result<[ScramMechanism: Int32], ClientError>> = [:]
         if isOfUsersAlone, entities[0].name != "" {
             let users = entities[0].name.map { [$0] }
-            credentials = try cluster.ask { try await $0.describeScramCredentials(users) }
+            credentials = try cluster.ask {
+                try await $0.describeScramCredentials(exactUsers: users)
+            }
         }
         let known = credentials.filter { _, result in
             if case .failure(.broker(.resourceNotFound, _)) = result { false } else { true }
-        }.sorted { $0.key < $1.key }
+        }.sortedByKey()
         if isJSON { return console.print(Self.json(quotas, known).text) }
         for (entity, values) in quotas {
             let texts = values.map { "\($0.key)=\(JSON.number($0.value).text)" }
@@ -63,14 +66,14 @@ struct QuotaConfigs {
     /// The quotas of the entities, and of no others that have more types.
     private func quotas(
         _ cluster: AdminSession
-    ) throws -> [ClientQuotaEntity: [String: Double]] {
+    ) throws -> [(entity: ClientQuotaEntity, values: [String: Double])] {
         var matches: [String: ClientQuotaMatch] = [:]
         for entity in entities {
             guard let (type, _) = Self.types[entity.type] else { continue }
             matches[type] = entity.name.map { $0.isEmpty ? .default : .name($0) } ?? .any
         }
         let wanted = matches
-        return try cluster.ask { try await $0.describeClientQuotas(wanted, isStrict: true) }
+        return try cluster.ask { try await $0.listClientQuotas(wanted, isStrict: true) }
     }
 
     /// `user-principal 'alice', the default client-id`
@@ -180,7 +183,7 @@ struct QuotaConfigs {
         if changes.contains(where: { Self.mechanisms[$0.name] != nil }) {
             return try alterCredentials(of: entities[0].name ?? "", changes, cluster)
         }
-        let present = try quotas(cluster).values.first ?? [:]
+        let present = try quotas(cluster).first?.values ?? [:]
         let missing = changes.filter { $0.value == nil && present[$0.name] == nil }.map(\.name)
         guard missing.isEmpty else {
             throw Failure("Invalid config(s): \(missing.joined(separator: ","))")
@@ -243,7 +246,7 @@ struct QuotaConfigs {
             iterations = count == -1 ? least : Int(count)
             rest = rest.dropFirst("iterations=".count + number.count + 1)
         }
-        guard rest.hasPrefix("password=") else { throw invalid }
+        guard let password = rest.droppingBytePrefix("password=") else { throw invalid }
         guard iterations >= least else {
             throw Failure(
                 "Iterations \(iterations) is less than the minimum \(least) required for \(name)")
@@ -253,7 +256,7 @@ struct QuotaConfigs {
                 "Iterations \(iterations) is more than the maximum \(most) allowed for \(name)")
         }
         return ScramCredential(
-            mechanism, password: Secret(String(rest.dropFirst("password=".count))),
+            mechanism, password: Secret(String(password)),
             iterations: Int32(iterations))
     }
 }

@@ -2,6 +2,7 @@ import ClusterController
 import Foundation
 import KafkaProtocol
 import KafkaSecurity
+import KafkaText
 
 /// `SCRAM-SHA-256=[name=alice,password=secret]` of `storage format --add-scram` (KIP-900).
 ///
@@ -84,15 +85,17 @@ struct ScramArgument {
             throw Failure("Expected configuration string to end with ]")
         }
         var parts: [String: String] = [:]
-        for part in list.dropFirst().dropLast().split(separator: ",") {
-            guard let equals = part.firstIndex(of: "=") else {
+        for part in list.dropFirst().dropLast().splitScalars(separator: ",") {
+            let halves = part.splitScalars(
+                separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
+            guard halves.count == 2 else {
                 throw Failure("No equals sign found in SCRAM component: \(part)")
             }
-            var value = part[part.index(after: equals)...]
-            if value.count >= 2, value.hasPrefix("\""), value.hasSuffix("\"") {
+            var value = halves[1].unicodeScalars
+            if value.count >= 2, value.first == "\"", value.last == "\"" {
                 value = value.dropFirst().dropLast()
             }
-            parts[String(part[..<equals])] = String(value)
+            parts[String(halves[0])] = String(value)
         }
         return (String(argument[..<equals]), parts)
     }

@@ -1,3 +1,4 @@
+import KafkaText
 import MartletClient
 
 /// `martlet streams-groups`, `kafka-streams-groups.sh`.
@@ -89,7 +90,9 @@ enum StreamsGroupsTool: Tool {
     private static func groups(
         _ options: ParsedOptions, _ cluster: AdminSession
     ) throws -> [String] {
-        guard options.has("--all-groups") else { return Set(options.values("--group")).sorted() }
+        guard options.has("--all-groups") else {
+            return UTF8Set(options.values("--group")).sortedByBytes()
+        }
         return try cluster.ask { try await $0.listGroups(types: [GroupType.streams.rawValue]) }
             .map(\.id)
     }
@@ -190,8 +193,8 @@ extension OffsetReset.Kind {
 extension AdminSession {
     func describeStreamsGroups(
         _ ids: [String]
-    ) throws -> [String: Result<StreamsGroupDescription, ClientError>] {
-        try ask { await $0.describeStreamsGroups(ids) }
+    ) throws -> UTF8Dictionary<Result<StreamsGroupDescription, ClientError>> {
+        try ask { await $0.describeStreamsGroups(exactIDs: ids) }
     }
 }
 

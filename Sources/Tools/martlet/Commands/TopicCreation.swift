@@ -38,7 +38,7 @@ enum TopicCreation {
     private static func configs(_ arguments: [String]) throws(Failure) -> [String: String] {
         var configs: [String: String] = [:]
         for argument in arguments {
-            let parts = argument.split(
+            let parts = argument.splitScalars(
                 separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
             guard parts.count == 2 else {
                 throw Failure(

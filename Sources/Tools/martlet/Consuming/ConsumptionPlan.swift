@@ -1,3 +1,5 @@
+import KafkaText
+
 /// What the console consumer is asked to do.
 struct ConsumptionPlan {
     var partition: Int32?
@@ -56,9 +58,9 @@ struct ConsumptionPlan {
     private static func group(
         _ options: ParsedOptions, _ properties: [String: String]
     ) throws(Failure) -> String? {
-        let given = Set([options.value("--group"), properties["group.id"]].compactMap { $0 })
+        let given = UTF8Set([options.value("--group"), properties["group.id"]].compactMap { $0 })
         guard given.count <= 1 else {
-            let names = given.sorted().map { "'\($0)'" }.joined(separator: ", ")
+            let names = given.sortedByBytes().map { "'\($0)'" }.joined(separator: ", ")
             throw .usage(
                 "The group ids provided in different places (directly using '--group', via "
                     + "'--consumer-property', or via '--consumer.config') do not match. "

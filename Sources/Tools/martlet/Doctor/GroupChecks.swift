@@ -1,3 +1,4 @@
+import KafkaText
 import KafkaWire
 
 /// Rules on groups of consumers, and on transactions.
@@ -5,7 +6,7 @@ extension ClusterPicture {
     func groupsWithoutCommits() -> [Finding] {
         guard let before else { return [] }
         return now.groups.compactMap { group in
-            let earlier = before.groups.first { $0.id == group.id }
+            let earlier = before.groups.first { $0.id.hasSameBytes(as: group.id) }
             guard group.committed.isEmpty, let earlier, earlier.committed.isEmpty else {
                 return nil
             }
@@ -36,7 +37,8 @@ extension ClusterPicture {
     func growingLags() -> [Finding] {
         guard let before else { return [] }
         return now.groups.compactMap { group in
-            guard let earlier = before.groups.first(where: { $0.id == group.id }) else {
+            guard let earlier = before.groups.first(where: { $0.id.hasSameBytes(as: group.id) })
+            else {
                 return nil
             }
             var (then, now) = (Int64(0), Int64(0))
@@ -97,7 +99,7 @@ extension ClusterPicture {
             let start = partition.start, let end = partition.end, committed >= start,
             committed < end, let topic = topics[id.topic]
         else { return false }
-        let earlier = before?.groups.first { $0.id == group.id }?.committed[id]
+        let earlier = before?.groups.first { $0.id.hasSameBytes(as: group.id) }?.committed[id]
         let pace = earlier.map { Double(committed - $0) } ?? 0
         let window = Double(before.map { now.time - $0.time } ?? 0)
         if let limit = topic.retentionMs, let safe = ages[id]?.safe, committed < safe {

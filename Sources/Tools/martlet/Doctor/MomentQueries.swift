@@ -1,3 +1,4 @@
+import KafkaText
 import MartletClient
 
 /// Looks at what changes from moment to moment: partitions, disks, groups, voters.
@@ -71,10 +72,15 @@ struct MomentQueries {
     private func groups() -> [ClusterPicture.Group] {
         let listings = session.ask(.groups) { try await $0.listGroups() } ?? []
         let ids = listings.filter(\.isOfConsumers).map(\.id)
-        let descriptions = session.found(
-            .groups, session.ask(.groups) { await $0.describeGroups(ids) }, { "group \($0)" })
+        let results = session.ask(.groups) { admin in
+            Dictionary(
+                uniqueKeysWithValues: await admin.describeGroups(exactIDs: ids).map {
+                    (UTF8Key($0.key), $0.value)
+                })
+        }
+        let descriptions = session.found(.groups, results, { "group \($0)" })
         return ids.compactMap { id in
-            guard let description = descriptions[id],
+            guard let description = descriptions[UTF8Key(id)],
                 let committed = session.ask(
                     .groups, "group \(id)", { try await $0.listGroupOffsets(id) })
             else { return nil }

@@ -1,3 +1,4 @@
+import KafkaText
 import MartletClient
 
 /// `--delete` and `--delete-offsets` of `consumer-groups` and `streams-groups`.
@@ -8,7 +9,7 @@ enum GroupDeletion {
     static func deleteGroups(
         _ groups: [String], _ kind: String, _ cluster: AdminSession, _ console: Console
     ) throws -> Int32 {
-        let results = try cluster.ask { await $0.deleteGroups(groups) }
+        let results = try cluster.ask { await $0.deleteGroups(exactIDs: groups) }
         var deleted: [String] = []
         var failures: [String] = []
         for group in groups {
@@ -37,7 +38,7 @@ enum GroupDeletion {
     static func deleteOffsets(
         _ options: ParsedOptions, _ names: [String], _ cluster: AdminSession, _ console: Console
     ) throws -> Int32 {
-        let groups = Set(options.values("--group"))
+        let groups = UTF8Set(options.values("--group"))
         guard groups.count == 1, let group = groups.first else {
             throw Failure.usage("Option --delete-offsets takes one --group.")
         }

@@ -1,3 +1,4 @@
+import KafkaText
 import MartletClient
 
 /// A word of the brokers.
@@ -56,8 +57,8 @@ extension AdminSession {
     /// Groups of consumers by id, each with its own result: groups of others are refused.
     func describeConsumerGroups(
         _ ids: [String]
-    ) throws -> [String: Result<GroupDescription, ClientError>] {
-        try ask { await $0.describeGroups(ids) }.mapValues { result in
+    ) throws -> UTF8Dictionary<Result<GroupDescription, ClientError>> {
+        try ask { await $0.describeGroups(exactIDs: ids) }.mapValues { result in
             result.flatMap { group in
                 guard group.isOfConsumers else {
                     let message =

@@ -5,7 +5,7 @@ import KafkaWire
 /// the command line, or `group,topic,partition,offset`. Spreadsheets may save it with semicolons or
 /// tabs in the place of commas.
 struct OffsetPlanFile: Equatable {
-    private var plans: [String: [TopicPartition: Offset]] = [:]
+    private var plans: UTF8Dictionary<[TopicPartition: Offset]> = [:]
 
     /// Reads the file's text; `groups` are those of the command line, `path` is for messages.
     init(_ text: String, _ path: String, groups: [String]) throws(Failure) {
@@ -47,27 +47,31 @@ enum CSVLine {
     /// The line, without its end.
     static func text(_ cells: [String]) -> String {
         cells.map { cell in
-            guard cell.contains(where: { $0 == "," || $0 == "\"" || $0.isNewline }) else {
+            guard
+                cell.unicodeScalars.contains(where: {
+                    $0 == "," || $0 == "\"" || Character($0).isNewline
+                })
+            else {
                 return cell
             }
             return "\""
-                + cell.split(separator: "\"", omittingEmptySubsequences: false)
+                + cell.splitScalars(separator: "\"", omittingEmptySubsequences: false)
                 .joined(separator: "\"\"") + "\""
         }.joined(separator: ",")
     }
 
     /// What separates the cells of a line: the first of comma, semicolon and tab that is in it.
-    static func separator(in line: Substring) -> Character {
-        [",", ";", "\t"].first(where: line.contains) ?? ","
+    static func separator(in line: Substring) -> Unicode.Scalar {
+        [",", ";", "\t"].first(where: line.unicodeScalars.contains) ?? ","
     }
 
     /// The cells of a line, without empty ones at its end; `place` is for messages.
     static func cells(
-        _ line: String, _ place: String, separator: Character = ","
+        _ line: String, _ place: String, separator: Unicode.Scalar = ","
     ) throws(Failure) -> [String] {
         var cells = [""]
         var isQuoted = false
-        var rest = line[...]
+        var rest = line[...].unicodeScalars
         while let next = rest.popFirst() {
             if next == "\"" {
                 if isQuoted, rest.first == "\"" {
@@ -79,7 +83,7 @@ enum CSVLine {
             } else if next == separator, !isQuoted {
                 cells.append("")
             } else {
-                cells[cells.count - 1].append(next)
+                cells[cells.count - 1].unicodeScalars.append(next)
             }
         }
         guard !isQuoted else { throw Failure("\(place): a quote is not closed.") }

@@ -1,3 +1,4 @@
+import KafkaText
 import MartletClient
 
 /// `--reset-offsets` of `consumer-groups` and `streams-groups`: plans new offsets and, when told
@@ -9,7 +10,9 @@ struct OffsetReset {
         var allTopics: String
         /// The states of groups.
         var states:
-            @Sendable (AdminSession, [String]) throws -> [String: Result<GroupState, ClientError>]
+            @Sendable (AdminSession, [String]) throws -> UTF8Dictionary<
+                Result<GroupState, ClientError>
+            >
         /// The partitions that all topics of a group stand for.
         var partitions: @Sendable (AdminSession, String) throws -> [TopicPartition]
 

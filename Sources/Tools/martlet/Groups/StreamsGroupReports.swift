@@ -1,3 +1,4 @@
+import KafkaText
 import MartletClient
 
 /// `streams-groups --describe`: what is printed of each group, and in which form.
@@ -155,7 +156,7 @@ extension StreamsGroupDescription.Assignment {
     fileprivate var text: String {
         [("ACTIVE", active), ("STANDBY", standby), ("WARMUP", warmup)].map { name, tasks in
             guard !tasks.isEmpty else { return "" }
-            let parts = Dictionary(grouping: tasks, by: \.subtopology).sorted { $0.key < $1.key }
+            let parts = UTF8Dictionary(grouping: tasks, by: \.subtopology).sortedByKey()
             return "\(name): "
                 + parts.map { part, tasks in
                     "\(part):[\(tasks.map { "\($0.partition)" }.joined(separator: ","))]; "

@@ -17,7 +17,7 @@ struct TopicArguments {
         for argument in arguments {
             if argument.contains(":") {
                 found.partitions += try parse(argument)
-            } else if !whole.contains(argument) {
+            } else if !whole.containsBytes(of: argument) {
                 whole.append(argument)
             }
         }

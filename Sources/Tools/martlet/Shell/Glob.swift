@@ -1,3 +1,5 @@
+import KafkaText
+
 /// A pattern for one part of a path: `?`, `*`, `{a,b}`, `[a-z]`, `[!a-z]`, and `\` before a sign
 /// that stands for itself.
 ///
@@ -42,7 +44,7 @@ struct Glob: Equatable {
 
     /// Whether the name matches as a whole.
     func matches(_ name: String) -> Bool {
-        if let literal { return name == literal }
+        if let literal { return name.hasSameBytes(as: literal) }
         let name = Array(name)
         return alternatives.contains { Self.matches($0[...], name[...]) }
     }

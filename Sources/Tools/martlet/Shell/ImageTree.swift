@@ -1,4 +1,5 @@
 import ClusterController
+import KafkaText
 import KafkaWire
 
 /// Up to where a metadata log was read.
@@ -178,7 +179,7 @@ enum ImageTree {
     private static func tokens(_ security: SecurityImage) -> ShellNode {
         let tokens = security.delegationTokens
         return .directory(
-            names: { tokens.sortedKeys },
-            child: { name in tokens[name].map { .file(ImageText.text($0)) } })
+            names: { tokens.sortedKeys.map(\.string) },
+            child: { name in tokens[UTF8Key(name)].map { .file(ImageText.text($0)) } })
     }
 }

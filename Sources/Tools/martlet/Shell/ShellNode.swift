@@ -1,3 +1,5 @@
+import KafkaText
+
 /// A node of the tree that `metadata-shell` shows; directories are made as they are looked at.
 enum ShellNode {
     /// Its text, which may have several lines.
@@ -9,7 +11,7 @@ enum ShellNode {
     static func directory(_ children: [(name: String, node: () -> ShellNode)]) -> ShellNode {
         .directory(
             names: { children.map(\.name) },
-            child: { name in children.first { $0.name == name }?.node() })
+            child: { name in children.first { $0.name.hasSameBytes(as: name) }?.node() })
     }
 
     /// A directory of a dictionary's keys, with a file for each value.
@@ -57,8 +59,8 @@ struct ShellPath: Equatable, CustomStringConvertible {
 
     /// A path, from `directory` on unless it begins with a slash; `.` and `..` are resolved.
     init(_ text: String, in directory: ShellPath = ShellPath()) {
-        var names = text.hasPrefix("/") ? [] : directory.names
-        for name in text.split(separator: "/").map(String.init) where name != "." {
+        var names = text.hasBytePrefix("/") ? [] : directory.names
+        for name in text.splitScalars(separator: "/").map(String.init) where name != "." {
             if name == ".." { _ = names.popLast() } else { names.append(name) }
         }
         self.names = names

@@ -1,5 +1,6 @@
 import KafkaProtocol
 import KafkaRecords
+import KafkaText
 import KafkaWire
 
 /// The commits of groups for one partition, in the order in which `__consumer_offsets` still has
@@ -13,7 +14,7 @@ struct CommitHistory {
 
     private let partition: TopicPartition
     /// By group.
-    private(set) var commits: [String: [Commit]] = [:]
+    private(set) var commits: UTF8Dictionary<[Commit]> = [:]
     /// Commits of transactions that have not ended, by producer.
     private var open: [ProducerID: [(group: String, commit: Commit)]] = [:]
 
@@ -56,7 +57,8 @@ struct CommitHistory {
             Int16(bytes[0]) << 8 | Int16(bytes[1]) == OffsetCommitKey.recordType
         else { return nil }
         let key = try OffsetCommitKey(decoding: Array(bytes[2...]), version: 0)
-        guard key.topic == partition.topic, key.partition == partition.partition else { return nil }
+        guard key.topic.hasSameBytes(as: partition.topic), key.partition == partition.partition
+        else { return nil }
         let version = Int16(value[0]) << 8 | Int16(value[1])
         let found = try OffsetCommitValue(decoding: Array(value[2...]), version: version)
         return (key.group, Commit(offset: found.offset, time: found.commitTimestamp))

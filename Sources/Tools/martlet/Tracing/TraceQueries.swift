@@ -129,7 +129,7 @@ struct TraceQueries {
         do {
             let ids = try cluster.ask { try await $0.listGroups() }.filter(\.isOfConsumers).map(
                 \.id)
-            let descriptions = try cluster.ask { await $0.describeGroups(ids) }
+            let descriptions = try cluster.ask { await $0.describeGroups(exactIDs: ids) }
             for id in ids {
                 let committed = try cluster.ask { try await $0.listGroupOffsets(id, [partition]) }
                 let members = (try? descriptions[id]?.get())?.members ?? []

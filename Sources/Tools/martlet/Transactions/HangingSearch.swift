@@ -61,7 +61,7 @@ struct HangingSearch {
         let ids = listings.filter { producers.contains($0.producerID) }
         var awaited: [ProducerID: Set<TopicPartition>] = [:]
         let names = ids.map(\.transactionalID)
-        let descriptions = try cluster.ask { try await $0.describeTransactions(names) }
+        let descriptions = try cluster.ask { await $0.describeTransactions(exactIDs: names) }
         for listing in ids {
             switch descriptions[listing.transactionalID] {
             case .success(let found)?:
