@@ -8,7 +8,7 @@ import KafkaText
 /// or abort the records of the current one. Two ids share a producer id in no other log.
 struct MergedTransactionalIDs {
     /// The spelling of the latest record. `String` keys match all equivalent spellings.
-    private var latestSpellings: UTF8Dictionary<String> = [:]
+    private var latestSpellings: [String: String] = [:]
     /// The ids whose last record was superseded by a record with another spelling.
     private(set) var superseded: UTF8Set = []
 
