@@ -1,7 +1,7 @@
 /// A string that is compared, hashed and sorted by its UTF-8 bytes, as Kafka compares identifiers.
 ///
-/// `String` treats canonically equivalent Unicode as equal: "é" as one scalar equals "e" followed by
-/// a combining accent. To Kafka those are two users, two groups or two keys.
+/// `String` treats canonically equivalent Unicode as equal: "é" as one scalar equals "e" followed
+/// by a combining accent. To Kafka those are two users, two groups or two keys.
 public struct UTF8Key: Hashable, Comparable, Sendable, CustomStringConvertible,
     ExpressibleByStringLiteral
 {
