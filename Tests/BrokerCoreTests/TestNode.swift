@@ -333,7 +333,7 @@ final class TestNode {
             unwarmed.append((slices, ticket))
             if !holdsWarming { readUnwarmed() }
         case .directoryFailed(let path, let error):
-            controller.fail(directory: path, reason: error.description)
+            controller.fail(directory: path, error: error)
             carryOut(controller.takeEffects())
         case .peer(let request): peerRequests.append((loop.index, request))
         case .brokerDisconnected(let id, let epoch):

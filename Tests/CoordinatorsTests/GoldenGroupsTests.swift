@@ -60,7 +60,7 @@ struct GoldenGroupsTests {
                         } else {
                             try GroupRecord.decode(key: key.span.bytes, value: nil)
                         }
-                    // Share groups are passed over.
+                    // Most records of share groups are skipped.
                     guard let decoded else { continue }
                     #expect(try decoded.encodedKey() == Array(key), "\(record.offset)")
                     #expect(

@@ -162,13 +162,13 @@ private func message(_ name: String, _ text: String) -> String? {
 
 @Suite struct TopicValidationTests {
     private func failure(
-        _ overrides: [String: String], defaults: [String: Int64] = [:], remote: Bool = true,
+        _ overrides: [String: String], defaults: [String: Int64] = [:],
         existing: [String: String] = [:]
     ) -> String? {
         do {
             try TopicConfigs.validate(
                 overrides, defaults: defaults.mapValues { .number($0) },
-                remoteStorageAvailable: remote, existing: ConfigSet(existing))
+                existing: ConfigSet(existing))
             return nil
         } catch {
             return error.description
@@ -197,12 +197,13 @@ private func message(_ name: String, _ text: String) -> String? {
 
     @Test func localRetentionStaysWithinRetention() {
         let remote = ["remote.storage.enable": "true", "retention.ms": "10"]
+        #expect(self.failure(remote)?.contains("Tiered Storage functionality is disabled") == true)
+        let failure = { self.failure($0, existing: ["remote.storage.enable": "true"]) }
         #expect(failure(remote) == nil)
-        #expect(failure(remote, remote: false) != nil)
         #expect(failure(remote.merging(["local.retention.ms": "10"]) { $1 }) == nil)
         #expect(failure(remote.merging(["local.retention.ms": "11"]) { $1 }) != nil)
         #expect(failure(remote.merging(["local.retention.ms": "-1"]) { $1 }) != nil)
-        #expect(failure(["retention.ms": "10", "local.retention.ms": "11"]) == nil)
+        #expect(self.failure(["retention.ms": "10", "local.retention.ms": "11"]) == nil)
         #expect(failure(remote.merging(["cleanup.policy": "compact"]) { $1 }) != nil)
         #expect(failure(remote.merging(["cleanup.policy": ""]) { $1 }) == nil)
         #expect(failure(remote.merging(["remote.copy.lag.ms": "10"]) { $1 }) == nil)

@@ -8,6 +8,13 @@ import Replication
 public protocol PartitionLock: AnyObject, Sendable {
     func enter()
     func leave()
+    /// Takes the lock unless that would block. Returns whether it was taken.
+    func tryEnter() -> Bool
+}
+
+extension PartitionLock {
+    /// A lock that cannot be tried counts as busy.
+    public func tryEnter() -> Bool { false }
 }
 
 /// One partition of this node: its replica behind the lock that the shell chose.
@@ -74,6 +81,13 @@ public final class PartitionCell: @unchecked Sendable {
         let replica = enter()
         defer { leave() }
         return body(replica)
+    }
+
+    /// Closes the log's files, which are reopened on demand, unless another thread holds the lock.
+    func closeFilesUnlessBusy() {
+        guard lock.tryEnter() else { return }
+        defer { lock.leave() }
+        replica.log.closeIdleFiles()
     }
 
     /// Syncs what `replica` holds now, where it wants it, on the caller's thread; whom to wake.

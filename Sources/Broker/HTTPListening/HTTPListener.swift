@@ -56,6 +56,7 @@ package final class HTTPListener: Sendable {
                 .serverChannelOption(.socketOption(.so_reuseaddr), value: 1)
                 .childChannelOption(.allowRemoteHalfClosure, value: true)
                 .childChannelInitializer { [executors, connections] channel in
+                    guard ConnectionBudget.shared.admit(channel) else { return channel.close() }
                     if let tls {
                         do {
                             try channel.pipeline.syncOperations.addHandler(

@@ -1,4 +1,5 @@
 import BrokerCore
+import HTTPListening
 import NIOConcurrencyHelpers
 import NIOCore
 
@@ -10,6 +11,7 @@ final class OpenConnections: @unchecked Sendable {
     private var waiting: [@Sendable () -> Void] = []
     private var readLimits: @Sendable (String) -> ConnectionLimits = { _ in ConnectionLimits() }
     private let clock = Clock()
+    private let budget = ConnectionBudget.shared
 
     /// Where the limits in force for a listener are read.
     func follow(_ limits: @escaping @Sendable (String) -> ConnectionLimits) {
@@ -34,6 +36,11 @@ final class OpenConnections: @unchecked Sendable {
         return admission
     }
 
+    /// Counts a connection's file descriptor. Returns false if it is one of the reserve.
+    func hasDescriptor(for channel: any Channel, on listener: String) -> Bool {
+        budget.admit(channel, isProtected: lock.withLock { readLimits(listener).isProtected })
+    }
+
     /// Whether a listener may accept one more; if another has to end first, `again` runs once that
     /// may have happened.
     func room(
@@ -49,7 +56,8 @@ final class OpenConnections: @unchecked Sendable {
 }
 
 /// On a listener's channel: accepts no more while there are `max.connections`, no faster than
-/// `max.connection.creation.rate`, and closes what is beyond the number or the rate of its address.
+/// `max.connection.creation.rate`, and closes connections beyond the limits of their address
+/// or beyond the `ConnectionBudget`. After a failed `accept`, NIO pauses the listener for a second.
 ///
 /// The next connection is taken once the event loop of the last one has had its turn with it, so
 /// that a loop serves its clients between any two that are new.
@@ -90,20 +98,30 @@ final class AcceptGate: ChannelDuplexHandler {
 
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
         let channel = unwrapInboundIn(data)
+        guard connections.hasDescriptor(for: channel, on: listener) else {
+            log.refuse(channel, "too few file descriptors are left (LimitNOFILE=, ulimit -Hn)")
+            // The descriptor is free only once the connection's event loop has closed it.
+            isHandingOver = true
+            return resumeAfterTurn(of: channel, context)
+        }
         switch connections.accepted(channel, on: listener) {
         case .admitted:
             isHandingOver = true
             context.fireChannelRead(data)
-            let gate = NIOLoopBound((self, context.channel), eventLoop: context.eventLoop)
-            channel.eventLoop.execute {
-                gate.eventLoop.execute { gate.value.0.handedOver(gate.value.1) }
-            }
+            resumeAfterTurn(of: channel, context)
         case .tooMany: log.refuse(channel, "max.connections.per.ip")
         case .tooFast(let pause):
             // Not at once, or it would be back at once.
             channel.eventLoop.scheduleTask(in: .nanoseconds(pause)) { [log] in
                 log.refuse(channel, "connection_creation_rate")
             }
+        }
+    }
+
+    private func resumeAfterTurn(of channel: any Channel, _ context: ChannelHandlerContext) {
+        let gate = NIOLoopBound((self, context.channel), eventLoop: context.eventLoop)
+        channel.eventLoop.execute {
+            gate.eventLoop.execute { gate.value.0.handedOver(gate.value.1) }
         }
     }
 

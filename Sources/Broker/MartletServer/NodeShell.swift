@@ -17,6 +17,7 @@ final class NodeShell: @unchecked Sendable {
     private let log: EventLog
     private let certificates: NodeCertificates
     private let surroundings: NodeSurroundings
+    private let files: DescriptorRecovery
     private let pool: IOThreads
     private let clock = Clock()
     private let lock = NIOLock()
@@ -37,7 +38,8 @@ final class NodeShell: @unchecked Sendable {
     private let nodeFailed: @Sendable (String) -> Void
 
     init(
-        view: BrokerView, surroundings: NodeSurroundings, pool: IOThreads, log: EventLog,
+        view: BrokerView, surroundings: NodeSurroundings, files: DescriptorRecovery,
+        pool: IOThreads, log: EventLog,
         certificates: NodeCertificates, logins: LoginChecks,
         memoryMax: Int, nodeServes: @escaping @Sendable () throws -> Void,
         nodeFailed: @escaping @Sendable (String) -> Void
@@ -47,6 +49,7 @@ final class NodeShell: @unchecked Sendable {
         self.nodeFailed = nodeFailed
         self.latestView = view
         self.surroundings = surroundings
+        self.files = files
         self.pool = pool
         self.log = log
         self.certificates = certificates
@@ -92,6 +95,8 @@ final class NodeShell: @unchecked Sendable {
 
     /// Starts the threads, and the controller on its own.
     func start(controller: sending NodeController, directories: [String]) {
+        // The directories own the logs, which own the file system.
+        files.nodeStarted { [weak logs = controller.directories] in logs?.closeIdleFiles() }
         for directory in directories {
             flushers[directory] = FlushThread(
                 name: "flush", durability: view.settings.durability, pace: limits.flushPace,
@@ -106,6 +111,7 @@ final class NodeShell: @unchecked Sendable {
     /// What is due every second: memory that connections keep and do not use.
     func sweep() {
         memory.check()
+        files.closeIdleFilesIfScarce()
         for loop in loops { loop.sweep() }
         report()
         if fold.isWatched { lookAtGroups() }
@@ -131,7 +137,10 @@ final class NodeShell: @unchecked Sendable {
     }
 
     /// Hands over what this node leads, while it still serves.
-    func leave() { controllerThread?.leave() }
+    func leave() {
+        files.nodeStopping()
+        controllerThread?.leave()
+    }
 
     /// Sends nothing to the event loops any more: they are about to end.
     func detachLoops() { lock.withLock { isDetached = true } }
@@ -204,7 +213,7 @@ final class NodeShell: @unchecked Sendable {
     }
 
     func directoryFailed(_ path: String, _ error: FileError) {
-        controllerThread?.submit { $0.fail(directory: path, reason: error.description) }
+        controllerThread?.submit { $0.fail(directory: path, error: error) }
     }
 
     /// Gives a delayed request its answer, on its loop.

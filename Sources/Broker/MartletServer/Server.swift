@@ -108,7 +108,8 @@ public final class Server: Sendable {
             channels.append(channel)
             options.setControllerPort(Self.port(of: channel), of: binding.name)
         }
-        var surroundings = makeSurroundings(log)
+        let files = DescriptorRecovery(PosixFileSystem()) { log.report($0) }
+        var surroundings = makeSurroundings(files, log)
         if let path = configuration.auditLog {
             let audit = try AuditLog(path, pool, log)
             surroundings.audit = { audit.note($0) }
@@ -120,7 +121,7 @@ public final class Server: Sendable {
             seed: seeds.next(), clock: { clock.now })
         let view = controller.currentView
         let shell = NodeShell(
-            view: view, surroundings: surroundings, pool: pool, log: log,
+            view: view, surroundings: surroundings, files: files, pool: pool, log: log,
             certificates: certificates, logins: logins,
             memoryMax: configuration.connections.memoryMax,
             nodeServes: { try clients.open() },
@@ -174,9 +175,11 @@ public final class Server: Sendable {
         UInt16(channel.localAddress?.port ?? 0)
     }
 
-    private static func makeSurroundings(_ log: EventLog) -> NodeSurroundings {
+    private static func makeSurroundings(
+        _ fileSystem: any FileSystem, _ log: EventLog
+    ) -> NodeSurroundings {
         NodeSurroundings(
-            fileSystem: PosixFileSystem(), makeLock: { PartitionMutex() },
+            fileSystem: fileSystem, makeLock: { PartitionMutex() },
             logLevels: log.levels, report: { log.report($0) })
     }
 

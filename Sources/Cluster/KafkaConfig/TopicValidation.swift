@@ -6,12 +6,11 @@ extension TopicConfigs {
     ///   - overrides: keys set for the topic.
     ///   - defaults: values for keys that are not overridden, by topic key; where a key is missing,
     ///     Apache Kafka's default counts.
-    ///   - remoteStorageAvailable: `remote.log.storage.system.enable` of the cluster.
     ///   - existing: overrides before the change; empty for a new topic.
     /// - Throws: `ConfigError` for the first key, by name, that does not hold.
     public static func validate(
         _ overrides: [String: String], defaults: [String: ConfigValue] = [:],
-        remoteStorageAvailable: Bool = false, existing: ConfigSet = [:]
+        existing: ConfigSet = [:]
     ) throws(ConfigError) {
         var values = defaultValues.merging(defaults) { $1 }
         for name in overrides.keys.sorted() {
@@ -21,12 +20,12 @@ extension TopicConfigs {
             values[name] = try definition.parse(text)
         }
         try checkTogether(
-            KnownValues(values: values), remoteStorageAvailable: remoteStorageAvailable,
+            KnownValues(values: values),
             wasRemote: existing.value("remote.storage.enable") == .boolean(true))
     }
 
     private static func checkTogether(
-        _ values: KnownValues, remoteStorageAvailable: Bool, wasRemote: Bool
+        _ values: KnownValues, wasRemote: Bool
     ) throws(ConfigError) {
         let minimum = values.number("min.compaction.lag.ms")
         let maximum = values.number("max.compaction.lag.ms")
@@ -36,7 +35,14 @@ extension TopicConfigs {
                     + "max.compaction.lag.ms (\(maximum))")
         }
         if values.flag("remote.storage.enable") {
-            try checkRemote(values, available: remoteStorageAvailable)
+            // A topic that already has the config stays alterable.
+            guard wasRemote else {
+                throw .conflict(
+                    "Tiered Storage functionality is disabled in the broker: Martlet does not "
+                        + "support remote.storage.enable=true. Remove the config."
+                )
+            }
+            try checkRemote(values)
         } else if wasRemote, !values.flag("remote.log.delete.on.disable") {
             throw .conflict(
                 "remote.storage.enable cannot be turned off while its remote data stays. Keep the "
@@ -46,14 +52,7 @@ extension TopicConfigs {
         }
     }
 
-    private static func checkRemote(
-        _ values: KnownValues, available: Bool
-    ) throws(ConfigError) {
-        guard available else {
-            throw .conflict(
-                "remote.storage.enable=true needs tiered storage, which is off in this cluster "
-                    + "(remote.log.storage.system.enable).")
-        }
+    private static func checkRemote(_ values: KnownValues) throws(ConfigError) {
         let policies = values.list("cleanup.policy")
         guard policies.isEmpty || policies == ["delete"] else {
             throw .conflict(

@@ -116,12 +116,21 @@ extension PartitionLog {
             files.append(try segment.file())
             files += try segment.finishIndexes()
             segment.closeFiles()
+            try syncIfAtLimit(&files)
         }
         for offset in unsynced.snapshots {
+            try syncIfAtLimit(&files)
             files.append(try fileSystem.open(snapshotPath(offset), .create))
         }
         if active.size > 0 || unsynced.names { files.append(try active.file()) }
         return files
+    }
+
+    /// Syncs and releases `files` under the lock if a ticket could not hold many more of them open.
+    private func syncIfAtLimit(_ files: inout [any StorageFile]) throws(FileError) {
+        guard files.count >= fileSystem.maxOpenFilesPerOperation else { return }
+        for file in files { try file.sync() }
+        files.removeAll()
     }
 
     var epochPath: String { directory + "/" + LeaderEpochCache.fileName }

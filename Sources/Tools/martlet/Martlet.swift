@@ -1,3 +1,5 @@
+import PosixFiles
+
 #if canImport(Glibc)
     import Glibc
 #elseif canImport(Musl)
@@ -12,7 +14,13 @@
         // A closed pipe ends a tool by its own check, not by a signal.
         signal(SIGPIPE, SIG_IGN)
         unmapRelocations()
-        exit(run(CommandLine.arguments, Console()))
+        let console = Console()
+        do {
+            try OpenFileLimit.raiseToHardLimit()
+        } catch {
+            console.error("Cannot raise the limit of open files: \(error)")
+        }
+        exit(run(CommandLine.arguments, console))
     }
 
     /// Runs the tool that the link's name or the first argument names; returns the exit code.

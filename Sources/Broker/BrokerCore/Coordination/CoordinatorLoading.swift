@@ -37,6 +37,10 @@ extension ShardCell {
             let machine = make()
             do {
                 let replay = try replayLog(into: machine)
+                if let reason = replay.undecodableRecord {
+                    report(.coordinator(.notLoaded(partition.topicPartition, reason: reason)))
+                    return nil
+                }
                 if replay.skipped > 0 {
                     report(
                         .coordinator(

@@ -89,6 +89,12 @@ extension NodeController {
     private func stepOpening(now: Int64) -> Bool {
         guard ownRegistration?.epoch == lifecycle.epoch else { return false }
         if !holdsPartitions {
+            // The metadata that the start checked can have been behind the cluster's.
+            let tiered = tieredTopics.traces.replicas.filter { isTiered($0.partition.topic) }
+            if let reason = TieredTopics.startFailure(tiered) {
+                end(reason)
+                return true
+            }
             let plans = lifecycle.plans
             lifecycle.plans = []
             openPartitions(plans)

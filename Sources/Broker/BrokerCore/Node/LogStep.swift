@@ -171,10 +171,13 @@ public struct DiskJob: Sendable {
     /// Nothing is synced: what a power cut takes of an empty log is made anew, and the first flush
     /// of records makes the directory durable before it counts them.
     private func create(_ plan: PlannedCreation) throws(LogError) -> PartitionLog {
-        try PartitionLog.open(
+        let log = try PartitionLog.open(
             directory: "\(plan.directory)/\(plan.name)", topicPartition: plan.name,
             topicID: plan.topicID, config: plan.config, fileSystem: fileSystem,
             recoveryPoint: .zero, logStartOffset: .zero, cleanShutdown: false, now: now)
+        // An empty partition holds no file descriptor.
+        log.closeIdleFiles()
+        return log
     }
 
     private func rename(_ plan: PlannedDiscard) throws(LogError) {

@@ -67,7 +67,9 @@ public final class NodeController {
     var authorizer: Authorizer?
     /// What clients have used of their quotas.
     private let clientQuotas: ClientQuotas
-    let directories: NodeDirectories
+    /// The log directories; safe to use from any thread.
+    public let directories: NodeDirectories
+    let tieredTopics: TieredTopics
     let coordinators: NodeCoordinators
     var lifecycle: BrokerLifecycle
     var duties = BrokerDuties()
@@ -125,8 +127,10 @@ public final class NodeController {
         controller: Controller, bootstrap: [MetadataRecord], options: NodeOptions,
         surroundings: NodeSurroundings,
         quorum: QuorumReplica, directories: NodeDirectories, plans: [LogDirectoryPlan],
-        random: SplitMix64, clock: @escaping @Sendable () -> ClockReading
+        tieredTopics: TieredTopics, random: SplitMix64,
+        clock: @escaping @Sendable () -> ClockReading
     ) {
+        self.tieredTopics = tieredTopics
         self.controller = controller
         self.committedEnd = .zero
         self.bootstrap = bootstrap

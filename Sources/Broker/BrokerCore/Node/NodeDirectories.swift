@@ -95,6 +95,15 @@ public final class NodeDirectories: DirectoryAccess, @unchecked Sendable {
     /// Later checkpoints are of these partitions.
     func publish(_ topics: [KafkaUUID: TopicCells]) { locked { self.topics = topics } }
 
+    /// Frees file descriptors by closing the files of all partitions that no other thread is using.
+    ///
+    /// Never waits for a partition, so the caller may hold the lock of one.
+    public func closeIdleFiles() {
+        for topic in locked({ topics }).values {
+            for case let cell? in topic.partitions { cell.closeFilesUnlessBusy() }
+        }
+    }
+
     private func cells(in directory: String) -> [PartitionCell] {
         locked { topics }.values.flatMap { $0.partitions.compactMap { $0 } }
             .filter { $0.logDirectory == directory }

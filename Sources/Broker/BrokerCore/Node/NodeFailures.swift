@@ -14,6 +14,17 @@ extension NodeController {
         settle()
     }
 
+    /// Takes a directory offline after a failed file operation, unless the operation only lacked a
+    /// file descriptor and left every log usable: the client or the next round then retries it.
+    public func fail(directory: String, error: FileError) {
+        if error.isOutOfDescriptors,
+            table.cells(in: directory).allSatisfy({ $0.locked { $0.log.failure == nil } })
+        {
+            return surroundings.report(.directory(.outOfDescriptors(reason: error.description)))
+        }
+        fail(directory: directory, reason: error.description)
+    }
+
     /// The same, in the middle of something.
     func takeOffline(_ directory: String, reason: String) {
         let id = directories.all.first { $0.path == directory }?.id

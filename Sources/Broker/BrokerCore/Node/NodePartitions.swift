@@ -23,6 +23,7 @@ extension NodeController {
             }
         }
         for resource in delta.sortedConfigs { applyConfig(resource) }
+        applyTieringChanges(delta, since: before)
         noteTopicChanges(delta)
         workOnLogs()
         publish()
@@ -62,6 +63,7 @@ extension NodeController {
         guard image.replicas.contains(options.nodeID.rawValue) else {
             return removeReplica(partition, of: topic)
         }
+        if isTiered(topic.name) { return withholdTieredReplica(partition, of: topic, image) }
         if table.topics[topic.id]?[partition] == nil {
             // Its log may lie in a directory that is offline: an empty one in another would make
             // what was acknowledged disappear.

@@ -8,7 +8,8 @@ import Replication
 
 /// Starts a node: directories, metadata log, registration, partitions; in this order.
 ///
-/// An empty set of directories is formatted by itself; a set that Kafka wrote opens in place.
+/// An empty set of directories is formatted by itself; a set that Kafka wrote opens in place,
+/// unless it holds state that opening it would damage (`TieredTopics`, `StoredMetadata`).
 public enum NodeStart {
     /// - Throws: `NodeError` with cause and remedy.
     public static func start(
@@ -16,6 +17,13 @@ public enum NodeStart {
         surroundings: NodeSurroundings, seed: UInt64, clock: @escaping @Sendable () -> ClockReading
     ) throws(NodeError) -> NodeController {
         var random = SplitMix64(seed: seed)
+        // Until the directories are opened, no file is changed or created.
+        let fileSystem = surroundings.fileSystem
+        let stored = try StoredMetadata(in: options.metadataDirectory, fileSystem)
+        let tiered = TieredTopics(directories: options.logDirectories, fileSystem)
+        if let reason = TieredTopics.startFailure(stored.tieredReplicas(tiered)) {
+            throw NodeError(reason)
+        }
         do {
             let (directories, ensemble) = try openDirectories(options, surroundings, &random)
             guard let clusterID = ensemble.clusterID else {
@@ -24,14 +32,14 @@ public enum NodeStart {
             let quorum = try openQuorum(
                 options, ensemble, clusterID, surroundings, seed: random.next(), clock())
             if let found = quorum.setAside { surroundings.report(NodeEvent(found)) }
+            var settings = settings(clusterID)
+            settings.supportedFeatures = stored.admittingStoredLevels(settings.supportedFeatures)
             let node = NodeController(
-                controller: Controller(image: .empty, settings: settings(clusterID)),
-                bootstrap: try QuorumFormat.readBootstrap(
-                    in: options.metadataDirectory, surroundings.fileSystem)
-                    ?? BootstrapRecords.records(at: .latestProduction),
+                controller: Controller(image: .empty, settings: settings),
+                bootstrap: try stored.bootstrap ?? BootstrapRecords.records(at: .latestProduction),
                 options: options, surroundings: surroundings, quorum: quorum,
                 directories: directories, plans: try planLoads(directories, surroundings),
-                random: random, clock: clock)
+                tieredTopics: tiered, random: random, clock: clock)
             try node.begin()
             return node
         } catch let error as NodeError {

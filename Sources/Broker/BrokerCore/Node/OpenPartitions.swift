@@ -9,6 +9,7 @@ extension NodeController {
     /// any more.
     func openPartitions(_ plans: [LogDirectoryPlan]) {
         holdsPartitions = true
+        cordonDirectories()
         topicChanges = GroupTopicChanges(since: committedEnd.rawValue - 1)
         var opens: [PlannedOpen] = []
         var configs: [String: LogConfig] = [:]

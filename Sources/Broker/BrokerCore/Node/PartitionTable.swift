@@ -118,10 +118,13 @@ final class PartitionTable {
     /// Takes the replicas in `directory` out of service; returns whom to wake.
     func fail(directory: String, reason: String) -> [WaitTicket] {
         failedDirectories.insert(directory)
-        return cells(in: directory).flatMap { cell in
-            fetchers.unfollow(ReplicaKey(cell))
-            return cell.locked { $0.goOffline(reason: reason) }
-        }
+        return cells(in: directory).flatMap { takeOffline($0, reason: reason) }
+    }
+
+    /// Takes one replica offline until its role is next updated. Returns the requests to wake.
+    func takeOffline(_ cell: PartitionCell, reason: String) -> [WaitTicket] {
+        fetchers.unfollow(ReplicaKey(cell))
+        return cell.locked { $0.goOffline(reason: reason) }
     }
 }
 

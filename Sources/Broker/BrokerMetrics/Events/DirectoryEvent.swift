@@ -4,6 +4,8 @@ public enum DirectoryEvent: Sendable {
     case offlineAtStart(String, reason: String)
     case notClosed(String, reason: String)
     case fileDamaged(String)
+    /// A file could not be opened for lack of a file descriptor; the operation is retried.
+    case outOfDescriptors(reason: String)
 
     var words: EventWords {
         switch self {
@@ -24,6 +26,11 @@ public enum DirectoryEvent: Sendable {
                 "\(path): \(reason); the next start recovers its logs",
                 [("directory", path), ("reason", reason)])
         case .fileDamaged(let text): EventWords("file-damaged", .storage, .warn, text)
+        case .outOfDescriptors(let reason):
+            EventWords(
+                "out-of-descriptors", .storage, .warn,
+                "out of file descriptors, the operation will be retried: \(reason); raise the hard "
+                    + "limit of open files (LimitNOFILE=, ulimit -Hn)", [("reason", reason)])
         }
     }
 }

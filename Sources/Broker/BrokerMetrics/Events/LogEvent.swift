@@ -9,9 +9,17 @@ public enum LogEvent: Sendable {
     case replicaMoved(TopicPartition, from: String, to: String)
     case replicaNotMoved(TopicPartition, from: String, to: String, reason: String)
     case readAheadFailed(reason: String)
+    /// This node was assigned a replica of a topic that may have remote segments.
+    case tieredReplicaOffline(topic: String)
 
     var words: EventWords {
         switch self {
+        case .tieredReplicaOffline(let topic):
+            EventWords(
+                "tiered-replica-offline", .storage, .error,
+                "the replicas of \(topic) on this node are offline because Martlet does not "
+                    + "support tiered storage; reassign them to Apache Kafka brokers",
+                [("topic", topic)])
         case .filesNotRemoved(let reason):
             EventWords(
                 "files-not-removed", .storage, .warn,

@@ -85,9 +85,7 @@ extension Controller {
     ) throws(DecisionFailure) {
         do throws(ConfigError) {
             try TopicConfigs.validate(
-                configs, defaults: brokerConfigs.topicDefaults,
-                remoteStorageAvailable: brokerConfigs.flag("remote.log.storage.system.enable"),
-                existing: existing)
+                configs, defaults: brokerConfigs.topicDefaults, existing: existing)
         } catch {
             throw .init(.invalidConfig, error.description)
         }

@@ -18,6 +18,7 @@ public final class GroupMachine: CoordinatorMachine {
     var groups: UTF8Dictionary<Group> = [:]
     var offsets = OffsetStore()
     var timers = GroupTimers()
+    var shareGroups = ShareGroupIDs()
     var topicSubscriptions = TopicSubscriptions()
     var random: any RandomNumberGenerator & Sendable
 
@@ -42,6 +43,8 @@ public final class GroupMachine: CoordinatorMachine {
         case .streamsGroup, .streamsMember, .streamsTarget, .streamsTargetMember,
             .streamsAssignment, .streamsTopology:
             replayStreams(record)
+        case .shareGroup(let key, let value): shareGroups.replay(key, value)
+        case .sharePartitions(let key, let value): shareGroups.replay(key, value)
         }
     }
 

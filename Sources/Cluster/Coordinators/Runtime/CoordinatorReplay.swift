@@ -6,10 +6,22 @@ public struct CoordinatorReplay {
     /// Most bytes that a compressed batch may unpack to.
     static let decompressedLimit = 256 << 20
 
-    /// Records passed over because their type is not known to this build, or cannot be read.
+    /// The number of records that were skipped because they have no key or are of an unknown type.
     public private(set) var skipped = 0
-    /// What was wrong with the first record that could not be read.
+    /// The offset of the first skipped record, and the reason.
     public private(set) var firstFault: String?
+    /// By key, the records of a known type that cannot be decoded and that no later one replaces.
+    private var undecodable: [[UInt8]: (offset: Offset, error: WireError)] = [:]
+
+    /// Describes the first current record that cannot be decoded, such as one of a newer version.
+    ///
+    /// The machine then holds outdated state for that key, and must not serve or overwrite it.
+    public var undecodableRecord: String? {
+        undecodable.values.min { $0.offset < $1.offset }.map {
+            "the record at offset \($0.offset) is damaged or was written by a newer version of "
+                + "Kafka (\($0.error)); move the partition's leadership to such a broker"
+        }
+    }
 
     public init() {}
 
@@ -56,7 +68,7 @@ public struct CoordinatorReplay {
         let writer: RecordWriter =
             header.isTransactional
             ? .producer(header.producerID, epoch: header.producerEpoch) : .coordinator
-        do {
+        do throws(WireError) {
             // Bytes have no padding.
             let keySpan = unsafe key.span.bytes
             let decoded: Machine.Record?
@@ -68,8 +80,9 @@ public struct CoordinatorReplay {
             }
             guard let decoded else { return note("a record of an unknown type", record) }
             machine.replay(decoded, at: record.offset, by: writer)
+            if !undecodable.isEmpty { undecodable[Array(key)] = nil }
         } catch {
-            note("\(error)", record)
+            undecodable[Array(key)] = (record.offset, error)
         }
     }
 

@@ -101,7 +101,7 @@ public enum TopicConfigs {
             "Replicas throttled on the follower's side, as partition:broker pairs or `*`."),
         define(
             "remote.storage.enable", .boolean, "false", .any, .medium, .resource,
-            "Turns tiered storage on for the topic."),
+            "Turns tiered storage on for the topic. Not supported: `true` is rejected."),
         define(
             "local.retention.ms", .long, "-2", .atLeast(-2), .medium, .resource,
             "Age in milliseconds at which uploaded segments leave local disk; -2 follows "

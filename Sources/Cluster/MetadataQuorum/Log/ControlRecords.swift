@@ -35,7 +35,9 @@ public enum QuorumControlRecord: Sendable {
         }
     }
 
-    /// Reads a control record; `nil` for the types that the metadata log does not use.
+    /// Reads a control record; `nil` for a transaction marker, which the metadata log does not use.
+    ///
+    /// - Throws: for an unknown type, which the next snapshot would drop.
     init?(_ record: Record) throws(WireError) {
         guard let key = record.key, key.count >= 4, let value = record.value else { return nil }
         switch Int16(key[2]) << 8 | Int16(key[3]) {
@@ -44,7 +46,8 @@ public enum QuorumControlRecord: Sendable {
         case 4: self = .snapshotFooter(try SnapshotFooterRecord(decoding: value, version: 0))
         case 5: self = .kraftVersion(try KRaftVersionRecord(decoding: value, version: 0))
         case 6: self = .voters(try VotersRecord(decoding: value, version: 0))
-        default: return nil
+        case 0, 1: return nil
+        case let type: throw .badValue("unknown control record type \(type)")
         }
     }
 }

@@ -62,11 +62,14 @@ public enum QuorumFormat {
             kRaftVersionFeature: .init(minSupportedVersion: 0, maxSupportedVersion: 1))
     }
 
-    /// The records of `bootstrap.checkpoint`; `nil` when there is no such file.
+    /// The records that a new metadata log starts with: those of the snapshot at offset 0, where
+    /// Kafka 4.4 writes them (KIP-1170), else those of `bootstrap.checkpoint`; `nil` for neither.
     public static func readBootstrap(
         in directory: String, _ fileSystem: any FileSystem
     ) throws(QuorumError) -> [MetadataRecord]? {
-        try read("\(directory)/\(bootstrapFileName)", fileSystem)?.records
+        let path = "\(directory)/\(QuorumReplica.topicPartition)/\(firstSnapshot.fileName)"
+        if let records = try read(path, fileSystem)?.records, !records.isEmpty { return records }
+        return try read("\(directory)/\(bootstrapFileName)", fileSystem)?.records
     }
 
     /// What the snapshot at offset 0 says; `nil` when there is none.

@@ -254,6 +254,7 @@ extension PartitionLog {
         do throws(FileError) {
             let rolled = try rollIfNeeded(
                 bytes.byteCount, at: segmentBase, nextOffset + -1, staged.maxTimestamp, now)
+            if staged.producers.hasAbort { try active.prepareForAbort() }
             try active.append(bytes, mayDefer: mayDefer, isIntact: &isIntact)
             isIntact = false
             logEndOffset = nextOffset

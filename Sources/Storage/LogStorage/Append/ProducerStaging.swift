@@ -11,6 +11,9 @@ struct ProducerStaging {
     /// Producers that are not being verified any more; with the epoch of the marker that says so.
     private var ended: [(ProducerID, markerEpoch: Int16?)] = []
 
+    /// Whether a staged marker aborts a transaction.
+    var hasAbort: Bool { completed.contains { $0.isAbort } }
+
     private func staged(_ id: ProducerID) -> ProducerState? {
         if let first, first.producerID == id { return first }
         return rest.first { $0.producerID == id }

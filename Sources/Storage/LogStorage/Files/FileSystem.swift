@@ -19,6 +19,9 @@ public struct FileError: Error, Sendable, Equatable {
     public var isNotFound: Bool { code == 2 }
     /// Whether the disk or the quota is full (ENOSPC, EDQUOT).
     public var isDiskFull: Bool { code == 28 || code == 122 }
+    /// Whether the process or the system has no free file descriptor (EMFILE, ENFILE). The disk is
+    /// healthy, and the call can be retried.
+    public var isOutOfDescriptors: Bool { code == 24 || code == 23 }
 }
 
 extension FileError: CustomStringConvertible {
@@ -80,6 +83,8 @@ public protocol FileSystem: Sendable {
     /// Bytes of the volume that holds `path`, and how many of them are free for us; `nil` when
     /// unknown.
     func space(of path: String) -> (total: Int64, usable: Int64)?
+    /// The maximum number of files that a single operation should hold open at a time.
+    var maxOpenFilesPerOperation: Int { get }
 }
 
 /// An open file. It stays readable after its name is gone, and closes with its last reference.
@@ -114,4 +119,6 @@ public protocol StorageFile: AnyObject, Sendable {
 
 extension FileSystem {
     public func space(of path: String) -> (total: Int64, usable: Int64)? { nil }
+    /// Unlimited by default.
+    public var maxOpenFilesPerOperation: Int { .max }
 }

@@ -48,6 +48,7 @@ struct LogRecovery {
                 segment: segments[index], trustedBelow: loader.trustedBelow,
                 largestBatch: loader.config.maxMessageBytes)
             let isWhole = try scan.run(&found, &aside)
+            segments[index].closeFiles()
             index += 1
             if !isWhole { break }
         }

@@ -40,6 +40,11 @@ final class IndexFile {
         return file
     }
 
+    /// Opens the file if the last entry has to be read from it.
+    func openForLastEntry() throws(FileError) {
+        if tail.isEmpty, written > 0 { _ = try file() }
+    }
+
     /// Makes room for more entries: after this, `append` of a few thousand cannot fail.
     func makeRoom() throws(FileError) {
         if tail.count >= Self.tailLimit { try flush() }

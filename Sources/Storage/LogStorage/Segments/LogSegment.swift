@@ -75,17 +75,28 @@ final class LogSegment {
         let log = try fileSystem.open(segment.path(.log), .create)
         if try log.size > 0 { try log.truncate(to: 0) }
         segment.log = log
-        let indexes = segment.emptyIndexes()
-        segment.indexes = indexes
-        try indexes.offset.file.finish()
-        try indexes.time.file.finish()
-        segment.forgetAbortedTransactions()
-        if try fileSystem.status(segment.path(.transactionIndex)) != nil {
-            try segment.transactionIndex().file.finish()
+        do throws(FileError) {
+            try segment.createIndexes()
+        } catch {
+            // The log continues in its previous segment, which this file would cut short at the
+            // next start.
+            if error.isOutOfDescriptors { try fileSystem.remove(segment.path(.log)) }
+            throw error
         }
-        segment.closeIndexFiles()
         segment.maxTimestampSoFar = TimestampEntry(timestamp: -1, offset: baseOffset)
         return segment
+    }
+
+    private func createIndexes() throws(FileError) {
+        let indexes = emptyIndexes()
+        self.indexes = indexes
+        try indexes.offset.file.finish()
+        try indexes.time.file.finish()
+        forgetAbortedTransactions()
+        if try fileSystem.status(path(.transactionIndex)) != nil {
+            try transactionIndex().file.finish()
+        }
+        closeIndexFiles()
     }
 
     func path(_ kind: SegmentFileKind) -> String {
@@ -291,6 +302,9 @@ final class LogSegment {
         return files
     }
 
+    /// Loads the transaction index and makes room in it, so that recording an abort opens no file.
+    func prepareForAbort() throws(FileError) { try transactionIndex().file.makeRoom() }
+
     /// Notes an aborted transaction whose marker is in this segment.
     func note(_ aborted: AbortedTransaction) throws(FileError) {
         let index = try transactionIndex()
@@ -329,6 +343,8 @@ final class LogSegment {
         let indexes = try loadedIndexes()
         _ = try maxTimestamp()
         try makeIndexRoom(indexes)
+        // Once the batches are written, a file that cannot be opened would fail the log.
+        try indexes.time.file.openForLastEntry()
         let start = size
         if mayDefer, unwritten.count + bytes.byteCount <= Self.mostUnwritten {
             unsafe bytes.withUnsafeBytes { unsafe unwritten.append(contentsOf: $0) }

@@ -69,7 +69,7 @@ extension ClusterPicture {
             return Finding(
                 subject: "broker \(broker.id)",
                 cause: "\(open) of \(most) file descriptors are in use",
-                effect: "without free ones it refuses connections, and log directories fail",
+                effect: "near the limit it rejects connections and keeps reopening log files",
                 remedy: "raise the limit to 100000 and restart the broker: LimitNOFILE= in its "
                     + "systemd unit, or in the shell that starts it",
                 command: "ulimit -n 100000")

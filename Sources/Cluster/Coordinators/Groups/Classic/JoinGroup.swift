@@ -23,6 +23,8 @@ extension GroupMachine {
         case .streams(let group) where group.isEmpty:
             joinNewClassicGroup(join, now, former: group)
         case .streams: refuse(join, .inconsistentGroupProtocol)
+        case nil where shareGroups.contains(request.groupID):
+            refuse(join, .inconsistentGroupProtocol)
         case nil: joinNewClassicGroup(join, now)
         }
     }

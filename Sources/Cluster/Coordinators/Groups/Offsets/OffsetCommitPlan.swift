@@ -27,6 +27,7 @@ struct OffsetCommitPlan {
         metadataLimit = Int(machine.settings.offsetMetadataMaxBytes)
         group = machine.groups[groupID]?.common
         fault = group?.commitFault(committer) ?? committer.faultWithoutGroup
+        if group == nil, machine.shareGroups.contains(groupID) { fault = .groupIDNotFound }
         if PlantedBug.staleCommit.isPlanted { fault = .none }
     }
 

@@ -13,6 +13,8 @@ extension GroupMachine {
         case .classic(let group) where isJoining && group.isEmpty:
             return ConsumerGroupDraft(ConsumerGroupState(groupID), after: group.tombstones())
         case .classic(let group) where isJoining: return try upgradeDraft(of: group)
+        case nil where shareGroups.contains(groupID):
+            throw GroupFault(.groupIDNotFound, "Group \(groupID) is not a consumer group.")
         case nil where isJoining: return ConsumerGroupDraft(ConsumerGroupState(groupID))
         case nil: throw GroupFault(.groupIDNotFound, "Consumer group \(groupID) not found.")
         case .classic, .streams:

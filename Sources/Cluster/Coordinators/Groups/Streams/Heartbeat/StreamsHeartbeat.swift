@@ -68,6 +68,8 @@ extension GroupMachine {
         case .streams(let group): return StreamsGroupDraft(group.state)
         case .classic(let group) where isJoining && group.isEmpty:
             return StreamsGroupDraft(StreamsGroupState(groupID), after: group.tombstones())
+        case nil where shareGroups.contains(groupID):
+            throw GroupFault(.groupIDNotFound, "Group \(groupID) is not a streams group.")
         case nil where isJoining: return StreamsGroupDraft(StreamsGroupState(groupID))
         case nil: throw GroupFault(.groupIDNotFound, "Streams group \(groupID) not found.")
         case .classic, .consumer:

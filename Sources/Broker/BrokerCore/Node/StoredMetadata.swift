@@ -1,0 +1,73 @@
+import ClusterController
+import KafkaConfig
+import KafkaProtocol
+import KafkaWire
+import LogStorage
+import MetadataQuorum
+
+/// The parts of the metadata on disk that a node needs before it changes any file.
+struct StoredMetadata {
+    /// The records that an empty metadata log starts with; `nil` if the directory has none.
+    let bootstrap: [MetadataRecord]?
+    private var topicNames: [KafkaUUID: String] = [:]
+    /// By topic, the value of `remote.storage.enable` where it is set.
+    private var remoteStorage: [String: ConfigSet] = [:]
+    private var featureLevels: [String: Int16] = [:]
+
+    /// Reads the metadata log in `directory`, including records that are not committed.
+    ///
+    /// - Throws: if a record is of an unknown type or version, or a file cannot be read.
+    init(in directory: String, _ fileSystem: any FileSystem) throws(NodeError) {
+        do throws(QuorumError) {
+            bootstrap = try QuorumFormat.readBootstrap(in: directory, fileSystem)
+            try StoredRecords.forEach(in: directory, fileSystem) { apply($0) }
+        } catch .corrupt(let path, let reason) {
+            throw NodeError(
+                "\(path) is damaged or was written by a newer version of Kafka: \(reason). "
+                    + "No file was changed; start the version that wrote it, or restore the file")
+        } catch {
+            throw NodeError("cannot read the metadata log in \(directory): \(error)")
+        }
+        guard featureLevels.isEmpty else { return }
+        for record in bootstrap ?? [] { apply(record) }
+    }
+
+    private mutating func apply(_ record: MetadataRecord) {
+        switch record {
+        case .topicRecord(let topic): topicNames[topic.topicID] = topic.name
+        case .removeTopicRecord(let topic):
+            if let name = topicNames.removeValue(forKey: topic.topicID) {
+                remoteStorage[name] = nil
+            }
+        case .configRecord(let config)
+        where config.resourceType == ConfigResourceType.topic.rawValue
+            && config.name == TieredTopics.configKey:
+            remoteStorage[config.resourceName] = config.value.map { [config.name: $0] }
+        case .featureLevelRecord(let feature): featureLevels[feature.name] = feature.featureLevel
+        default: break
+        }
+    }
+
+    /// Returns the replicas on disk that may have remote segments.
+    func tieredReplicas(_ tiered: TieredTopics) -> [TieredStorageTraces.Replica] {
+        let known = Set(topicNames.values)
+        return tiered.traces.replicas.filter { replica in
+            let topic = replica.partition.topic
+            // A broker's copy of the metadata log can be missing or behind.
+            guard known.contains(topic) else {
+                return tiered.traces.checkpointedTopics.contains(topic)
+            }
+            return tiered.contains(topic) { remoteStorage[$0] ?? [:] }
+        }
+    }
+
+    /// Returns `supported`, extended to the stored feature levels, so that the node can register in
+    /// its own cluster. Every stored record is decoded, so a level alone is no reason to stop.
+    func admittingStoredLevels(_ supported: [String: VersionRange]) -> [String: VersionRange] {
+        var ranges = supported
+        for (name, level) in featureLevels where level > 0 {
+            ranges[name, default: .disabled].max = max(ranges[name]?.max ?? 0, level)
+        }
+        return ranges
+    }
+}

@@ -1,0 +1,92 @@
+import BrokerMetrics
+import ClusterController
+import KafkaConfig
+import KafkaWire
+import LogStorage
+
+/// Identifies the topics that may have remote segments (KIP-405), which a node must not open.
+///
+/// Opening such a log raises its start to the first local segment and truncates its leader epochs;
+/// Apache Kafka then deletes the remote segments. `remote.storage.enable=true` alone is not
+/// enough: Martlet 0.1.0 accepted that config and kept all records locally.
+struct TieredTopics {
+    /// The topic config that enables tiered storage.
+    static let configKey = "remote.storage.enable"
+    /// The topic in which Kafka tracks remote segments.
+    static let metadataTopic = "__remote_log_metadata"
+
+    /// The traces in the log directories when the node started.
+    private(set) var traces = TieredStorageTraces()
+
+    /// Reads the log directories without changing them.
+    init(directories: [String], _ fileSystem: any FileSystem) {
+        for directory in directories {
+            do throws(LogDirectoryError) {
+                try traces.read(directory, in: fileSystem)
+            } catch {
+                // Opening the directory runs into the same error and reports it. It must not keep
+                // the other directories from serving.
+            }
+        }
+    }
+
+    /// Whether `topic` may have remote segments.
+    ///
+    /// - Parameter configs: returns the configs that are set for a topic.
+    func contains(_ topic: String, configs: (String) -> ConfigSet) -> Bool {
+        guard configs(topic).value(Self.configKey) == .boolean(true) else { return false }
+        // Kafka creates its metadata topic with the key set to false; a client that auto-creates a
+        // topic of that name does not.
+        return configs(Self.metadataTopic)[Self.configKey] != nil || traces.hasIndexCache
+            || traces.checkpointedTopics.contains(topic)
+    }
+
+    /// Returns the reason why a node with these replicas does not start; `nil` if there are none.
+    static func startFailure(_ replicas: [TieredStorageTraces.Replica]) -> String? {
+        guard let first = replicas.first else { return nil }
+        let topics = Set(replicas.map(\.partition.topic)).sorted().joined(separator: ", ")
+        return "\(first.path) may have segments in remote storage, and Martlet does not support "
+            + "tiered storage (topics with \(configKey)=true: \(topics)). Start Apache Kafka on "
+            + "this node and reassign these topics to other brokers, delete them, or set "
+            + "\(configKey)=false and remote.log.delete.on.disable=true, which deletes their "
+            + "remote records"
+    }
+}
+
+extension NodeController {
+    /// Whether `topic` may have remote segments according to the committed metadata.
+    func isTiered(_ topic: String) -> Bool {
+        tieredTopics.contains(topic) { controller.image.configs[.topic($0)] }
+    }
+
+    /// Takes this node's replica of a tiered partition offline, or leaves it uncreated, and reports
+    /// it as lost so that the controller moves leadership and shrinks the ISR.
+    func withholdTieredReplica(_ partition: Int32, of topic: TopicImage, _ image: PartitionImage) {
+        if let cell = table.topics[topic.id]?[partition] {
+            effects.wakes += table.takeOffline(cell, reason: "the topic uses tiered storage")
+        }
+        surroundings.report(.log(.tieredReplicaOffline(topic: topic.name)))
+        // The last member of the ISR stays in it, and so leads again once the topic is local.
+        if controller.image.metadataVersion.supportsDirectories,
+            image.isr.contains(where: { $0 != options.nodeID.rawValue }),
+            image.directory(of: options.nodeID.rawValue) != DirectoryID.lost
+        {
+            duties.placed.append((topic.id, partition, DirectoryID.lost))
+        }
+    }
+
+    /// Updates the replicas of the topics that a config change made tiered, or local again.
+    func applyTieringChanges(_ delta: MetadataDelta, since before: MetadataImage) {
+        let names =
+            delta.configs.contains(.topic(TieredTopics.metadataTopic))
+            ? controller.image.topics.sorted.map(\.name)
+            : delta.sortedConfigs.filter { $0.type == .topic }.map(\.name)
+        for name in names {
+            let wasTiered = tieredTopics.contains(name) { before.configs[.topic($0)] }
+            guard wasTiered != isTiered(name), let topic = controller.image.topics[name],
+                !delta.createdTopics.contains(topic.id)
+            else { continue }
+            for partition in topic.partitions { update(partition.id, of: topic, isNew: false) }
+        }
+    }
+}

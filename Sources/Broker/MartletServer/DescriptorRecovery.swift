@@ -1,0 +1,112 @@
+import BrokerMetrics
+import Glibc
+import LogStorage
+import NIOConcurrencyHelpers
+import NIOPosix
+import PosixFiles
+
+/// A file system that retries the calls that fail for lack of a file descriptor (EMFILE, ENFILE).
+///
+/// It first closes idle log files. If that is not enough, an event loop gets the error, and its
+/// client a retriable one. Any other thread waits, because an operation such as a sync, a
+/// truncation or a write of the quorum state cannot be abandoned halfway.
+final class DescriptorRecovery: FileSystem {
+    /// The pause between two attempts, in ms.
+    static let retryBackoffMs = 20
+    /// The number of attempts on an event loop.
+    static let maxAttemptsOnEventLoop = 3
+    /// The number of attempts while the node starts or stops: two seconds' worth.
+    static let maxAttemptsWhileNotRunning = 100
+
+    private let base: any FileSystem
+    private let report: @Sendable (NodeEvent) -> Void
+    private let state = NIOLockedValueBox(State())
+
+    private struct State {
+        var closeIdleFiles: (@Sendable () -> Void)?
+        var isRunning = false
+    }
+
+    /// Wraps `base`; `report` is called when a thread starts to wait.
+    init(_ base: any FileSystem, report: @escaping @Sendable (NodeEvent) -> Void) {
+        self.base = base
+        self.report = report
+    }
+
+    /// Called once the node runs. From then on, threads wait without a time limit.
+    ///
+    /// - Parameter closeIdleFiles: must not block on a partition's lock.
+    func nodeStarted(closeIdleFiles: @escaping @Sendable () -> Void) {
+        state.withLockedValue { $0 = State(closeIdleFiles: closeIdleFiles, isRunning: true) }
+    }
+
+    /// Bounds all waits again, so that the node's threads can end.
+    func nodeStopping() { state.withLockedValue { $0.isRunning = false } }
+
+    /// Closes idle log files when descriptors are scarce, so that sockets can be opened too.
+    func closeIdleFilesIfScarce() {
+        if OpenFileLimit.isNearlyReached { state.withLockedValue { $0.closeIdleFiles }?() }
+    }
+
+    private func retrying<T>(_ call: () throws(FileError) -> T) throws(FileError) -> T {
+        var attempts = 0
+        while true {
+            do throws(FileError) {
+                return try call()
+            } catch {
+                guard error.isOutOfDescriptors else { throw error }
+                attempts += 1
+                try prepareRetry(after: attempts, error)
+            }
+        }
+    }
+
+    /// Frees descriptors for the next attempt; throws `error` if there must be none.
+    private func prepareRetry(after attempts: Int, _ error: FileError) throws(FileError) {
+        let state = state.withLockedValue { $0 }
+        if MultiThreadedEventLoopGroup.currentEventLoop != nil {
+            guard attempts < Self.maxAttemptsOnEventLoop else { throw error }
+        } else if attempts > 1 {
+            guard state.isRunning || attempts < Self.maxAttemptsWhileNotRunning else { throw error }
+            if attempts == 2 { report(.directory(.outOfDescriptors(reason: error.description))) }
+            usleep(UInt32(Self.retryBackoffMs * 1000))
+        }
+        state.closeIdleFiles?()
+    }
+
+    // MARK: FileSystem
+
+    var maxOpenFilesPerOperation: Int { OpenFileLimit.current / 64 }
+
+    func open(_ path: String, _ mode: OpenMode) throws(FileError) -> any StorageFile {
+        try retrying { () throws(FileError) in try base.open(path, mode) }
+    }
+
+    func list(_ directory: String) throws(FileError) -> [String] {
+        try retrying { () throws(FileError) in try base.list(directory) }
+    }
+
+    func removeTree(_ path: String) throws(FileError) {
+        try retrying { () throws(FileError) in try base.removeTree(path) }
+    }
+
+    func syncDirectory(_ path: String) throws(FileError) {
+        try retrying { () throws(FileError) in try base.syncDirectory(path) }
+    }
+
+    func lock(_ path: String) throws(FileError) -> (any FileLock)? {
+        try retrying { () throws(FileError) in try base.lock(path) }
+    }
+
+    func status(_ path: String) throws(FileError) -> FileStatus? { try base.status(path) }
+
+    func createDirectory(_ path: String) throws(FileError) { try base.createDirectory(path) }
+
+    func remove(_ path: String) throws(FileError) { try base.remove(path) }
+
+    func rename(_ path: String, to newPath: String) throws(FileError) {
+        try base.rename(path, to: newPath)
+    }
+
+    func space(of path: String) -> (total: Int64, usable: Int64)? { base.space(of: path) }
+}

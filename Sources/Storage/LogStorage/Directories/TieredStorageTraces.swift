@@ -1,0 +1,70 @@
+import KafkaWire
+
+/// The signs that Apache Kafka's tiered storage (KIP-405) leaves in log directories.
+///
+/// Martlet writes none of them, so they distinguish a topic that Kafka has tiered from one that
+/// merely has `remote.storage.enable=true`. Reading them changes no file.
+public struct TieredStorageTraces: Sendable {
+    /// The directory of a replica, or of a future replica.
+    public struct Replica: Sendable {
+        /// The partition that the directory is named after.
+        public let partition: TopicPartition
+        /// The directory.
+        public let path: String
+    }
+
+    /// The replicas in the directories that were read.
+    public private(set) var replicas: [Replica] = []
+    /// Whether a directory has `remote-log-index-cache`, which a Kafka broker with tiered storage
+    /// creates at every start.
+    public private(set) var hasIndexCache = false
+    /// The topics that Kafka checkpointed as tiered at its last clean shutdown.
+    public private(set) var checkpointedTopics: Set<String> = []
+
+    /// No traces.
+    public init() {}
+
+    /// Adds the traces in one log directory, which need not exist.
+    public mutating func read(
+        _ directory: String, in fileSystem: any FileSystem
+    ) throws(LogDirectoryError) {
+        let found: [PartitionDirectoryName]
+        do throws(FileError) {
+            guard try fileSystem.status(directory)?.isDirectory == true else { return }
+            let names = try fileSystem.list(directory)
+            hasIndexCache = hasIndexCache || names.contains(LogDirectoryLoader.remoteIndexCache)
+            found = names.compactMap { PartitionDirectoryName(parsing: $0) }
+        } catch {
+            throw .io(error)
+        }
+        for name in found where name.role == .current || name.role == .future {
+            replicas.append(
+                Replica(partition: name.topicPartition, path: SmallFile.path(directory, name.name)))
+        }
+        // After a crash, the checkpoint of any log can be older than its first segment.
+        guard try CleanShutdownFile(in: directory, fileSystem: fileSystem).read() != nil else {
+            return
+        }
+        let starts = try OffsetCheckpoint(.logStartOffset, in: directory, fileSystem: fileSystem)
+            .read()
+        for name in found where name.role == .current {
+            // A local log is checkpointed only if it starts inside its first segment.
+            guard let start = starts[name.topicPartition],
+                let base = try Self.firstSegment(SmallFile.path(directory, name.name), fileSystem),
+                start <= base
+            else { continue }
+            checkpointedTopics.insert(name.topicPartition.topic)
+        }
+    }
+
+    private static func firstSegment(
+        _ directory: String, _ fileSystem: any FileSystem
+    ) throws(LogDirectoryError) -> Offset? {
+        do throws(FileError) {
+            return try fileSystem.list(directory).compactMap { SegmentFileName($0) }
+                .filter { $0.kind == .log && $0.state == .live }.map(\.baseOffset).min()
+        } catch {
+            throw .io(error)
+        }
+    }
+}
