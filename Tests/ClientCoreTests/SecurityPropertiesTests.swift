@@ -29,6 +29,18 @@ import Testing
         #expect(refusal(["security.protocol": "TLS"])?.key == "security.protocol")
     }
 
+    @Test func readsVersionsAndSuites() throws {
+        let tls = try #require(
+            settings([
+                "security.protocol": "SSL", "ssl.enabled.protocols": "TLSv1.2, TLSv1.1",
+                "ssl.cipher.suites": "A, B", "ssl.protocol": "TLSv1.2",
+            ]).tls)
+        #expect(tls.allowsTLS12 && !tls.allowsTLS13)
+        #expect(tls.cipherSuites == ["A", "B"] && tls.contextProtocol == "TLSv1.2")
+        let key = "ssl.engine.factory.class"
+        #expect(refusal(["security.protocol": "SSL", key: "com.example.Engines"])?.key == key)
+    }
+
     @Test func storesAreOfAnyKind() throws {
         let tls = try #require(
             settings([

@@ -54,7 +54,7 @@ public final class ListenerTLS: Sendable {
         init(_ given: (String) -> String?) throws(ListenerTLSFailure) {
             func text(_ key: String) -> String? { given(key).flatMap { $0.isEmpty ? nil : $0 } }
             func list(_ key: String) -> [String] {
-                (text(key) ?? "").split { $0 == "," || $0 == " " }.map(String.init)
+                (text(key) ?? "").split { $0 == "," || $0.isWhitespace }.map(String.init)
             }
             let chain = text("ssl.keystore.certificate.chain").map { StoreSource.text($0) }
             guard let store = chain ?? text("ssl.keystore.location").map({ StoreSource.file($0) })
@@ -78,8 +78,10 @@ public final class ListenerTLS: Sendable {
             }
             self.clients = clients
             do throws(StoreError) {
+                try JavaTLSPlugIns.check(text)
                 choice = try TLSChoice(
-                    protocols: list("ssl.enabled.protocols"), suites: list("ssl.cipher.suites"))
+                    protocols: list("ssl.enabled.protocols"), suites: list("ssl.cipher.suites"),
+                    contextProtocol: text("ssl.protocol"))
             } catch { throw ListenerTLSFailure(error.description) }
         }
 
@@ -104,9 +106,8 @@ public final class ListenerTLS: Sendable {
                 }
                 configuration.trustRoots = .certificates(store.certificates)
             }
-            choice.apply(to: &configuration)
             configuration.applicationProtocols = ["http/1.1"]
-            do { return try NIOSSLContext(configuration: configuration) } catch {
+            do { return try choice.makeContext(configuration) } catch {
                 throw ListenerTLSFailure("ssl.keystore: \(TLSFailure.name(of: error))")
             }
         }

@@ -10,6 +10,7 @@ enum PropertyNames {
         "reconnect.backoff.ms", "request.timeout.ms", "retry.backoff.max.ms", "retry.backoff.ms",
         "sasl.jaas.config", "sasl.mechanism", "security.protocol", "send.buffer.bytes",
         "socket.connection.setup.timeout.max.ms", "socket.connection.setup.timeout.ms",
+        "ssl.cipher.suites", "ssl.protocol",
         "ssl.enabled.protocols", "ssl.endpoint.identification.algorithm", "ssl.key.password",
         "ssl.keystore.certificate.chain", "ssl.keystore.key", "ssl.keystore.location",
         "ssl.keystore.password", "ssl.keystore.type", "ssl.truststore.certificates",
@@ -37,7 +38,7 @@ enum PropertyNames {
         "auto.include.jmx.reporter", "bootstrap.resolve.timeout.ms", "client.dns.lookup",
         "key.deserializer", "key.serializer", "max.poll.records", "metadata.cluster.check.enable",
         "metadata.max.idle.ms", "metrics.num.samples", "metrics.recording.level",
-        "metrics.sample.window.ms", "ssl.protocol", "value.deserializer", "value.serializer",
+        "metrics.sample.window.ms", "value.deserializer", "value.serializer",
     ]
     /// Kafka's, of which this client does what one value says, and has no other.
     private static let fixed = [
@@ -57,7 +58,6 @@ enum PropertyNames {
         ("sasl.oauthbearer.", "set sasl to .oauthBearer"),
         ("security.providers", "there is no Java runtime"),
         ("share.", "there are no share consumers"),
-        ("ssl.cipher.suites", "the suites are those of BoringSSL"),
         ("ssl.engine.factory.class", "set tls"),
         ("ssl.keymanager.algorithm", "there is no Java runtime"),
         ("ssl.provider", "there is no Java runtime"),

@@ -1,16 +1,26 @@
 public import NIOSSL
 
-/// Versions and cipher suites that a listener has (`ssl.enabled.protocols`, `ssl.cipher.suites`).
+/// The TLS versions and cipher suites that one side of a connection may use
+/// (`ssl.enabled.protocols`, `ssl.cipher.suites`, `ssl.protocol`).
+///
+/// As in Java, a version is enabled only if the list of suites has a suite for it.
 public struct TLSChoice: Sendable {
-    private let versions: (oldest: TLSVersion, newest: TLSVersion)
-    private let suites: String?
+    private let allowsTLS12: Bool
+    private var allowsTLS13: Bool
+    /// The allowed suites of each version in order of preference; empty for the defaults.
+    private let tls12Suites: [String]
+    private let tls13Suites: [TLS13CipherSuite]
+    private let limitsClientsToTLS12: Bool
 
     /// - Parameters:
-    ///   - protocols: `TLSv1.2` and `TLSv1.3`, or none for both. Java offers TLS 1.0 and 1.1 no
-    ///     more either, though they may be on the list.
-    ///   - suites: Java's names; none for BoringSSL's own choice.
-    /// - Throws: `StoreError` naming the key where nothing of a list can be had.
-    public init(protocols: [String], suites: [String]) throws(StoreError) {
+    ///   - protocols: `TLSv1.2` and `TLSv1.3`, or empty for both. Older versions may be listed
+    ///     and are never used.
+    ///   - suites: IANA names; empty for the defaults. Suites that BoringSSL lacks are skipped.
+    ///   - contextProtocol: the value of `ssl.protocol`.
+    /// - Throws: `StoreError` naming the key if the lists leave no version or no suite.
+    public init(
+        protocols: [String], suites: [String], contextProtocol: String? = nil
+    ) throws(StoreError) {
         let has12 = protocols.isEmpty || protocols.contains("TLSv1.2")
         let has13 = protocols.isEmpty || protocols.contains("TLSv1.3")
         guard has12 || has13 else {
@@ -18,39 +28,86 @@ public struct TLSChoice: Sendable {
                 "ssl.enabled.protocols is \(protocols.joined(separator: ",")): it needs TLSv1.2, "
                     + "TLSv1.3 or both")
         }
-        versions = (has12 ? .tlsv12 : .tlsv13, has13 ? .tlsv13 : .tlsv12)
-        self.suites = try Self.known(suites)
+        let unique = suites.enumerated().filter { suites.firstIndex(of: $1) == $0 }.map(\.element)
+        tls12Suites = unique.filter(Self.supportedTLS12Suites.contains)
+        tls13Suites = unique.compactMap(TLS13CipherSuite.init)
+        allowsTLS12 = has12 && (suites.isEmpty || !tls12Suites.isEmpty)
+        allowsTLS13 = has13 && (suites.isEmpty || !tls13Suites.isEmpty)
+        // In Java the context's protocol only selects a client's default suites.
+        limitsClientsToTLS12 = try Self.excludesTLS13(contextProtocol) && suites.isEmpty
+        guard allowsTLS12 || allowsTLS13 else {
+            let usable =
+                (has13 ? TLS13CipherSuite.allCases.map(\.rawValue) : [])
+                + (has12 ? Self.supportedTLS12Suites : [])
+            throw StoreError(
+                "ssl.cipher.suites is \(suites.joined(separator: ",")): it needs one of "
+                    + "\(usable.joined(separator: ", ")), the supported suites of the versions in "
+                    + "ssl.enabled.protocols")
+        }
     }
 
-    /// What BoringSSL has for TLS 1.2; it ends the process over a list without any of them.
-    private static let knownSuites =
+    /// BoringSSL's suites for TLS 1.2. NIOSSL traps on a list without any of them.
+    private static let supportedTLS12Suites =
         ["AES_128_CBC_SHA", "AES_256_CBC_SHA", "AES_128_GCM_SHA256", "AES_256_GCM_SHA384"]
         .map { "TLS_RSA_WITH_\($0)" }
         + ["ECDSA", "RSA"].flatMap { kind in
             [
                 "AES_128_GCM_SHA256", "AES_256_GCM_SHA384", "CHACHA20_POLY1305_SHA256",
-                "AES_128_CBC_SHA", "AES_256_CBC_SHA",
+                "AES_128_CBC_SHA", "AES_256_CBC_SHA", "AES_128_CBC_SHA256",
             ].map { "TLS_ECDHE_\(kind)_WITH_\($0)" }
         }
 
-    /// Those of a list that there are, as BoringSSL wants them; `nil` for its own choice. Those of
-    /// TLS 1.3 are no matter of choice.
-    private static func known(_ names: [String]) throws(StoreError) -> String? {
-        let names = names.filter { $0.contains("_WITH_") }
-        guard !names.isEmpty else { return nil }
-        let chosen = names.filter(knownSuites.contains)
-        guard !chosen.isEmpty else {
+    private static func excludesTLS13(_ contextProtocol: String?) throws(StoreError) -> Bool {
+        switch contextProtocol?.lowercased() {
+        case nil, "", "tls", "ssl", "tlsv1.3": return false
+        case "tlsv1.2", "tlsv1.1", "tlsv1", "sslv3": return true
+        default:
             throw StoreError(
-                "ssl.cipher.suites is \(names.joined(separator: ",")): it needs one of "
-                    + knownSuites.joined(separator: ", "))
+                "ssl.protocol is \(contextProtocol ?? ""): set it to TLSv1.3 or TLSv1.2")
         }
-        return chosen.joined(separator: ":")
     }
 
-    public func apply(to configuration: inout TLSConfiguration) {
-        configuration.minimumTLSVersion = versions.oldest
-        configuration.maximumTLSVersion = versions.newest
-        if let suites { configuration.cipherSuites = suites }
+    /// The choice for outgoing connections, which `ssl.protocol=TLSv1.2` limits to TLS 1.2 unless
+    /// only TLS 1.3 is enabled.
+    public var forClients: TLSChoice {
+        var choice = self
+        if limitsClientsToTLS12 && allowsTLS12 { choice.allowsTLS13 = false }
+        return choice
+    }
+
+    /// Creates a context from `configuration` that negotiates only the allowed versions and suites.
+    ///
+    /// - Throws: NIOSSL's errors, or `StoreError` if the TLS 1.3 suites cannot be restricted.
+    public func makeContext(_ configuration: TLSConfiguration) throws -> NIOSSLContext {
+        var configuration = configuration
+        configure(&configuration)
+        let context = try NIOSSLContext(configuration: configuration)
+        if allowsTLS13 && !tls13Suites.isEmpty { try context.restrictTLS13(to: tls13Suites) }
+        return context
+    }
+
+    /// Applies the choice to a configuration from which another library creates the context.
+    ///
+    /// A configuration cannot restrict TLS 1.3 suites, so a list that omits one selects TLS 1.2.
+    ///
+    /// - Throws: `StoreError` if such a list does not allow TLS 1.2.
+    public func apply(to configuration: inout TLSConfiguration) throws(StoreError) {
+        configure(&configuration)
+        guard allowsTLS13, (1..<TLS13CipherSuite.allCases.count).contains(tls13Suites.count) else {
+            return
+        }
+        guard allowsTLS12 else {
+            throw StoreError(
+                "ssl.cipher.suites cannot restrict TLS 1.3 for this HTTP client: list all three "
+                    + "TLS 1.3 suites, or allow a TLS 1.2 suite")
+        }
+        configuration.maximumTLSVersion = .tlsv12
+    }
+
+    private func configure(_ configuration: inout TLSConfiguration) {
+        configuration.minimumTLSVersion = allowsTLS12 ? .tlsv12 : .tlsv13
+        configuration.maximumTLSVersion = allowsTLS13 ? .tlsv13 : .tlsv12
+        if !tls12Suites.isEmpty { configuration.cipherSuites = tls12Suites.joined(separator: ":") }
     }
 }
 

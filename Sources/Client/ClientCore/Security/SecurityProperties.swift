@@ -54,12 +54,27 @@ extension TLSSettings {
             throw given.refuse(
                 "ssl.endpoint.identification.algorithm", "give https, or nothing for no check")
         }
-        if let text = given["ssl.enabled.protocols"] {
-            let names = text.split(separator: ",").map { $0.javaTrimmed }
-            guard names.allSatisfy({ $0 == "TLSv1.2" || $0 == "TLSv1.3" }), !names.isEmpty else {
-                throw given.refuse("ssl.enabled.protocols", "give TLSv1.2,TLSv1.3 or TLSv1.3")
-            }
+        try readHandshake(given)
+    }
+
+    private mutating func readHandshake(_ given: ClientProperties) throws(ClientError) {
+        func list(_ key: String) -> [String]? {
+            given[key].map { $0.split(separator: ",").map(\.javaTrimmed).filter { !$0.isEmpty } }
+        }
+        if let names = list("ssl.enabled.protocols") {
             allowsTLS12 = names.contains("TLSv1.2")
+            allowsTLS13 = names.contains("TLSv1.3")
+            guard allowsTLS12 || allowsTLS13 else {
+                throw given.refuse("ssl.enabled.protocols", "give TLSv1.2, TLSv1.3 or both")
+            }
+        }
+        cipherSuites = list("ssl.cipher.suites") ?? cipherSuites
+        contextProtocol = given["ssl.protocol"] ?? contextProtocol
+        let factory = "ssl.engine.factory.class"
+        let builtIn = ["", "org.apache.kafka.common.security.ssl.DefaultSslEngineFactory"]
+        guard builtIn.contains(given[factory] ?? "") else {
+            throw given.refuse(
+                factory, "Java classes cannot be loaded: set ssl.truststore.* and ssl.keystore.*")
         }
     }
 

@@ -28,6 +28,13 @@ public struct TLSSettings: Sendable {
     public var verifiesHostName = true
     /// Whether TLS 1.2 is accepted beside TLS 1.3.
     public var allowsTLS12 = true
+    /// Whether TLS 1.3 may be used.
+    public var allowsTLS13 = true
+    /// `ssl.cipher.suites`: the IANA names of the allowed suites; empty for the defaults. A TLS
+    /// version is used only if the list has a suite for it.
+    public var cipherSuites: [String] = []
+    /// `ssl.protocol`: `TLSv1.2` keeps the client from using TLS 1.3, as in Kafka's Java client.
+    public var contextProtocol: String?
 
     public init() {}
 }

@@ -11,10 +11,7 @@ struct TLSConnector {
     ///
     /// - Throws: `invalidSetting` for keys and certificates that cannot be read.
     init(_ settings: TLSSettings) throws(ClientError) {
-        let configuration = try settings.configuration()
-        do { context = try NIOSSLContext(configuration: configuration) } catch {
-            throw .invalidSetting(key: "ssl.keystore", value: "", reason: "\(error)")
-        }
+        context = try settings.makeContext()
     }
 
     /// What must come first on a connection to `host`.
@@ -25,12 +22,54 @@ struct TLSConnector {
 }
 
 extension TLSSettings {
-    /// The same for NIO, with the files read that the settings name.
+    /// Reads the stores and creates a context for outgoing connections.
     ///
-    /// - Throws: `invalidSetting` for keys and certificates that cannot be read.
+    /// - Throws: `invalidSetting` for unreadable stores and for unusable versions or suites.
+    package func makeContext() throws(ClientError) -> NIOSSLContext {
+        let configuration = try configurationWithStores()
+        let choice = try choice()
+        do { return try choice.makeContext(configuration) } catch {
+            throw .invalidSetting(key: "ssl.keystore", value: "", reason: "\(error)")
+        }
+    }
+
+    /// Reads the stores and returns a configuration for a library that creates its own context.
+    ///
+    /// - Throws: `invalidSetting` for unreadable stores and for unusable versions or suites.
     package func configuration() throws(ClientError) -> TLSConfiguration {
+        var configuration = try configurationWithStores()
+        let choice = try choice()
+        do throws(StoreError) { try choice.apply(to: &configuration) } catch {
+            throw invalidSuites(error)
+        }
+        return configuration
+    }
+
+    private func choice() throws(ClientError) -> TLSChoice {
+        let protocols = (allowsTLS12 ? ["TLSv1.2"] : []) + (allowsTLS13 ? ["TLSv1.3"] : [])
+        guard !protocols.isEmpty else {
+            throw .invalidSetting(
+                key: "ssl.enabled.protocols", value: "", reason: "allow TLS 1.2, TLS 1.3 or both")
+        }
+        do throws(StoreError) {
+            return try TLSChoice(
+                protocols: protocols, suites: cipherSuites, contextProtocol: contextProtocol
+            ).forClients
+        } catch {
+            guard error.description.hasPrefix("ssl.protocol") else { throw invalidSuites(error) }
+            throw .invalidSetting(
+                key: "ssl.protocol", value: contextProtocol ?? "", reason: error.description)
+        }
+    }
+
+    private func invalidSuites(_ error: StoreError) -> ClientError {
+        .invalidSetting(
+            key: "ssl.cipher.suites", value: cipherSuites.joined(separator: ","),
+            reason: error.description)
+    }
+
+    private func configurationWithStores() throws(ClientError) -> TLSConfiguration {
         var configuration = TLSConfiguration.makeClientConfiguration()
-        configuration.minimumTLSVersion = allowsTLS12 ? .tlsv12 : .tlsv13
         configuration.certificateVerification =
             verifiesHostName ? .fullVerification : .noHostnameVerification
         if let trusted {

@@ -1,0 +1,29 @@
+/// The `ssl.*` keys that select Java code to run a handshake or to check certificates.
+public enum JavaTLSPlugIns {
+    /// The values whose behavior Martlet implements, by key.
+    private static let builtIn: [(key: String, values: [String])] = [
+        (
+            "ssl.engine.factory.class",
+            ["org.apache.kafka.common.security.ssl.DefaultSslEngineFactory"]
+        ),
+        ("ssl.provider", ["SunJSSE"]),
+        ("ssl.keymanager.algorithm", ["SunX509", "NewSunX509", "PKIX"]),
+        ("ssl.trustmanager.algorithm", ["PKIX", "SunPKIX", "SunX509", "X509", "X.509"]),
+    ]
+
+    /// Checks that none of these keys selects a custom implementation.
+    ///
+    /// - Parameter value: returns the value of a key, or `nil` if it is not set.
+    /// - Throws: `StoreError` naming the key, its value and the remedy.
+    public static func check(_ value: (String) -> String?) throws(StoreError) {
+        for (key, values) in builtIn {
+            guard let name = value(key), !name.isEmpty,
+                !values.contains(where: { $0.lowercased() == name.lowercased() })
+            else { continue }
+            throw StoreError(
+                "\(key) is set to \(name), which Martlet cannot load: its certificate checks would "
+                    + "be skipped. Take \(key) out of the configuration, and set ssl.keystore.* "
+                    + "and ssl.truststore.*")
+        }
+    }
+}
