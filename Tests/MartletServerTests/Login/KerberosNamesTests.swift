@@ -5,16 +5,19 @@ import Testing
 
 /// The users that names in tickets stand for; Kafka's documentation has the rules.
 @Suite struct KerberosNamesTests {
-    @Test(arguments: [
-        ([], "alice@BIRDS", "alice"), ([], "kafka/host@BIRDS", "kafka"), ([], "alice@FISH", nil),
+    private static let cases: [([String], String, String?)] = [
+        (["DEFAULT"], "alice@BIRDS", "alice"), (["DEFAULT"], "kafka/host@BIRDS", "kafka"),
+        (["DEFAULT"], "alice@FISH", nil),
         (["RULE:[1:$1@$0](.*@FISH)s/@.*//", "DEFAULT"], "alice@FISH", "alice"),
         (["RULE:[1:$1@$0](.*@FISH)s/@.*//", "DEFAULT"], "bob@BIRDS", "bob"),
         (["RULE:[2:$1]s/^(ka)(fka)$/$2$1/"], "kafka/host@BIRDS", "fkaka"),
         (["RULE:[2:$1]"], "alice@BIRDS", nil), (["RULE:[1:$1]/U"], "alice@BIRDS", "ALICE"),
         (["RULE:[1:$1]s/a/o/"], "ana@BIRDS", "ona"), (["RULE:[1:$1]s/a/o/g"], "ana@BIRDS", "ono"),
         // What still has parts is the name of nobody.
-        (["RULE:[2:$1/$2]"], "kafka/host@BIRDS", nil), ([], "a/b/c@BIRDS", nil),
-    ])
+        (["RULE:[2:$1/$2]"], "kafka/host@BIRDS", nil), (["DEFAULT"], "a/b/c@BIRDS", nil),
+    ]
+
+    @Test(arguments: cases)
     func ticketsStandForUsers(rules: [String], name: String, user: String?) throws {
         #expect(try KerberosNames(rules, realm: "BIRDS").user(of: name) == user)
     }

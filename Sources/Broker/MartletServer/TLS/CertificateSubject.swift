@@ -40,13 +40,17 @@ enum CertificateSubject {
     /// With a backslash before each character that has a meaning in names, and before spaces at
     /// the ends.
     private static func escaped(_ value: String) -> String {
-        let inner = value.drop { $0 == " " }
-        let end = inner.lastIndex { $0 != " " }.map { inner.index(after: $0) } ?? inner.startIndex
-        var text = String(repeating: "\\ ", count: value.count - inner.count)
-        for character in inner[..<end] {
-            if ",=+<>#;\"\\".contains(character) { text.append("\\") }
-            text.append(character)
+        // Scalars, because a comma can be part of a `Character` and must be escaped all the same.
+        let scalars = Array(value.unicodeScalars)
+        let first = scalars.firstIndex { $0 != " " } ?? scalars.count
+        let last = scalars.lastIndex { $0 != " " } ?? -1
+        var text = String.UnicodeScalarView()
+        for (index, scalar) in scalars.enumerated() {
+            if index < first || index > last || ",=+<>#;\"\\".unicodeScalars.contains(scalar) {
+                text.append("\\")
+            }
+            text.append(scalar)
         }
-        return text + String(repeating: "\\ ", count: inner[end...].count)
+        return String(text)
     }
 }

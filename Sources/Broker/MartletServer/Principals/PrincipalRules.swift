@@ -1,0 +1,111 @@
+import BrokerCore
+
+/// How the subject of a client's certificate becomes the name of a user
+/// (`ssl.principal.mapping.rules`): the first rule that fits decides.
+///
+/// `RULE:PATTERN/REPLACEMENT/` and, after the last slash, `L` or `U` for small or capital letters;
+/// `DEFAULT` leaves the name as it is. Commas stand between rules.
+struct PrincipalRules: Sendable {
+    private enum Rule: Sendable {
+        case unchanged
+        case replacing(Replacement)
+    }
+
+    private var rules: [Rule] = []
+
+    /// Subjects are the names.
+    static let unchanged = PrincipalRules()
+    private init() { rules = [.unchanged] }
+
+    /// - Parameter key: what the rules were set by, for messages.
+    /// - Throws: `NodeError` naming the rule that cannot be read.
+    init(_ text: String, key: String) throws(NodeError) {
+        var rest = ArraySlice(text.unicodeScalars)
+        func remainder() -> String { String(String.UnicodeScalarView(rest)) }
+        while true {
+            rest = rest.drop { $0 <= " " || $0 == "," }
+            guard !rest.isEmpty else { return }
+            if rest.starts(with: "DEFAULT".unicodeScalars) {
+                rules.append(.unchanged)
+                rest = rest.dropFirst("DEFAULT".count)
+            } else {
+                guard let rule = Replacement(&rest) else {
+                    throw NodeError(
+                        "\(key) has '\(remainder())', which is not DEFAULT nor a rule such as "
+                            + "RULE:^CN=(.*?),.*$/$1/L")
+                }
+                rules.append(.replacing(rule))
+            }
+            rest = rest.drop { $0 <= " " }
+            guard rest.isEmpty || rest.first == "," else {
+                throw NodeError(
+                    "\(key) has '\(remainder())' after a rule; a comma stands between rules")
+            }
+        }
+    }
+
+    /// Returns the user name for `subject`, or `nil` if the client must be rejected: no rule
+    /// matches, or the first matching rule has an invalid replacement.
+    func name(of subject: String) -> String? {
+        for rule in rules {
+            switch rule {
+            case .unchanged: return subject
+            case .replacing(let replacement):
+                if replacement.pattern.matches(subject) { return replacement.name(of: subject) }
+            }
+        }
+        return nil
+    }
+}
+
+/// One `RULE:PATTERN/REPLACEMENT/`.
+private struct Replacement: Sendable {
+    let pattern: JavaPattern
+    private let template: String
+    private let conversion: CaseConversion
+
+    /// Consumes a rule from the front of `text`, which is unchanged if the rule is invalid.
+    init?(_ text: inout ArraySlice<Unicode.Scalar>) {
+        guard text.starts(with: "RULE:".unicodeScalars) else { return nil }
+        var rest = text.dropFirst("RULE:".count)
+        guard let source = Self.part(&rest), let replacement = Self.part(&rest),
+            let pattern = JavaPattern(source)
+        else { return nil }
+        conversion = rest.first.flatMap { CaseConversion(rawValue: String($0)) } ?? .none
+        self.pattern = pattern
+        template = Self.escapingUnknownGroups(replacement, groupCount: pattern.groupCount)
+        text = conversion == .none ? rest : rest.dropFirst()
+    }
+
+    /// Consumes the text up to and including the next unescaped slash, and returns it without that.
+    private static func part(_ text: inout ArraySlice<Unicode.Scalar>) -> String? {
+        var part = String.UnicodeScalarView()
+        var isEscaped = false
+        while let scalar = text.popFirst() {
+            if scalar == "/", !isEscaped { return String(part) }
+            isEscaped = scalar == "\\" && !isEscaped
+            part.append(scalar)
+        }
+        return nil
+    }
+
+    /// Turns a reference to a group that does not exist into literal text, as Apache Kafka does.
+    ///
+    /// Kafka inserts each backslash at the reference's original offset, even after earlier
+    /// insertions have moved it. That is kept, so that both reject the same clients.
+    private static func escapingUnknownGroups(_ text: String, groupCount: Int) -> String {
+        guard groupCount > 0 else { return text }
+        let original = Array(text.unicodeScalars)
+        var template = original
+        for index in original.indices.dropLast() where original[index] == "$" {
+            if let digit = original[index + 1].decimalDigit, digit > groupCount {
+                template.insert("\\", at: index)
+            }
+        }
+        return String(String.UnicodeScalarView(template))
+    }
+
+    func name(of subject: String) -> String? {
+        pattern.replacing(in: subject, with: template, all: true).map(conversion.apply)
+    }
+}
