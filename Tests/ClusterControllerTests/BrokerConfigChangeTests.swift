@@ -150,6 +150,23 @@ import Testing
         #expect(cluster.image.configs[.broker(1)]["listeners"] == nil)
     }
 
+    @Test func describesStoredSecurityConfigsAndHidesPasswords() throws {
+        var cluster = try TestCluster()
+        let (location, password) = (
+            "listener.name.s.ssl.keystore.location", "listener.name.s.ssl.keystore.password"
+        )
+        cluster.controller.settings.staticConfigs = [location: "/old", "ssl.client.auth": "none"]
+        let result = try set(&cluster, .broker(1), [location: "/new", password: "secret"])
+        expectError(result.errorCode, result.errorMessage, is: .none)
+        try cluster.append([.configRecord(ConfigRecord(.broker(1), "ssl.client.auth", "required"))])
+        for (key, value) in [(location, "/new"), (password, nil), ("ssl.client.auth", "required")] {
+            let entry = try describe(cluster, .broker(1), key)
+            #expect(entry.value == value && entry.synonyms.first?.value == value, "\(key)")
+            #expect(entry.configSource == ConfigSource.dynamicBroker.rawValue, "\(key)")
+        }
+        #expect(cluster.controller.brokerConfigs.passedOver.isEmpty)
+    }
+
     @Test func aBrokerChecksAgainstItsOwnFile() throws {
         var cluster = try TestCluster(brokers: 2)
         cluster.controller.settings.staticConfigs = ["num.io.threads": "2"]

@@ -21,6 +21,28 @@ import Testing
         }
     }
 
+    @Test func plainComparesAuthorizationIdentityByBytes() {
+        struct AnyUser: SaslAccounts {
+            func password(of user: String) -> Secret? { "\u{E9}" }
+            func credential(of user: String, _ hash: ScramHash) -> ScramCredential? { nil }
+            func credential(
+                ofToken id: String, _ hash: ScramHash
+            ) -> (credential: ScramCredential, owner: LoggedIn)? { nil }
+        }
+        func isAccepted(_ message: String) -> Bool {
+            var nonces = Nonces(secret: [1])
+            var server = SaslServer(.plain, &nonces)
+            return (try? server.take(Array(message.utf8), AnyUser())) != nil
+        }
+        #expect(isAccepted("\u{E9}\0\u{E9}\0\u{E9}"))
+        #expect(!isAccepted("e\u{301}\0\u{E9}\0\u{E9}"))
+        #expect(!isAccepted("\0\u{E9}\0e\u{301}"))
+    }
+
+    @Test func jaasValueMayStartWithCombiningMark() {
+        #expect(JAASEntry("M required a=\"\u{301}\";")?.options["a"] == "\u{301}")
+    }
+
     /// Mechanisms by which a server lets in who knows a password.
     private static let mechanisms: [LoginMechanism] = [.scramSHA512, .scramSHA256, .plain]
 

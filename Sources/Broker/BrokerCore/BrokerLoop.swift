@@ -14,7 +14,10 @@ import Replication
 public final class BrokerLoop {
     public let index: Int32
     let limits: LoopLimits
-    private let logins: [String: LoginRules]
+    /// The SASL rules for new connections, by listener.
+    public var logins: [String: LoginRules]
+    /// Validates changes of this node's dynamic security configs; `nil` accepts all.
+    public var securityConfigValidator: SecurityConfigValidator?
     /// What clients may do by the quotas of `view`; filled as they come.
     var clientLimits: [ClientQuotaKind: [QuotaClient: ClientLimit?]] = [:]
     /// What its challenges to clients are made of.

@@ -135,7 +135,7 @@ final class Acceptor: @unchecked Sendable {
         let handler = ConnectionHandler(
             id: ConnectionID(takeID()), listener: binding.name, serves: binding.serves, loop: loop,
             socket: tls == nil ? try PlainSocket(channel) : nil, frameLimit: frameLimit,
-            firstFrameLimit: logins.listeners[binding.name] == nil ? nil : logins.frameBytes)
+            firstFrameLimit: logins.frameBytes[binding.name])
         let pipeline = channel.pipeline.syncOperations
         if let tls {
             try pipeline.addHandlers([

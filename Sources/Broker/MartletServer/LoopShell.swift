@@ -127,6 +127,14 @@ final class LoopShell: @unchecked Sendable {
         }
     }
 
+    /// Switches new connections, incoming and outgoing, to `logins`; from any thread.
+    func use(_ logins: LoginOptions) {
+        execute { [self] in
+            core.logins = logins.listeners
+            peers.use(logins)
+        }
+    }
+
     // MARK: Memory
 
     var isMemoryShort: Bool { node.memory.isShort }

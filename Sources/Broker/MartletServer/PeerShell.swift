@@ -53,6 +53,13 @@ final class PeerShell: @unchecked Sendable {
         }
     }
 
+    /// Sets the SASL credentials for new connections; from any thread.
+    func use(_ logins: LoginOptions) {
+        eventLoop.execute { [self] in
+            core.setLogins(broker: logins.broker, controller: logins.controller)
+        }
+    }
+
     /// Tells what the quorum's connections have carried; from any thread.
     func report(to fold: NodeFold) {
         eventLoop.execute { [self] in fold.take(core.quorumTraffic) }

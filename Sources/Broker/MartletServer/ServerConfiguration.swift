@@ -26,6 +26,8 @@ public struct ServerConfiguration: Sendable {
     public var tls: [TLSOptions] = []
     /// Who has to log in, and how this node does at others.
     public var logins = LoginOptions()
+    /// The configuration that `tls` and `logins` were read from; dynamic configs override it.
+    var source: BrokerConfig?
     /// `inter.broker.listener.name`
     public var interBrokerListener = "PLAINTEXT"
     /// Who may do what is decided by access rules, and these settings; `nil`: all may do all.
@@ -85,7 +87,7 @@ extension ServerConfiguration {
     /// - Parameter workingDirectory: where relative log directories begin.
     /// - Throws: `NodeError` for what this version cannot do yet: name, value and remedy.
     public init(_ config: BrokerConfig, workingDirectory: String) throws(NodeError) {
-        let encrypted = try TLSOptions.all(config)
+        try SecurityPlugIns.check(config)
         try ImplementedKeys.checkRestrictions(config)
         func absolute(_ path: String) -> String {
             var path = path.hasPrefix("./") ? String(path.dropFirst(2)) : path
@@ -134,7 +136,7 @@ extension ServerConfiguration {
         readLimits(config)
         connections = ConnectionSettings(config)
         interBrokerListener = config.interBrokerListenerName
-        tls = encrypted
+        (source, tls) = (config, try TLSOptions.all(config))
         logins = try LoginOptions(config, isAlone: node.isAlone)
         authorization = try Authorizer.Settings(config)
         delegationTokens = DelegationTokenSettings(config)

@@ -42,6 +42,8 @@ public struct BrokerConfig: Sendable, ConfigValues {
     public let quorumVoters: [QuorumVoter]
     /// Controllers to ask first.
     public let quorumBootstrapServers: [HostPort]
+    /// Where config providers read; dynamic configs may refer to them too.
+    private var providerSources: (files: any ConfigFiles, environment: [String: String])?
 
     /// Reads a node's configuration.
     ///
@@ -76,6 +78,22 @@ public struct BrokerConfig: Sendable, ConfigValues {
         let ours = file == nil ? ConfigLayers.withoutFile.map(\.key) : ["node.id", "broker.id"]
         try self.init(
             set: layers.values, implemented: implemented?.union(ours), warnings: unresolved)
+        providerSources = files.map { ($0, environment) }
+    }
+
+    /// Returns this configuration with `dynamic` overriding it, variables resolved.
+    ///
+    /// - Throws: `ConfigError` if a provider fails or the result is inconsistent.
+    public func overridden(by dynamic: DynamicSecurityConfigs) throws(ConfigError) -> BrokerConfig {
+        var overrides = dynamic.values.texts
+        if let providerSources, dynamic.hasVariables {
+            var providers = try ConfigProviders(
+                staticConfigs.texts.merging(overrides) { $1 }, files: providerSources.files,
+                environment: providerSources.environment)
+            overrides = try providers.resolve(overrides)
+        }
+        return try BrokerConfig(
+            set: staticConfigs.texts.merging(overrides) { $1 }, implemented: nil, warnings: [])
     }
 
     private init(

@@ -14,7 +14,7 @@ extension BrokerConfigs {
     public static func changeEffect(_ name: String) -> ConfigChangeEffect {
         guard scope(name) != nil else { return .atOnce }
         let key = listenerBaseName(name) ?? name
-        if changedAtOnce.contains(key) { return .atOnce }
+        if changedAtOnce.contains(key) || isListenerStoreKey(name) { return .atOnce }
         return readAtStart.contains(key) || scope(name) == .readOnly ? .afterRestart : .none
     }
 

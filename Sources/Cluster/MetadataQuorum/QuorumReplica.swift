@@ -29,7 +29,7 @@ public final class QuorumReplica {
     var leaderEndpoint: QuorumEndpoint?
     var controls: ControlHistory
     /// What is in the log beyond the high watermark, decoded.
-    private var uncommitted: [MetadataBatch] = []
+    public private(set) var uncommitted: [MetadataBatch] = []
     /// One past the last record that is known to be committed; never goes back.
     public private(set) var highWatermark: Offset = .zero
     var requests = OutgoingRequests()

@@ -1,3 +1,5 @@
+public import KafkaText
+
 /// One entry of `sasl.jaas.config`, as Kafka's clients and brokers take it:
 ///
 ///     org.apache.kafka.common.security.plain.PlainLoginModule required
@@ -5,7 +7,7 @@
 public struct JAASEntry: Equatable, Sendable {
     /// The login module's class.
     public var module: String
-    public var options: [String: String] = [:]
+    public var options = UTF8Dictionary<String>()
 
     /// `nil` for what cannot be read.
     public init?(_ text: String) {
@@ -38,35 +40,34 @@ public struct JAASEntry: Equatable, Sendable {
 
 /// The words of a JAAS entry; `=` and `;` are words of their own, quotes hold one together.
 private struct JAASWords: Sequence, IteratorProtocol {
-    private var rest: Substring
+    // Scalars, because a quote and a combining mark after it form a single `Character`.
+    private var rest: Substring.UnicodeScalarView
 
-    init(_ text: String) { rest = text[...] }
+    init(_ text: String) { rest = text[...].unicodeScalars }
 
     mutating func next() -> String? {
-        rest = rest.drop { $0.isWhitespace }
+        rest = rest.drop { $0.properties.isWhitespace }
         guard let first = rest.first else { return nil }
         if first == "=" || first == ";" {
-            rest.removeFirst()
+            rest = rest.dropFirst()
             return String(first)
         }
         if first == "\"" || first == "'" { return quoted(first) }
-        let word = rest.prefix { !$0.isWhitespace && !"=;\"'".contains($0) }
-        rest = rest.dropFirst(word.count)
-        return String(word)
+        let word = rest.prefix {
+            !$0.properties.isWhitespace && !"=;\"'".unicodeScalars.contains($0)
+        }
+        rest = rest[word.endIndex...]
+        return String(String.UnicodeScalarView(word))
     }
 
-    /// What is quoted; a backslash takes the next character as it is. An end that is missing is
-    /// the end of all words.
-    private mutating func quoted(_ quote: Character) -> String? {
-        rest.removeFirst()
-        var word = ""
-        while let character = rest.popFirst() {
-            if character == quote { return word }
-            if character == "\\", let next = rest.popFirst() {
-                word.append(next)
-            } else {
-                word.append(character)
-            }
+    /// Returns the quoted string, in which a backslash escapes the next character, or `nil` if the
+    /// closing quote is missing.
+    private mutating func quoted(_ quote: Unicode.Scalar) -> String? {
+        rest = rest.dropFirst()
+        var word = String.UnicodeScalarView()
+        while let scalar = rest.popFirst() {
+            if scalar == quote { return String(word) }
+            word.append(scalar == "\\" ? rest.popFirst() ?? scalar : scalar)
         }
         return nil
     }

@@ -1,3 +1,5 @@
+import KafkaText
+
 /// What a server checks clients against.
 public protocol SaslAccounts {
     /// The password of a user for PLAIN; `nil` where nobody has that name.
@@ -125,7 +127,9 @@ public struct SaslServer: Sendable {
         // As long for a user who is not there.
         let isRight = areEqual(Array(parts[2].utf8), Array((known?.text ?? "").utf8))
         guard known != nil, isRight else { throw .wrongCredentials(user: user) }
-        guard parts[0].isEmpty || parts[0] == parts[1] else { throw .otherIdentity(user: user) }
+        guard parts[0].isEmpty || parts[0].hasSameBytes(as: user) else {
+            throw .otherIdentity(user: user)
+        }
         return .done(LoggedIn(Principal(user: user)), [])
     }
 }

@@ -129,6 +129,27 @@ import Testing
         }
     }
 
+    @Test func comparesClaimsByBytes() async throws {
+        try publish([key])
+        defer { try? FileManager.default.removeItem(at: file) }
+        let (composed, decomposed) = ("\u{E9}", "e\u{301}")
+        let verifier = try verifier(
+            "sasl.oauthbearer.expected.issuer=\(composed)\n"
+                + "sasl.oauthbearer.expected.audience=\(composed)\n")
+        func user(_ claims: Claims, identity: String = "") async throws -> [UInt8]? {
+            let verdict = await verifier.check(try await sign(claims, key), identity: identity)
+            guard case .accepted(let client, _) = verdict else { return nil }
+            return Array(client.principal.name.utf8)
+        }
+        let valid = Claims(sub: composed, iss: composed, aud: [composed])
+        #expect(try await user(valid) == Array(composed.utf8))
+        #expect(try await user(valid, identity: decomposed) == nil)
+        #expect(try await user(Claims(iss: decomposed, aud: [composed])) == nil)
+        #expect(try await user(Claims(iss: composed, aud: [decomposed])) == nil)
+        let padded = Claims(sub: "alice\u{A0}", iss: composed, aud: [composed])
+        #expect(try await user(padded) == Array("alice\u{A0}".utf8))
+    }
+
     /// A token that nobody has signed, or a client itself with what everybody knows.
     @Test func cve_2026_33557_anyTokenWouldDo() async throws {
         try publish([key])

@@ -67,6 +67,9 @@ enum ConfigurationTables {
         case .readOnly: return "no"
         case .resource: return "yes"
         case .perBroker, .clusterWide:
+            if BrokerConfigs.dynamicOnlyWithListenerPrefix.contains(definition.name) {
+                return "one listener"
+            }
             guard BrokerConfigs.changeEffect(definition.name) == .atOnce else { return "no" }
             return definition.scope == .perBroker ? "one broker" : "yes"
         }

@@ -1,5 +1,7 @@
 import ClusterController
+import KafkaConfig
 import KafkaProtocol
+import KafkaWire
 
 extension API {
     static let alterConfigs = API(
@@ -12,6 +14,10 @@ extension API {
     private static let alteredConfigs = Access.named(
         (.alterConfigs, .topic), (.alterConfigs, .group), (.alterConfigs, .cluster))
 }
+
+/// Returns the reason why a node cannot switch to the given dynamic configs, or `nil` if it can.
+/// It reads files, so it runs on an I/O thread.
+public typealias SecurityConfigValidator = @Sendable (DynamicSecurityConfigs) -> String?
 
 /// AlterConfigs (33) and IncrementalAlterConfigs (44): the active controller decides, but for the
 /// log levels of this broker.
@@ -29,7 +35,19 @@ extension BrokerLoop {
                 return answer(response, to: context)
             }
         }
-        toController(request, context)
+        guard request.resources.contains(where: { $0.resourceType == Self.brokerType }) else {
+            return toController(request, context)
+        }
+        var trial = request
+        trial.validateOnly = false
+        let decision = view.controller.incrementalAlterConfigs(
+            trial, allows: view.access(of: context))
+        let response = decision.response
+        validateSecurity(of: request, decision.records, context) { reason in
+            var response = response
+            response.responses.reject(reason)
+            return response
+        }
     }
 
     func alterConfigs(_ request: AlterConfigsRequest, _ context: RequestContext) {
@@ -41,7 +59,53 @@ extension BrokerLoop {
                 return answer(response, to: context)
             }
         }
-        toController(request, context)
+        guard request.resources.contains(where: { $0.resourceType == Self.brokerType }) else {
+            return toController(request, context)
+        }
+        var trial = request
+        trial.validateOnly = false
+        let decision = view.controller.alterConfigs(trial, allows: view.access(of: context))
+        let response = decision.response
+        validateSecurity(of: request, decision.records, context) { reason in
+            var response = response
+            response.responses.reject(reason)
+            return response
+        }
+    }
+
+    private static let brokerType = ConfigResourceType.broker.rawValue
+
+    /// Passes `request` to the controller unless its `records` would give a broker unusable TLS or
+    /// SASL settings. Only the broker itself can check that, because the stores are its files.
+    private func validateSecurity(
+        of request: some ControllerRequest, _ records: [MetadataRecord], _ context: RequestContext,
+        rejection: @escaping @Sendable (String) -> any KafkaMessage
+    ) {
+        let own = ConfigResource.broker(view.settings.nodeID.rawValue)
+        for case .configRecord(let record) in records
+        where context.serves == .broker && record.resourceType == Self.brokerType
+            && record.resourceName != own.name && record.value != nil
+            && BrokerConfigs.isListenerStoreKey(record.name)
+        {
+            let reason =
+                "Unexpected broker id, expected \(own.name), but received \(record.resourceName): "
+                + "send changes of \(record.name) to that broker"
+            return answer(rejection(reason), to: context)
+        }
+        let configs = view.controller.image.configs
+        let next = DynamicSecurityConfigs(
+            own: configs[own].applying(records, of: own), defaults: configs[.allBrokers],
+            file: view.controller.settings.staticConfigs)
+        guard let validate = securityConfigValidator, next != view.controller.brokerConfigs.security
+        else { return toController(request, context) }
+        // A background job returns a message; an ApiVersions response stands for "valid".
+        inBackground({
+            BackgroundResult(message: validate(next).map(rejection) ?? ApiVersionsResponse())
+        }) { [unowned self] message, now in
+            guard connections[context.connection] != nil else { return }
+            guard message is ApiVersionsResponse else { return answer(message, to: context) }
+            toController(request, context.at(now))
+        }
     }
 
     /// Whether all resources are this broker, and another node decides.
@@ -49,5 +113,15 @@ extension BrokerLoop {
         let own = ConfigResource.broker(view.settings.nodeID.rawValue)
         return view.activeController != .here && !resources.isEmpty
             && resources.allSatisfy { $0.type == own.type.rawValue && $0.name == own.name }
+    }
+}
+
+extension MutableCollection where Element: AnswerItem {
+    /// Fails every resource that has no error yet, because no part of the request is applied.
+    fileprivate mutating func reject(_ reason: String) {
+        for index in indices where self[index].errorCode == KafkaError.none.rawValue {
+            self[index].errorCode = KafkaError.invalidRequest.rawValue
+            self[index].errorMessage = reason
+        }
     }
 }

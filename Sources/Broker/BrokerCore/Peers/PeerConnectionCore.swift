@@ -27,7 +27,8 @@ struct PeerConnectionCore {
 
     let endpoint: PeerEndpoint
     private let slot: UInt64
-    private let settings: PeerSettings
+    /// The owner replaces the credentials when a dynamic config changes them.
+    var settings: PeerSettings
     private var random: SplitMix64
     private var state = State.idle
     private var attempt: UInt64 = 0

@@ -31,7 +31,7 @@ public struct PeerConnections {
         let lane: PeerLane
     }
 
-    private let settings: PeerSettings
+    private var settings: PeerSettings
     private var random: SplitMix64
     private var slots: [Key: UInt64] = [:]
     private var cores: [UInt64: (key: Key, core: PeerConnectionCore)] = [:]
@@ -42,6 +42,13 @@ public struct PeerConnections {
     public init(settings: PeerSettings, random: SplitMix64) {
         self.settings = settings
         self.random = random
+    }
+
+    /// Sets the SASL credentials for connections that are opened from now on.
+    public mutating func setLogins(broker: PeerLogin?, controller: PeerLogin?) {
+        settings.brokerLogin = broker
+        settings.controllerLogin = controller
+        for slot in cores.keys.sorted() { cores[slot]?.core.settings = settings }
     }
 
     /// Everything the shell has to do since the last call, in order.

@@ -7,6 +7,12 @@ public enum ConnectionEvent: Sendable {
     case notEncrypted(address: String, listener: String, reason: String)
     case certificateRenewed(listener: String)
     case certificateNotRenewed(listener: String, reason: String)
+    /// The OAuth provider's keys (JWKS) could not be loaded; the previous keys stay in use.
+    case signingKeysNotLoaded(source: String, reason: String)
+    /// The node has switched to these dynamic TLS and SASL configs.
+    case securityConfigsApplied([String])
+    /// A request to change them was rejected, for a reason that the client must not see.
+    case securityConfigsRejected(reason: String)
     case auditNotWritten(path: String, reason: String)
     /// Whoever reaches them is let in.
     case openListeners([String])
@@ -56,6 +62,20 @@ public enum ConnectionEvent: Sendable {
                 "certificate-not-renewed",
                 "the listener \(listener) keeps its keys and certificates: \(reason)",
                 [("listener", listener), ("reason", reason)])
+        case .signingKeysNotLoaded(let source, let reason):
+            Self.words(
+                "jwks-not-loaded",
+                "cannot load the OAuth signing keys from \(source), will retry: \(reason)",
+                [("source", source), ("reason", reason)])
+        case .securityConfigsRejected(let reason):
+            Self.words(
+                "security-configs-rejected", "rejected a change of dynamic configs: \(reason)",
+                [("reason", reason)])
+        case .securityConfigsApplied(let names):
+            Self.words(
+                "security-configs-applied",
+                "new connections use these dynamic configs: [\(names.joined(separator: ", "))]",
+                [("configs", names.joined(separator: ", "))], level: .info)
         }
     }
 

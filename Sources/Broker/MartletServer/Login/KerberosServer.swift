@@ -1,5 +1,6 @@
 import BrokerCore
 import KafkaSecurity
+import KafkaText
 import NIOConcurrencyHelpers
 
 /// Lets clients in that have a ticket of Kerberos 5 for this service (RFC 4752).
@@ -10,7 +11,6 @@ final class KerberosServer: @unchecked Sendable {
     // Sendable: `exchanges` is reached only with `lock` held; the library is called by one thread
     // at a time, under the same lock.
     private let library: KerberosLibrary
-    private let rules: KerberosNames
     private let lock = NIOLock()
     private var exchanges: [ConnectionID: Exchange] = [:]
 
@@ -25,19 +25,18 @@ final class KerberosServer: @unchecked Sendable {
     private static let offer: [UInt8] = [1, 0, 0, 0]
     private static let continues: KerberosLibrary.Status = 1
 
-    /// - Parameter keytab: the file with the service's key.
     /// - Throws: `NodeError` where the system has no Kerberos library.
-    init(keytab: String, _ rules: KerberosNames) throws(NodeError) {
-        library = try KerberosLibrary()
-        self.rules = rules
-        _ = library.register(keytab)
-    }
+    init() throws(NodeError) { library = try KerberosLibrary() }
 
-    /// Takes a message of a client.
-    func check(_ message: [UInt8], of connection: ConnectionID) -> LoginVerdict {
+    /// Processes a client's message with the keytab and the rules of its listener.
+    func check(
+        _ message: [UInt8], of connection: ConnectionID, _ settings: KerberosSettings
+    ) -> LoginVerdict {
         lock.withLock {
+            // The library has one keytab for the whole process.
+            _ = library.register(settings.keytab)
             var exchange = exchanges.removeValue(forKey: connection) ?? Exchange()
-            let verdict = take(message, &exchange)
+            let verdict = take(message, &exchange, settings.names)
             if case .challenge = verdict {
                 exchanges[connection] = exchange
             } else {
@@ -59,11 +58,13 @@ final class KerberosServer: @unchecked Sendable {
         if exchange.context != nil { _ = library.deleteContext(&minor, &exchange.context, nil) }
     }
 
-    private func take(_ message: [UInt8], _ exchange: inout Exchange) -> LoginVerdict {
+    private func take(
+        _ message: [UInt8], _ exchange: inout Exchange, _ rules: KerberosNames
+    ) -> LoginVerdict {
         switch exchange.step {
         case .tickets: accept(message, &exchange)
         case .offer: offer(&exchange)
-        case .consent: finish(message, exchange)
+        case .consent: finish(message, exchange, rules)
         }
     }
 
@@ -104,7 +105,9 @@ final class KerberosServer: @unchecked Sendable {
         return .challenge(wrapped)
     }
 
-    private func finish(_ message: [UInt8], _ exchange: Exchange) -> LoginVerdict {
+    private func finish(
+        _ message: [UInt8], _ exchange: Exchange, _ rules: KerberosNames
+    ) -> LoginVerdict {
         var minor: KerberosLibrary.Status = 0
         let (major, choice) = library.receiving { output in
             library.lending(message) {
@@ -115,7 +118,7 @@ final class KerberosServer: @unchecked Sendable {
             return .refused(reason: "the client wants a protection that is not offered")
         }
         let identity = String(decoding: choice.dropFirst(4), as: UTF8.self)
-        guard identity.isEmpty || identity == exchange.client else {
+        guard identity.isEmpty || identity.hasSameBytes(as: exchange.client) else {
             return .refused(reason: "\(exchange.client) wants to act as another user")
         }
         guard let user = rules.user(of: exchange.client) else {

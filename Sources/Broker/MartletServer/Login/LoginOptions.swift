@@ -1,6 +1,7 @@
 import BrokerCore
 import KafkaConfig
 import KafkaSecurity
+import KafkaText
 
 /// How clients log in to this node with SASL, and this node to others: `sasl.*`, or
 /// `listener.name.NAME.sasl.*` for one listener.
@@ -9,13 +10,13 @@ public struct LoginOptions: Sendable {
     var listeners: [String: LoginRules] = [:]
     /// By name: which bearer tokens the listeners take that offer OAUTHBEARER.
     var tokens: [String: TokenRules] = [:]
-    /// Set where a listener offers GSSAPI.
-    var kerberos: KerberosSettings?
+    /// By name: the keytab and rules of the listeners that offer GSSAPI.
+    var kerberos: [String: KerberosSettings] = [:]
     /// How this node logs in at other brokers, and at controllers; `nil` where nobody has to.
     var broker: PeerLogin?
     var controller: PeerLogin?
-    /// `sasl.server.max.receive.size`: bytes of a frame until its client has logged in.
-    var frameBytes = 524_288
+    /// By name: `sasl.server.max.receive.size`, the largest frame before authentication.
+    var frameBytes: [String: Int] = [:]
 
     /// Nobody logs in.
     init() {}
@@ -27,14 +28,15 @@ public struct LoginOptions: Sendable {
             let rules = try Self.rules(of: listener.name, config)
             listeners[listener.name] = rules
             let values = config.values(ofListener: listener.name)
+            frameBytes[listener.name] = Int(values.number("sasl.server.max.receive.size"))
             if rules.mechanisms.contains(.oauthBearer) {
                 tokens[listener.name] = try TokenRules(values, listener: listener.name)
             }
             if rules.mechanisms.contains(.gssapi) {
-                kerberos = try KerberosSettings(values, Self.entry(.gssapi, values))
+                let values = MechanismValues(values, mechanism: LoginMechanism.gssapi.rawValue)
+                kerberos[listener.name] = try KerberosSettings(values, Self.entry(.gssapi, values))
             }
         }
-        frameBytes = Int(config.number("sasl.server.max.receive.size"))
         guard !isAlone else { return }
         broker = try Self.login(
             config.interBrokerListenerName, "sasl.mechanism.inter.broker.protocol", config)
@@ -48,25 +50,15 @@ public struct LoginOptions: Sendable {
     ) throws(NodeError) -> LoginRules {
         let values = config.values(ofListener: listener)
         let prefix = values.prefix
-        let checker = "sasl.server.callback.handler.class"
         var rules = LoginRules(mechanisms: [])
         for name in values.list("sasl.enabled.mechanisms") {
             guard let mechanism = LoginMechanism(rawValue: name) else {
                 throw unknown(name, "sasl.enabled.mechanisms", listener, offered)
             }
-            let scope = name.lowercased() + "."
-            if let plugIn = values.text(scope + checker) ?? values.text(checker),
-                mechanism != .oauthBearer || !TokenRules.callbackHandlers.contains(plugIn)
-            {
-                throw NodeError(
-                    "\(prefix)\(scope)\(checker) is set to \(plugIn), which this version does not "
-                        + "run: who may log in would be another matter. Take it out, and give the "
-                        + "users in \(prefix)\(scope)sasl.jaas.config")
-            }
+            let values = MechanismValues(values, mechanism: name)
+            try SecurityPlugIns.checkServer(mechanism, values)
             rules.mechanisms.append(mechanism)
-            rules.sessionMs[mechanism] =
-                values.numberIfSet(scope + "connections.max.reauth.ms")
-                ?? values.number("connections.max.reauth.ms")
+            rules.sessionMs[mechanism] = values.number("connections.max.reauth.ms")
             guard mechanism == .plain else { continue }
             let entry = try entry(mechanism, values)
             guard let entry else {
@@ -75,8 +67,9 @@ public struct LoginOptions: Sendable {
                         + "\(prefix)plain.sasl.jaas.config=org.apache.kafka.common.security.plain."
                         + "PlainLoginModule required user_NAME=\"PASSWORD\";")
             }
-            for (option, value) in entry.options where option.hasPrefix("user_") {
-                rules.passwords[String(option.dropFirst("user_".count))] = Secret(value)
+            for (option, value) in entry.options where option.hasBytePrefix("user_") {
+                let user = String(option.unicodeScalars.dropFirst("user_".count))
+                rules.passwords[user] = Secret(value)
             }
         }
         guard !rules.mechanisms.isEmpty else {
@@ -96,13 +89,14 @@ public struct LoginOptions: Sendable {
     ) throws(NodeError) -> PeerLogin? {
         guard config.securityProtocols[listener]?.usesSASL == true else { return nil }
         let mechanism = try mechanism(config.text(key) ?? "", key, listener)
-        let values = config.values(ofListener: listener)
+        let values = MechanismValues(
+            config.values(ofListener: listener), mechanism: mechanism.rawValue)
+        try SecurityPlugIns.checkClient(values)
         let options = try entry(mechanism.atServers, values)?.options ?? [:]
         guard let username = options["username"], let password = options["password"] else {
-            let scope = values.prefix + mechanism.rawValue.lowercased()
             throw NodeError(
                 "this node cannot log in at the listener \(listener) of others: give username and "
-                    + "password in \(scope).sasl.jaas.config")
+                    + "password in \(values.prefix)sasl.jaas.config")
         }
         return PeerLogin(mechanism, username: username, password: Secret(password))
     }
@@ -126,9 +120,9 @@ public struct LoginOptions: Sendable {
 
     /// `MECHANISM.sasl.jaas.config`; the error leaves the value out, for it has passwords.
     private static func entry(
-        _ mechanism: LoginMechanism, _ values: ListenerValues
+        _ mechanism: LoginMechanism, _ values: MechanismValues
     ) throws(NodeError) -> JAASEntry? {
-        let key = "\(mechanism.rawValue.lowercased()).sasl.jaas.config"
+        let key = "sasl.jaas.config"
         guard let text = values.text(key) else { return nil }
         guard let entry = JAASEntry(text), entry.isFor(mechanism) else {
             throw NodeError(
@@ -148,18 +142,18 @@ struct KerberosSettings: Sendable {
 
     /// - Parameter entry: as Java's Kerberos module takes it.
     /// - Throws: `NodeError` for what is missing.
-    init(_ values: ListenerValues, _ entry: JAASEntry?) throws(NodeError) {
+    init(_ values: MechanismValues, _ entry: JAASEntry?) throws(NodeError) {
         guard let keytab = entry?.options["keyTab"], let principal = entry?.options["principal"],
-            let at = principal.lastIndex(of: "@")
+            let at = principal.unicodeScalars.lastIndex(of: "@")
         else {
             throw NodeError(
-                "GSSAPI needs the service's key: set \(values.prefix)gssapi.sasl.jaas.config="
+                "GSSAPI needs the service's key: set \(values.prefix)sasl.jaas.config="
                     + "com.sun.security.auth.module.Krb5LoginModule required useKeyTab=true "
                     + "storeKey=true keyTab=\"FILE\" principal=\"kafka/HOST@REALM\";")
         }
         self.keytab = keytab
         names = try KerberosNames(
             values.list("sasl.kerberos.principal.to.local.rules"),
-            realm: String(principal[principal.index(after: at)...]))
+            realm: String(principal.unicodeScalars[at...].dropFirst()))
     }
 }

@@ -1,9 +1,10 @@
 import BrokerCore
 import KafkaConfig
+import KafkaText
 
 /// Which bearer tokens a listener takes (`sasl.oauthbearer.*`).
-struct TokenRules: Sendable {
-    enum KeySource: Sendable, CustomStringConvertible {
+struct TokenRules: Sendable, Equatable {
+    enum KeySource: Sendable, Equatable, CustomStringConvertible {
         case file(String)
         case url(HTTPEndpoint)
 
@@ -15,27 +16,34 @@ struct TokenRules: Sendable {
         }
     }
 
+    /// When the signing keys are loaded (`sasl.oauthbearer.jwks.endpoint.*`).
+    struct Schedule: Sendable, Equatable {
+        /// The time between successful loads.
+        let refresh: Duration
+        /// The delay after a failed load. It doubles with each failure, up to the maximum.
+        let backoff: Duration
+        let maxBackoff: Duration
+
+        /// The range, in milliseconds, to which each of these is limited: 100 ms to one year.
+        static let limits: ClosedRange<Int64> = 100...31_536_000_000
+    }
+
     /// Where the keys are that sign tokens (JWKS).
     let keys: KeySource
-    /// After how many seconds they are loaded again.
-    let refreshSeconds: Double
+    let schedule: Schedule
     /// Of these a token names one; `nil` for any, and none.
-    let audiences: Set<String>?
+    let audiences: UTF8Set?
     /// Who gave the token out; `nil` for anybody.
-    let issuer: String?
+    let issuer: UTF8Key?
     /// The claim that names the user.
     let userClaim: String
     let clockSkewSeconds: Double
 
-    /// Apache Kafka's class that checks tokens as this does.
-    static let callbackHandlers = ["", ".secured"].map {
-        "org.apache.kafka.common.security.oauthbearer\($0).OAuthBearerValidatorCallbackHandler"
-    }
-
     /// - Throws: `NodeError` for what is missing: without it tokens that are for others would do.
     init(_ values: ListenerValues, listener: String) throws(NodeError) {
+        let values = MechanismValues(values, mechanism: "OAUTHBEARER")
         func text(_ key: String) -> String? {
-            let text = values.text("oauthbearer." + key) ?? values.text(key)
+            let text = values.text(key)
             return text?.isEmpty == true ? nil : text
         }
         let jwks = "sasl.oauthbearer.jwks.endpoint.url"
@@ -53,7 +61,7 @@ struct TokenRules: Sendable {
         }
         let expected = "sasl.oauthbearer.expected."
         let allowed = "sasl.oauthbearer.allow.unverified."
-        let audiences = Set(values.list(expected + "audience"))
+        let audiences = UTF8Set(values.list(expected + "audience"))
         guard !audiences.isEmpty || values.flag(allowed + "audience") else {
             throw NodeError(
                 "\(expected)audience is empty: tokens that are for other services would let in "
@@ -61,7 +69,7 @@ struct TokenRules: Sendable {
                     + "\(allowed)audience=true")
         }
         self.audiences = audiences.isEmpty ? nil : audiences
-        issuer = text(expected + "issuer")
+        issuer = text(expected + "issuer").map { UTF8Key($0) }
         guard issuer != nil || values.flag(allowed + "issuer") else {
             throw NodeError(
                 "\(expected)issuer is not set: tokens of any provider with the same keys would do. "
@@ -69,6 +77,13 @@ struct TokenRules: Sendable {
         }
         userClaim = text("sasl.oauthbearer.sub.claim.name") ?? "sub"
         clockSkewSeconds = Double(values.number("sasl.oauthbearer.clock.skew.seconds"))
-        refreshSeconds = Double(values.number("sasl.oauthbearer.jwks.endpoint.refresh.ms")) / 1000
+        func duration(_ name: String) -> Duration {
+            let value = values.number("sasl.oauthbearer.jwks.endpoint.\(name).ms")
+            let limits = Schedule.limits
+            return .milliseconds(min(max(value, limits.lowerBound), limits.upperBound))
+        }
+        schedule = Schedule(
+            refresh: duration("refresh"), backoff: duration("retry.backoff"),
+            maxBackoff: duration("retry.backoff.max"))
     }
 }

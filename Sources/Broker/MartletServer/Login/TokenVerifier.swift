@@ -1,24 +1,29 @@
 import Foundation
 import JWTKit
 import KafkaSecurity
+import KafkaText
 import NIOCore
 
 /// Checks bearer tokens of one listener: signature by the provider's keys, time, issuer, audience.
-///
-/// Keys are loaded when the first token comes, by the clock, and once more for a token that none of
-/// them has signed: providers change them.
-actor TokenVerifier {
-    private let rules: TokenRules
-    private let eventLoop: any EventLoop
-    private var keys = JWTKeyCollection()
-    private var loadedAt = Date.distantPast
-    private var loading: Task<Void, any Error>?
-    /// Least time between two loads for tokens that no key has signed: strangers may send them.
-    private static let leastPause: TimeInterval = 10
+struct TokenVerifier: Sendable {
+    let rules: TokenRules
+    let keys: SigningKeys
 
-    init(_ rules: TokenRules, on eventLoop: any EventLoop) {
+    /// - Parameter reportFailure: called with the reason whenever the keys cannot be loaded.
+    init(
+        _ rules: TokenRules, on eventLoop: any EventLoop,
+        reportFailure: @escaping @Sendable (String) -> Void = { _ in }
+    ) {
         self.rules = rules
-        self.eventLoop = eventLoop
+        keys = SigningKeys(
+            rules.schedule,
+            fetch: {
+                switch rules.keys {
+                case .file(let path): try Data(contentsOf: URL(fileURLWithPath: path))
+                case .url(let endpoint):
+                    Data(try await HTTPCall.send(.get, to: endpoint, on: eventLoop).get())
+                }
+            }, reportFailure: reportFailure)
     }
 
     /// Whether a token lets its holder in, and as whom.
@@ -28,7 +33,7 @@ actor TokenVerifier {
         do {
             let claims = try await verified(token)
             let client = try user(of: claims, now: Date())
-            guard identity.isEmpty || identity == client.principal.name else {
+            guard identity.isEmpty || identity.hasSameBytes(as: client.principal.name) else {
                 return .refused(reason: "the token is not of the user that the client names")
             }
             return .accepted(client, [])
@@ -46,63 +51,23 @@ actor TokenVerifier {
     // MARK: Signature
 
     private func verified(_ token: String) async throws -> TokenClaims {
-        if loadedAt.timeIntervalSinceNow < -rules.refreshSeconds { try await load() }
-        do {
-            return try await keys.verify(token, as: TokenClaims.self, iteratingKeys: true)
-        } catch {
-            guard loadedAt.timeIntervalSinceNow < -Self.leastPause else { throw invalid(error) }
+        guard let known = await keys.current() else {
+            let reason = await keys.lastFailure ?? "unknown error"
+            throw Fault(
+                reason: "the provider's keys cannot be loaded from \(rules.keys): \(reason)")
         }
-        try await load()
         do {
-            return try await keys.verify(token, as: TokenClaims.self, iteratingKeys: true)
+            return try await known.verify(token, as: TokenClaims.self, iteratingKeys: true)
         } catch {
-            throw invalid(error)
+            guard let fresh = await keys.reloaded(), fresh !== known else { throw invalid(error) }
+            do {
+                return try await fresh.verify(token, as: TokenClaims.self, iteratingKeys: true)
+            } catch { throw invalid(error) }
         }
     }
 
     private func invalid(_ error: any Error) -> Fault {
         Fault(reason: "the token is not signed by a key of \(rules.keys): \(error)")
-    }
-
-    private func load() async throws {
-        if let loading { return try await loading.value }
-        let task = Task { try await loadNow() }
-        loading = task
-        defer { loading = nil }
-        try await task.value
-    }
-
-    private func loadNow() async throws {
-        let json: Data
-        do {
-            json =
-                switch rules.keys {
-                case .file(let path): try Data(contentsOf: URL(fileURLWithPath: path))
-                case .url(let endpoint):
-                    Data(try await HTTPCall.send(.get, to: endpoint, on: eventLoop).get())
-                }
-        } catch {
-            throw Fault(reason: "the provider's keys cannot be loaded from \(rules.keys): \(error)")
-        }
-        let set = try JSONSerialization.jsonObject(with: json) as? [String: Any]
-        let found = JWTKeyCollection()
-        var count = 0
-        for (index, key) in (set?["keys"] as? [[String: Any]] ?? []).enumerated() {
-            var key = key
-            key["kid"] = key["kid"] ?? "\(index)"
-            // Providers publish keys for other purposes beside those that sign tokens.
-            guard key["use"] as? String != "enc",
-                let text = try? JSONSerialization.data(withJSONObject: key),
-                let usable = try? JSONDecoder().decode(JWK.self, from: text),
-                (try? await found.add(jwk: usable)) != nil
-            else { continue }
-            count += 1
-        }
-        guard count > 0 else {
-            throw Fault(reason: "there is no key in \(rules.keys) that signs tokens")
-        }
-        keys = found
-        loadedAt = Date()
     }
 
     // MARK: Claims
@@ -119,14 +84,17 @@ actor TokenVerifier {
         if let start = claims.numbers["nbf"], seconds < start - rules.clockSkewSeconds {
             throw Fault(reason: "the token is not valid yet")
         }
-        if let issuer = rules.issuer, claims.texts["iss"] != [issuer] {
+        if let issuer = rules.issuer, claims.texts["iss"]?.map({ UTF8Key($0) }) != [issuer] {
             throw Fault(reason: "the token is not of the issuer \(issuer)")
         }
-        if let audiences = rules.audiences, audiences.isDisjoint(with: claims.texts["aud"] ?? []) {
+        if let audiences = rules.audiences,
+            !(claims.texts["aud"] ?? []).contains(where: { audiences.contains($0) })
+        {
             throw Fault(
-                reason: "the token is not for \(audiences.sorted().joined(separator: " or "))")
+                reason:
+                    "the token is not for \(audiences.sortedByBytes().joined(separator: " or "))")
         }
-        let name = claims.texts[rules.userClaim]?.first?.trimmingCharacters(in: .whitespaces)
+        let name = claims.texts[rules.userClaim]?.first?.javaTrimmed
         guard let name, !name.isEmpty else {
             throw Fault(reason: "the token names no user in \(rules.userClaim)")
         }
@@ -138,7 +106,7 @@ actor TokenVerifier {
 
 /// What a token says: claims that are text, or several texts, and those that are numbers.
 private struct TokenClaims: JWTPayload {
-    var texts: [String: [String]] = [:]
+    var texts = UTF8Dictionary<[String]>()
     var numbers: [String: Double] = [:]
 
     private struct Name: CodingKey {

@@ -1,70 +1,80 @@
 import BrokerCore
 import BrokerMetrics
 import KafkaTLS
-import NIOConcurrencyHelpers
 import NIOCore
 import NIOSSL
+import Synchronization
 
-/// Keys and certificates of one listener, read anew when their files change.
-final class ListenerCertificates: @unchecked Sendable {
-    // Sendable: everything that changes is reached only with `lock` held.
+/// The stores of one listener as they were read at one moment.
+struct LoadedStores: Sendable {
     let options: TLSOptions
-    /// Whether clients connect to the listener here; else the node connects to that of others.
-    private let isServed: Bool
-    private let lock = NIOLock()
-    private var contexts: Contexts
-    private var stamps: [FileStamp?]
-
-    private struct Contexts {
-        let server: NIOSSLContext?
-        let client: NIOSSLContext
-
-        init(_ options: TLSOptions, isServed: Bool) throws(NodeError) {
-            let contents = try options.contents()
-            server = isServed ? try options.serverContext(contents) : nil
-            client = try options.clientContext(contents)
-        }
-    }
+    let contents: TLSOptions.Contents
+    /// `nil` for a listener that this node only connects to.
+    let server: NIOSSLContext?
+    let client: NIOSSLContext
+    /// The files' stamps from before they were read.
+    fileprivate var stamps: [FileStamp?]
 
     /// Reads the files.
     ///
     /// - Throws: `NodeError` that names key and file.
     init(_ options: TLSOptions, isServed: Bool) throws(NodeError) {
         self.options = options
-        self.isServed = isServed
         stamps = options.files.map(FileStamp.init)
-        contexts = try Contexts(options, isServed: isServed)
+        contents = try options.contents()
+        server = isServed ? try options.serverContext(contents) : nil
+        client = try options.clientContext(contents)
+    }
+}
+
+/// The keys and certificates of one listener, replaced when their files or configs change.
+final class ListenerCertificates: Sendable {
+    /// Whether clients connect to the listener here; else the node connects to that of others.
+    let isServed: Bool
+    private let stores: Mutex<LoadedStores>
+
+    /// Reads the files.
+    ///
+    /// - Throws: `NodeError` that names key and file.
+    init(_ options: TLSOptions, isServed: Bool) throws(NodeError) {
+        self.isServed = isServed
+        stores = Mutex(try LoadedStores(options, isServed: isServed))
     }
 
-    /// What comes first on a connection of a client.
+    /// The stores that new connections use.
+    var current: LoadedStores { stores.withLock { $0 } }
+
+    /// Switches new connections to `next`.
+    func install(_ next: LoadedStores) { stores.withLock { $0 = next } }
+
+    /// Returns the first handler of a client's connection.
     func serverHandler() -> NIOSSLServerHandler? {
-        lock.withLock { contexts }.server.map { NIOSSLServerHandler(context: $0) }
+        current.server.map { NIOSSLServerHandler(context: $0) }
     }
 
-    /// What comes first on a connection to another node.
+    /// Returns the first handler of a connection to another node.
     func clientHandler(for host: String) throws -> NIOSSLClientHandler {
         try NIOSSLClientHandler(
-            context: lock.withLock { contexts }.client,
-            serverHostname: NIOSSLClientHandler.name(toAsk: host))
+            context: current.client, serverHostname: NIOSSLClientHandler.name(toAsk: host))
     }
 
-    /// Reads files that have changed; connections that there are go on as they were. What cannot be
-    /// read leaves the old ones in use.
+    /// Reloads files that have changed. Open connections are unaffected, and an unreadable file
+    /// leaves the previous stores in use.
     func refresh(_ log: EventLog) {
-        let now = options.files.map(FileStamp.init)
-        let isChanged = lock.withLock {
-            defer { stamps = now }
-            return stamps != now
-        }
-        guard isChanged else { return }
+        var seen = current
+        let options = seen.options
+        let stamps = options.files.map(FileStamp.init)
+        guard stamps != seen.stamps else { return }
+        seen.stamps = stamps
         do throws(NodeError) {
-            let next = try Contexts(options, isServed: isServed)
-            lock.withLock { contexts = next }
+            seen = try LoadedStores(options, isServed: isServed)
             log.report(.connection(.certificateRenewed(listener: options.listener)))
         } catch {
             log.report(
                 .connection(
                     .certificateNotRenewed(listener: options.listener, reason: error.description)))
         }
+        // A dynamic config may have replaced the stores while the files were read.
+        stores.withLock { [seen] in if $0.options == options { $0 = seen } }
     }
 }

@@ -31,13 +31,43 @@ struct NodeCertificates: Sendable {
 
     /// Who the clients of a listener are by their certificates.
     func rules(of listener: String) -> PrincipalRules {
-        listeners[listener]?.options.principalRules ?? .unchanged
+        listeners[listener]?.current.options.principalRules ?? .unchanged
     }
 
     /// What comes first on a connection to another node.
     func clientHandler(for endpoint: PeerEndpoint) throws -> NIOSSLClientHandler? {
         try listeners[endpoint.isController ? controllerListener : brokerListener]?
             .clientHandler(for: endpoint.host)
+    }
+
+    /// Reads the stores of the listeners whose options differ from the current ones.
+    ///
+    /// - Throws: `NodeError` for the first store that cannot be used.
+    func load(_ all: [TLSOptions]) throws(NodeError) -> [LoadedStores] {
+        var loaded: [LoadedStores] = []
+        for options in all {
+            guard let listener = listeners[options.listener],
+                !(listener.current.options == options)
+            else { continue }
+            loaded.append(try LoadedStores(options, isServed: listener.isServed))
+        }
+        return loaded
+    }
+
+    /// Switches new connections to stores that `load` has returned.
+    func install(_ loaded: [LoadedStores]) {
+        for stores in loaded { listeners[stores.options.listener]?.install(stores) }
+    }
+
+    /// Checks a request to switch to `all`, and changes nothing.
+    ///
+    /// - Throws: `NodeError` with the reason for rejecting the request.
+    func validateRotation(to all: [TLSOptions]) throws(NodeError) {
+        for new in try load(all) {
+            let name = new.options.listener
+            guard let old = listeners[name]?.current else { continue }
+            try StoreRotation(old: old, new: new).validate(connectsNodes: name == brokerListener)
+        }
     }
 
     /// No listener uses TLS.

@@ -17,6 +17,18 @@ public struct TLSOptions: Sendable {
     private let verifiesHostName: Bool
     private let choice: TLSChoice
     let principalRules: PrincipalRules
+    /// `ssl.allow.dn.changes` and `ssl.allow.san.changes`
+    let allowsDNChanges: Bool
+    let allowsSANChanges: Bool
+    /// The values of all `ssl.*` keys, general and the listener's own, for comparing options.
+    private let values: [ConfigValue?]
+
+    /// The keys that give a store as a file and as PEM text.
+    static let keyStoreKeys = ("ssl.keystore.location", "ssl.keystore.certificate.chain")
+    static let trustStoreKeys = ("ssl.truststore.location", "ssl.truststore.certificates")
+
+    /// Whether both were read from the same values.
+    static func == (left: TLSOptions, right: TLSOptions) -> Bool { left.values == right.values }
 
     /// Those of all listeners that use TLS: this node's own, and that of the controllers.
     ///
@@ -39,16 +51,27 @@ public struct TLSOptions: Sendable {
             let text = values.text(key)
             return text?.isEmpty == true ? nil : text
         }
+        // PEM text takes precedence over a file, except over the listener's own file.
+        func store(_ keys: (location: String, inline: String)) -> StoreSource? {
+            let hasOwnFile = values.ownValue(keys.location)?.text?.isEmpty == false
+            if let pem = text(keys.inline), !hasOwnFile || values.ownValue(keys.inline) != nil {
+                return .text(pem)
+            }
+            return text(keys.location).map { .file($0) }
+        }
         self.listener = listener
-        keyStore =
-            text("ssl.keystore.certificate.chain").map { .text($0) }
-            ?? text("ssl.keystore.location").map { .file($0) }
-        key = text("ssl.keystore.key").map { .text($0) }
+        self.values = BrokerConfigs.all.filter { $0.name.hasPrefix("ssl.") }.flatMap {
+            [values.ownValue($0.name), config.value($0.name)]
+        }
+        keyStore = store(Self.keyStoreKeys)
+        // The general key belongs to the general chain, so it is overridden together with it.
+        let chain = text("ssl.keystore.certificate.chain").map { StoreSource.text($0) }
+        let isOverridden =
+            chain != nil && chain != keyStore && values.ownValue("ssl.keystore.key") == nil
+        key = isOverridden ? nil : text("ssl.keystore.key").map { .text($0) }
         keyStorePassword = text("ssl.keystore.password")
         keyPassword = text("ssl.key.password")
-        trustStore =
-            text("ssl.truststore.certificates").map { .text($0) }
-            ?? text("ssl.truststore.location").map { .file($0) }
+        trustStore = store(Self.trustStoreKeys)
         trustStorePassword = text("ssl.truststore.password")
         // Clients that log in need no certificate besides, unless their listener says so itself.
         let asks =
@@ -57,12 +80,18 @@ public struct TLSOptions: Sendable {
         clientCertificates = ClientCertificates(rawValue: asks?.text ?? "") ?? .none
         verifiesHostName = text("ssl.endpoint.identification.algorithm") != nil
         do throws(StoreError) {
+            try JavaTLSPlugIns.check(text)
             choice = try TLSChoice(
                 protocols: values.list("ssl.enabled.protocols"),
-                suites: values.list("ssl.cipher.suites"))
-        } catch { throw NodeError(error.description) }
+                suites: values.list("ssl.cipher.suites"), contextProtocol: text("ssl.protocol"))
+        } catch { throw NodeError("\(error) (listener \(listener))") }
+        allowsDNChanges = values.flag("ssl.allow.dn.changes")
+        allowsSANChanges = values.flag("ssl.allow.san.changes")
+        // With SASL the mechanism determines the principal, and the rules are not used.
         let rules = "ssl.principal.mapping.rules"
-        principalRules = try PrincipalRules(values.text(rules) ?? "DEFAULT", key: rules)
+        principalRules =
+            config.securityProtocols[listener] == .saslSSL
+            ? .unchanged : try PrincipalRules(values.text(rules) ?? "DEFAULT", key: rules)
     }
 
     /// The files that certificates and keys come from.
@@ -73,7 +102,7 @@ public struct TLSOptions: Sendable {
     // MARK: Contexts
 
     /// What the files have, read once for all contexts.
-    struct Contents {
+    struct Contents: Sendable {
         let identity: KeyStore?
         /// `nil` for those that the system trusts.
         let trusted: [NIOSSLCertificate]?
@@ -94,27 +123,30 @@ public struct TLSOptions: Sendable {
             certificateChain: identity.chain.map { .certificate($0) },
             privateKey: .privateKey(identity.privateKey))
         configuration.certificateVerification = clientCertificates.verification
-        return try context(&configuration, contents)
+        return try context(&configuration, contents, choice)
     }
 
     /// For connections to other nodes.
-    func clientContext(_ contents: Contents) throws(NodeError) -> NIOSSLContext {
+    ///
+    /// - Parameter checksHost: `false` skips the host name verification that is configured.
+    func clientContext(
+        _ contents: Contents, checksHost: Bool = true
+    ) throws(NodeError) -> NIOSSLContext {
         var configuration = TLSConfiguration.makeClientConfiguration()
         configuration.certificateVerification =
-            verifiesHostName ? .fullVerification : .noHostnameVerification
+            verifiesHostName && checksHost ? .fullVerification : .noHostnameVerification
         if let identity = contents.identity {
             configuration.certificateChain = identity.chain.map { .certificate($0) }
             configuration.privateKey = .privateKey(identity.privateKey)
         }
-        return try context(&configuration, contents)
+        return try context(&configuration, contents, choice.forClients)
     }
 
     private func context(
-        _ configuration: inout TLSConfiguration, _ contents: Contents
+        _ configuration: inout TLSConfiguration, _ contents: Contents, _ choice: TLSChoice
     ) throws(NodeError) -> NIOSSLContext {
         if let trusted = contents.trusted { configuration.trustRoots = .certificates(trusted) }
-        choice.apply(to: &configuration)
-        do { return try NIOSSLContext(configuration: configuration) } catch {
+        do { return try choice.makeContext(configuration) } catch {
             throw NodeError(
                 "the ssl.* keys of the listener \(listener) do not go together: "
                     + TLSFailure.name(of: error))

@@ -32,8 +32,12 @@ public struct BrokerConfigsInForce: ConfigValues, Sendable {
 
     /// What was set while the brokers ran, of keys that a running broker takes over.
     private func changed(_ name: String) -> ConfigValue? {
-        guard let value = own.value(name) ?? all.value(name) else { return nil }
-        return BrokerConfigs.changeEffect(name) == .atOnce ? value : nil
+        value(name, in: (own, .dynamicBroker)) ?? value(name, in: (all, .dynamicDefaultBroker))
+    }
+
+    /// The dynamic configs that override the file's listener, TLS and SASL keys.
+    public var security: DynamicSecurityConfigs {
+        DynamicSecurityConfigs(own: own, defaults: all, file: file)
     }
 
     /// Keys that are set for this broker or for all and are not in force, in order: an earlier
@@ -54,9 +58,12 @@ public struct BrokerConfigsInForce: ConfigValues, Sendable {
     /// What a layer sets a key to, if that is in force.
     func value(_ name: String, in layer: Layer) -> ConfigValue? {
         guard let value = layer.configs.value(name) else { return nil }
-        let isTaken =
-            layer.source == .staticBroker || BrokerConfigs.changeEffect(name) == .atOnce
-        return isTaken ? value : nil
+        if layer.source == .staticBroker { return value }
+        guard BrokerConfigs.isDynamicSecurityKey(name) else {
+            return BrokerConfigs.changeEffect(name) == .atOnce ? value : nil
+        }
+        let ignored = file.listIfSet(BrokerConfigs.ignoredDynamicConfigs) ?? []
+        return layer.source == .dynamicBroker && !ignored.contains(name) ? value : nil
     }
 
     /// What broker-level configs give a topic key, under each name that the key has; `nil` when

@@ -3,12 +3,12 @@ extension BrokerConfigs {
     static let security: [ConfigDefinition] = [
         define(
             "security.providers", .string, nil, .any, .low, .readOnly,
-            "Java security providers; has no effect in Martlet."),
+            "Java security providers; any value stops the start."),
         define(
             "principal.builder.class", .class,
             "org.apache.kafka.common.security.authenticator.DefaultKafkaPrincipalBuilder", .any,
             .medium, .perBroker,
-            "Plug-in that names the principal of a connection."),
+            "Plug-in that names the principal of a connection; only Kafka's default is accepted."),
         define(
             "ssl.client.auth", .string, "none", .oneOf(["required", "requested", "none"]), .medium,
             .perBroker,
@@ -24,10 +24,10 @@ extension BrokerConfigs {
             "Lets a reloaded certificate have other alternative names."),
         define(
             "ssl.protocol", .string, "TLSv1.3", .any, .medium, .perBroker,
-            "Highest TLS version."),
+            "`TLSv1.2` keeps connections to other nodes from using TLS 1.3."),
         define(
             "ssl.provider", .string, nil, .any, .medium, .perBroker,
-            "Java provider of TLS; has no effect in Martlet."),
+            "Java provider of TLS; only `SunJSSE` is accepted."),
         define(
             "ssl.enabled.protocols", .list, "TLSv1.2,TLSv1.3", .list(of: [], allowsEmpty: true),
             .medium, .perBroker,
@@ -64,10 +64,10 @@ extension BrokerConfigs {
             "Trusted certificates as PEM text."),
         define(
             "ssl.keymanager.algorithm", .string, "SunX509", .any, .medium, .perBroker,
-            "Java key manager; has no effect in Martlet."),
+            "Java key manager; only the JDK's own are accepted."),
         define(
             "ssl.trustmanager.algorithm", .string, "PKIX", .any, .medium, .perBroker,
-            "Java trust manager; has no effect in Martlet."),
+            "Java trust manager; only the JDK's own are accepted."),
         define(
             "ssl.endpoint.identification.algorithm", .string, "https", .any, .low, .perBroker,
             "How a server's host name is checked; empty for not at all."),
@@ -79,7 +79,7 @@ extension BrokerConfigs {
             "Cipher suites allowed; empty for the library's choice."),
         define(
             "ssl.engine.factory.class", .class, nil, .any, .low, .perBroker,
-            "Plug-in that makes TLS engines."),
+            "Plug-in that creates TLS engines; only Kafka's default is accepted."),
         define(
             "delegation.token.secret.key", .password, nil, .any, .medium, .readOnly,
             "Key that signs delegation tokens, the same on every node."),

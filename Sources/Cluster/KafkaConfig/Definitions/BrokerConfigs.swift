@@ -39,11 +39,6 @@ public enum BrokerConfigs {
         "max.connections", "max.connection.creation.rate", "num.network.threads",
     ]
 
-    private static let listenerMechanismKeys = [
-        "sasl.jaas.config", "sasl.login.callback.handler.class", "sasl.login.class",
-        "sasl.server.callback.handler.class", "connections.max.reauth.ms",
-    ]
-
     /// `KEY` of `listener.name.NAME.KEY` (a SASL mechanism in between is dropped); nil for a name
     /// without that prefix.
     public static func listenerBaseName(_ name: String) -> String? {
@@ -52,7 +47,9 @@ public enum BrokerConfigs {
         let rest = name.dropFirst(prefix.count)
         guard let dot = rest.firstIndex(of: ".") else { return nil }
         let base = String(rest[rest.index(after: dot)...])
-        return listenerMechanismKeys.first { base.hasSuffix($0) } ?? base
+        guard byName[base] == nil, let next = base.firstIndex(of: ".") else { return base }
+        let key = String(base[base.index(after: next)...])
+        return key.hasPrefix("sasl.") || key == "connections.max.reauth.ms" ? key : base
     }
 
     private static let synonymGroups = [

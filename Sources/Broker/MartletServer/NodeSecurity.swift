@@ -1,0 +1,134 @@
+import BrokerCore
+import BrokerMetrics
+import KafkaConfig
+import KafkaWire
+import Synchronization
+
+/// The TLS and SASL settings that a node uses for new connections: its file, overridden by the
+/// dynamic configs in the metadata log (KIP-226).
+///
+/// A change is applied completely or not at all, and a node that cannot apply one stops.
+final class NodeSecurity: Sendable {
+    let certificates: NodeCertificates
+    let checks: LoginChecks
+    /// `nil` for a node that was configured in code, and so has neither TLS nor SASL.
+    private let file: BrokerConfig?
+    private let isAlone: Bool
+    private let log: EventLog
+    private let state: Mutex<State>
+
+    private struct State {
+        var logins: LoginOptions
+        /// The configs that were last tried, and the error if they could not be applied.
+        var attempted = DynamicSecurityConfigs()
+        var failure: NodeError?
+        /// The end of the local metadata log at startup. Earlier images are outdated.
+        var startOffset = Offset.zero
+        /// Whether a failure stops the node. A broker that is catching up replays values that may
+        /// have been replaced since, and accepts no clients yet.
+        var isCurrent: Bool
+        var hasFailed = false
+    }
+
+    /// Loads the stores that the file names.
+    ///
+    /// - Throws: `NodeError` for an unusable store or a missing Kerberos library.
+    init(
+        _ configuration: ServerConfiguration, _ pool: IOThreads, _ log: EventLog
+    ) throws(NodeError) {
+        certificates = try NodeCertificates(configuration)
+        checks = try LoginChecks(configuration.logins, pool, log)
+        file = configuration.source
+        isAlone = configuration.node.isAlone
+        self.log = log
+        state = Mutex(
+            State(logins: configuration.logins, isCurrent: !configuration.node.isBroker))
+    }
+
+    /// The SASL settings in effect.
+    var logins: LoginOptions { state.withLock { $0.logins } }
+
+    /// Applies the configs of the local metadata log. Call it before any connection is accepted or
+    /// opened.
+    ///
+    /// - Throws: `NodeError` naming the keys, after stopping `controller`.
+    func start(with controller: NodeController) throws(NodeError) {
+        let (configs, endOffset) = controller.localSecurityConfigs
+        let failure = state.withLock { state in
+            state.startOffset = endOffset
+            apply(configs, &state)
+            return state.failure
+        }
+        guard let failure else { return }
+        controller.stop()
+        throw failure
+    }
+
+    /// The result of `follow`.
+    enum Outcome {
+        case unchanged
+        /// Event loops must switch to these SASL settings.
+        case changed(LoginOptions)
+        /// The node must stop. Returned once.
+        case failed(NodeError)
+    }
+
+    /// Applies the configs of a newly published view.
+    ///
+    /// - Parameter startsServing: whether the broker has caught up and is about to accept clients.
+    func follow(_ view: BrokerView, startsServing: Bool) -> Outcome {
+        state.withLock { state in
+            state.isCurrent = state.isCurrent || startsServing
+            guard !state.hasFailed, startsServing || view.imageOffset + 1 >= state.startOffset
+            else { return .unchanged }
+            let isApplied = apply(view.controller.brokerConfigs.security, &state)
+            if let failure = state.failure, state.isCurrent {
+                state.hasFailed = true
+                return .failed(failure)
+            }
+            return isApplied ? .changed(state.logins) : .unchanged
+        }
+    }
+
+    /// Returns the reason why an AlterConfigs request that results in `configs` must be rejected,
+    /// or `nil`. It blocks while it reads the stores and tries a handshake.
+    func validate(_ configs: DynamicSecurityConfigs) -> String? {
+        guard let file else { return nil }
+        do throws(NodeError) {
+            let settings = try SecuritySettings(file, overriddenBy: configs, isAlone: isAlone)
+            try certificates.validateRotation(to: settings.tls)
+            return nil
+        } catch {
+            let prefix = "Invalid dynamic configuration: "
+            guard configs.hasVariables else { return prefix + error.description }
+            // The error may quote a value that a config provider has read from a secret.
+            log.report(.connection(.securityConfigsRejected(reason: error.description)))
+            return prefix + "the reason is in the broker's log, because the values use variables"
+        }
+    }
+
+    /// Returns whether `configs` are new and have been applied.
+    @discardableResult
+    private func apply(_ configs: DynamicSecurityConfigs, _ state: inout State) -> Bool {
+        guard let file, configs != state.attempted else { return false }
+        state.attempted = configs
+        do throws(NodeError) {
+            let settings = try SecuritySettings(file, overriddenBy: configs, isAlone: isAlone)
+            let stores = try certificates.load(settings.tls)
+            try checks.update(settings.logins)
+            certificates.install(stores)
+            state.logins = settings.logins
+            state.failure = nil
+            let names = configs.names.filter(BrokerConfigs.isDynamicSecurityKey)
+            log.report(.connection(.securityConfigsApplied(names)))
+            return true
+        } catch {
+            state.failure = NodeError(
+                "cannot apply the dynamic broker configs [\(configs.names.joined(separator: ", "))]"
+                    + " stored in the metadata log: \(error). Fix the cause, or list the key in "
+                    + "\(BrokerConfigs.ignoredDynamicConfigs) to start without it and then delete "
+                    + "it with martlet configs --alter --delete-config")
+            return false
+        }
+    }
+}

@@ -1,0 +1,106 @@
+import BrokerCore
+import KafkaConfig
+import KafkaSecurity
+
+/// Rejects the Java classes that would decide who a client is. Apache Kafka's own classes are
+/// accepted, because Martlet implements their behavior.
+enum SecurityPlugIns {
+    private static let package = "org.apache.kafka.common.security."
+
+    /// Checks the keys that do not depend on a SASL mechanism, with any listener prefix.
+    ///
+    /// - Throws: `NodeError` with the key, its value and the remedy.
+    static func check(_ config: BrokerConfig) throws(NodeError) {
+        for key in config.staticConfigs.names.sorted() {
+            let value = config.text(key)
+            switch BrokerConfigs.listenerBaseName(key) ?? key {
+            case "principal.builder.class":
+                try require(
+                    key, value, in: ["authenticator.DefaultKafkaPrincipalBuilder"],
+                    "ACLs would be checked against different principals",
+                    "ssl.principal.mapping.rules")
+            case "ssl.engine.factory.class":
+                try require(
+                    key, value, in: ["ssl.DefaultSslEngineFactory"],
+                    "its certificate checks would be skipped", "ssl.keystore.* and ssl.truststore.*"
+                )
+            case "security.providers":
+                try require(
+                    key, value, in: [], "its algorithms and checks would be skipped",
+                    "ssl.cipher.suites to restrict the algorithms")
+            default: continue
+            }
+        }
+    }
+
+    /// Checks the classes that authenticate clients with `mechanism`.
+    ///
+    /// - Throws: `NodeError` with the key, its value and the remedy.
+    static func checkServer(
+        _ mechanism: LoginMechanism, _ values: MechanismValues
+    ) throws(NodeError) {
+        let handlers =
+            switch mechanism {
+            case .plain: ["plain.internals.PlainServerCallbackHandler"]
+            case .scramSHA256, .scramSHA512: ["scram.internals.ScramServerCallbackHandler"]
+            case .gssapi: ["authenticator.SaslServerCallbackHandler"]
+            case .oauthBearer:
+                ["", ".secured"].map { "oauthbearer\($0).OAuthBearerValidatorCallbackHandler" }
+            }
+        var builtIn = [("sasl.server.callback.handler.class", handlers), loginClasses]
+        if mechanism == .oauthBearer {
+            builtIn.append(
+                (
+                    "sasl.oauthbearer.jwt.validator.class",
+                    ["oauthbearer.DefaultJwtValidator", "oauthbearer.BrokerJwtValidator"]
+                ))
+        }
+        let alternative =
+            mechanism == .oauthBearer ? "sasl.oauthbearer.*" : values.prefix + "sasl.jaas.config"
+        for (key, classes) in builtIn {
+            try require(
+                values.source(of: key), values.text(key), in: classes,
+                "clients would be authenticated differently", alternative)
+        }
+    }
+
+    /// Checks the classes that supply this node's credentials for other nodes.
+    ///
+    /// - Throws: `NodeError` with the key, its value and the remedy.
+    static func checkClient(_ values: MechanismValues) throws(NodeError) {
+        let builtIn = [
+            loginClasses,
+            ("sasl.client.callback.handler.class", ["authenticator.SaslClientCallbackHandler"]),
+            (
+                "sasl.login.callback.handler.class",
+                ["authenticator.AbstractLogin$DefaultLoginCallbackHandler"]
+            ),
+        ]
+        for (key, classes) in builtIn {
+            try require(
+                values.source(of: key), values.text(key), in: classes,
+                "this node would authenticate with different credentials",
+                values.prefix + "sasl.jaas.config")
+        }
+    }
+
+    private static let loginClasses = (
+        "sasl.login.class",
+        [
+            "authenticator.DefaultLogin", "kerberos.KerberosLogin",
+            "oauthbearer.internals.OAuthBearerRefreshingLogin",
+        ]
+    )
+
+    private static func require(
+        _ key: String, _ value: String?, in classes: [String], _ consequence: String,
+        _ alternative: String
+    ) throws(NodeError) {
+        guard let value, !value.isEmpty, !classes.contains(where: { package + $0 == value }) else {
+            return
+        }
+        throw NodeError(
+            "\(key) is set to \(value), which Martlet cannot load: \(consequence). Take \(key) out "
+                + "of the configuration, and use \(alternative)")
+    }
+}

@@ -1,0 +1,65 @@
+import BrokerCore
+import KafkaConfig
+
+/// The TLS and SASL settings of a configuration, checked but with no store read yet.
+struct SecuritySettings {
+    let tls: [TLSOptions]
+    let logins: LoginOptions
+
+    /// Reads the settings of `file` with the dynamic configs overriding it.
+    ///
+    /// - Parameter isAlone: whether the node connects to no other node.
+    /// - Throws: `NodeError` naming the key that cannot be applied.
+    init(
+        _ file: BrokerConfig, overriddenBy dynamic: DynamicSecurityConfigs, isAlone: Bool
+    ) throws(NodeError) {
+        let config: BrokerConfig
+        do throws(ConfigError) { config = try file.overridden(by: dynamic) } catch {
+            throw NodeError(error.description)
+        }
+        try Self.checkListeners(of: file, remainIn: config)
+        try Self.checkStoreSources(dynamic, config)
+        try SecurityPlugIns.check(config)
+        // Listeners that only the dynamic configs add are not bound, so their keys do not matter.
+        let served: BrokerConfig
+        do throws(ConfigError) { served = try file.overridden(by: dynamic.withoutListeners) } catch
+        {
+            throw NodeError(error.description)
+        }
+        tls = try TLSOptions.all(served)
+        logins = try LoginOptions(served, isAlone: isAlone)
+    }
+
+    /// The node binds the listeners of its file, so none of them may have been removed or changed.
+    private static func checkListeners(
+        of file: BrokerConfig, remainIn config: BrokerConfig
+    ) throws(NodeError) {
+        let changed =
+            file.listeners.filter { !config.listeners.contains($0) }.map(\.name)
+            + file.controllerListenerNames.filter {
+                file.securityProtocols[$0] != config.securityProtocols[$0]
+            }
+        guard let name = changed.first else { return }
+        let keys = DynamicSecurityConfigs.listenerKeys.compactMap { key in
+            config.staticConfigs[key].map { "\(key)=\($0)" }
+        }
+        throw NodeError(
+            "they remove or change the listener \(name), and Martlet binds only the listeners of "
+                + "its configuration file: set \(keys.joined(separator: " and ")) there")
+    }
+
+    /// Inline PEM takes precedence over a file, and would silently override a dynamic location.
+    private static func checkStoreSources(
+        _ dynamic: DynamicSecurityConfigs, _ config: BrokerConfig
+    ) throws(NodeError) {
+        for (location, inline) in [TLSOptions.keyStoreKeys, TLSOptions.trustStoreKeys] {
+            for name in dynamic.names where name.hasSuffix("." + location) {
+                let other = name.dropLast(location.count) + inline
+                guard config.text(name)?.isEmpty == false,
+                    config.text(String(other))?.isEmpty == false
+                else { continue }
+                throw NodeError("\(name) and \(other) are both set: remove one of them")
+            }
+        }
+    }
+}

@@ -1,0 +1,125 @@
+import BrokerCore
+import Glibc
+import KafkaTLS
+import NIOCore
+import NIOPosix
+import NIOSSL
+import NIOTLS
+import X509
+
+/// Apache Kafka's checks of a request to replace a listener's key store or trust store.
+struct StoreRotation {
+    let old: LoadedStores
+    let new: LoadedStores
+
+    /// Blocks until the checks are done.
+    ///
+    /// - Parameter connectsNodes: whether nodes connect to each other through the listener. Nodes
+    ///   with the old stores must then still be able to, in both directions.
+    /// - Throws: `NodeError` with the reason for rejecting the request.
+    func validate(connectsNodes: Bool) throws(NodeError) {
+        let listener = new.options.listener
+        guard old.contents.trusted != nil || new.contents.trusted == nil else {
+            throw NodeError(
+                "cannot add a trust store to the listener \(listener), which started without one: "
+                    + "set it in the configuration file and restart the node")
+        }
+        switch (old.contents.identity?.chain.first, new.contents.identity?.chain.first) {
+        case (nil, nil): return
+        case (let before?, let after?): try compare(before, after)
+        case (nil, _), (_, nil):
+            throw NodeError("cannot add or remove the key store of the listener \(listener)")
+        }
+        guard connectsNodes else { return }
+        do {
+            try handshake(client: old, server: new)
+            try handshake(client: new, server: old)
+        } catch {
+            throw NodeError(
+                "nodes with the current stores of the listener \(listener) could not connect to "
+                    + "nodes with the new ones (\(TLSFailure.name(of: error))): add the new "
+                    + "certificate authority to the trust stores first, and remove the old one last"
+            )
+        }
+    }
+
+    private func compare(_ before: NIOSSLCertificate, _ after: NIOSSLCertificate) throws(NodeError)
+    {
+        let (was, becomes) = (try Names(before), try Names(after))
+        guard
+            new.options.allowsDNChanges || was.subject.lowercased() == becomes.subject.lowercased()
+        else {
+            throw NodeError(
+                "Keystore DistinguishedName does not match: existing=\(was.subject), "
+                    + "new=\(becomes.subject). Set ssl.allow.dn.changes=true to allow this")
+        }
+        let missing = was.alternatives.filter { !becomes.alternatives.contains($0) }
+        guard new.options.allowsSANChanges || missing.isEmpty else {
+            throw NodeError(
+                "Keystore SubjectAltNames do not match: the new certificate lacks \(missing). Set "
+                    + "ssl.allow.san.changes=true to allow this")
+        }
+    }
+
+    private struct Names {
+        let subject: String
+        let alternatives: [GeneralName]
+
+        init(_ certificate: NIOSSLCertificate) throws(NodeError) {
+            do {
+                let parsed = try Certificate(derEncoded: certificate.toDERBytes())
+                subject = try CertificateSubject.name(of: parsed.subject)
+                alternatives = try parsed.extensions.subjectAlternativeNames.map(Array.init) ?? []
+            } catch {
+                throw NodeError("cannot parse the key store's certificate: \(error)")
+            }
+        }
+    }
+
+    /// Runs a handshake over a socket pair, on a thread of its own so that it cannot outlive the
+    /// node's event loops. There is no host name to verify.
+    private func handshake(client: LoadedStores, server: LoadedStores) throws {
+        let clientContext = try client.options.clientContext(client.contents, checksHost: false)
+        let serverContext = try server.options.serverContext(server.contents)
+        var sockets: [Int32] = [-1, -1]
+        let type = Int32(SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue)
+        guard socketpair(AF_UNIX, type, 0, &sockets) == 0 else {
+            throw IOError(errnoCode: errno, reason: "socketpair")
+        }
+        let group = MultiThreadedEventLoopGroup(numberOfThreads: 1)
+        let results = sockets.enumerated().map { index, socket in
+            let completed = group.next().makePromise(of: Void.self)
+            ClientBootstrap(group: group).channelInitializer { channel in
+                channel.eventLoop.makeCompletedFuture {
+                    let tls: NIOSSLHandler =
+                        index == 0
+                        ? try NIOSSLClientHandler(context: clientContext, serverHostname: nil)
+                        : NIOSSLServerHandler(context: serverContext)
+                    try channel.pipeline.syncOperations.addHandlers(
+                        tls, HandshakeObserver(completed))
+                }
+            }.withConnectedSocket(socket).cascadeFailure(to: completed)
+            return completed.futureResult
+        }
+        let outcome = Result { try EventLoopFuture.andAllSucceed(results, on: group.next()).wait() }
+        try group.syncShutdownGracefully()
+        try outcome.get()
+    }
+}
+
+/// Completes a promise with the outcome of a TLS handshake.
+private final class HandshakeObserver: ChannelInboundHandler {
+    typealias InboundIn = ByteBuffer
+    private let completed: EventLoopPromise<Void>
+
+    init(_ completed: EventLoopPromise<Void>) { self.completed = completed }
+
+    func userInboundEventTriggered(context: ChannelHandlerContext, event: Any) {
+        guard case TLSUserEvent.handshakeCompleted = event else { return }
+        completed.succeed()
+    }
+
+    func errorCaught(context: ChannelHandlerContext, error: any Error) { completed.fail(error) }
+
+    func handlerRemoved(context: ChannelHandlerContext) { completed.fail(ChannelError.eof) }
+}

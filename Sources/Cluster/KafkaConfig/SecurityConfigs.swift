@@ -1,0 +1,106 @@
+import KafkaText
+
+/// The broker configs that decide how connections are encrypted and authenticated (KIP-226).
+extension BrokerConfigs {
+    /// The key that lists dynamic configs which a node does not apply.
+    public static let ignoredDynamicConfigs = "martlet.dynamic.configs.ignored"
+
+    /// Whether `name` is a key of a listener's key store or trust store.
+    public static func isListenerStoreKey(_ name: String) -> Bool {
+        listenerBaseName(name).map(dynamicOnlyWithListenerPrefix.contains) ?? false
+    }
+
+    /// Whether `name` is a TLS or SASL key whose per-broker dynamic value overrides the file.
+    ///
+    /// As in Apache Kafka, store keys need a listener prefix, and read-only keys count only with
+    /// one.
+    public static func isDynamicSecurityKey(_ name: String) -> Bool {
+        guard scope(name) == .perBroker, !dynamicOnlyWithListenerPrefix.contains(name) else {
+            return false
+        }
+        let key = listenerBaseName(name) ?? name
+        return key.hasPrefix("ssl.") || key.hasPrefix("sasl.")
+            || ["principal.builder.class", "connections.max.reauth.ms"].contains(key)
+    }
+}
+
+/// The dynamic configs of one node that affect its listeners, TLS and SASL.
+public struct DynamicSecurityConfigs: Sendable, Equatable {
+    /// The stored values, with config provider variables unresolved.
+    public private(set) var values = ConfigSet()
+
+    /// The keys that define listeners. A node binds only the listeners of its file.
+    public static let listenerKeys = ["listeners", "listener.security.protocol.map"]
+
+    /// No dynamic configs.
+    public init() {}
+
+    /// Selects the relevant keys.
+    ///
+    /// - Parameters:
+    ///   - own: the configs stored for this node.
+    ///   - defaults: the configs stored for all brokers. Apache Kafka ignores listener, TLS and
+    ///     SASL keys at this level, so only config providers are taken from it.
+    ///   - file: the static configs, which may list keys to ignore.
+    public init(own: ConfigSet, defaults: ConfigSet, file: ConfigSet) {
+        let ignored = file.listIfSet(BrokerConfigs.ignoredDynamicConfigs) ?? []
+        for name in own.names where !ignored.contains(name) && own.value(name) != nil {
+            if BrokerConfigs.isDynamicSecurityKey(name) || Self.listenerKeys.contains(name) {
+                values[name] = own[name]
+            }
+        }
+        let providers = "config.providers"
+        guard hasVariables, !ignored.contains(providers) else { return }
+        for layer in [defaults, own] where layer[providers] != nil {
+            for name in layer.names where name.hasPrefix(providers) { values[name] = layer[name] }
+        }
+    }
+
+    /// The same configs without the keys that define listeners.
+    public var withoutListeners: DynamicSecurityConfigs {
+        var configs = self
+        for key in Self.listenerKeys { configs.values[key] = nil }
+        return configs
+    }
+
+    /// The keys that are set, sorted.
+    public var names: [String] { values.names.sortedByBytes() }
+
+    /// Whether a value may refer to a config provider.
+    public var hasVariables: Bool { values.texts.values.contains { $0.contains("${") } }
+}
+
+/// The values of one SASL mechanism on one listener.
+///
+/// `listener.name.NAME.MECHANISM.KEY` overrides `listener.name.NAME.KEY`, which overrides `KEY`.
+public struct MechanismValues: ConfigValues {
+    private let listener: ListenerValues
+    private let mechanism: String
+
+    /// - Parameter mechanism: the SASL name, such as `SCRAM-SHA-256`.
+    public init(_ listener: ListenerValues, mechanism: String) {
+        self.listener = listener
+        self.mechanism = mechanism.lowercased() + "."
+    }
+
+    /// The prefix of keys that apply to this mechanism on this listener only.
+    public var prefix: String { listener.prefix + mechanism }
+
+    public func value(_ name: String) -> ConfigValue? {
+        listener.config.staticConfigs.value(source(of: name)) ?? BrokerConfigs.defaultValues[name]
+    }
+
+    /// Returns the full name of the key that provides the value of `name`.
+    public func source(of name: String) -> String {
+        // A JAAS entry names the login module of one mechanism, so it needs the mechanism prefix.
+        var names = [prefix + name]
+        if name != "sasl.jaas.config" { names += [listener.prefix + name, name] }
+        // `MECHANISM.KEY` is not a Kafka key and so has no type: it serves string keys only.
+        if let type = BrokerConfigs.definition(name)?.type,
+            [.string, .password, .class].contains(type)
+        {
+            names.append(mechanism + name)
+        }
+        return names.first { listener.config.staticConfigs.value($0) != nil } ?? prefix + name
+    }
+}

@@ -1,0 +1,189 @@
+"""TLS settings that must hold exactly: cipher suites, and stores that dynamic configs replace."""
+
+import pathlib
+import socket
+import ssl
+import subprocess
+
+import pytest
+import wire
+from certificates import Authority
+from martlet_server import BINARY, free_port, wait_for
+
+TRUSTSTORE = "listener.name.ssl.ssl.truststore.location"
+KEYSTORE = "listener.name.ssl.ssl.keystore.location"
+
+
+@pytest.fixture(scope="module")
+def old(tmp_path_factory):
+    authority = Authority(tmp_path_factory.mktemp("old"))
+    authority.sign("node")
+    return authority
+
+
+@pytest.fixture(scope="module")
+def new(tmp_path_factory):
+    authority = Authority(tmp_path_factory.mktemp("new"))
+    authority.sign("node")
+    return authority
+
+
+@pytest.fixture
+def both(tmp_path, old, new):
+    """A trust store with both authorities."""
+    path = tmp_path / "both.pem"
+    path.write_text("".join((one.folder / "ca.pem").read_text() for one in (old, new)))
+    return str(path)
+
+
+def start(new_server, authority, **settings):
+    """Starts a node with a PLAINTEXT and an SSL listener; returns it and the SSL port."""
+    port, encrypted = free_port(), free_port()
+    node = new_server(port=port, **{
+        "listeners": f"PLAINTEXT://127.0.0.1:{port},SSL://127.0.0.1:{encrypted}",
+        "ssl.keystore.location": authority.path("node.store.pem")} | settings)
+    node.start()
+    return node, encrypted
+
+
+def configs(address, broker, *arguments):
+    return subprocess.run(
+        [BINARY, "configs", "--bootstrap-server", address, "--entity-type", "brokers",
+         "--entity-name", str(broker), *arguments], check=False, capture_output=True, text=True, timeout=120)
+
+
+def alter(node, change, broker=1):
+    result = configs(node.bootstrap, broker, "--alter", "--add-config", change)
+    assert result.returncode == 0, result.stderr
+
+
+def connect(port, authority):
+    """Returns the node's certificate if it serves a client of the authority, else None."""
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    context.check_hostname = False
+    context.verify_mode = ssl.CERT_NONE
+    context.load_cert_chain(authority.path("node.store.pem"))
+    with socket.create_connection(("127.0.0.1", port), timeout=30) as plain:
+        try:
+            with context.wrap_socket(plain) as connection:
+                connection.sendall(wire.request(18, 0, 1, b""))
+                return connection.getpeercert(True) if connection.recv(4) else None
+        except (ssl.SSLError, ConnectionError):
+            return None
+
+
+def certificate(authority):
+    return ssl.PEM_cert_to_DER_cert(pathlib.Path(authority.path("node.pem")).read_text())
+
+
+def negotiated(port, offer):
+    """Returns the suite that OpenSSL negotiates with these options, or (NONE)."""
+    result = subprocess.run(
+        ["openssl", "s_client", "-connect", f"127.0.0.1:{port}", *offer.split()],
+        stdin=subprocess.DEVNULL, check=False, capture_output=True, text=True, timeout=60)
+    return result.stdout.split("Cipher is ")[1].split()[0]
+
+
+def test_only_listed_suites_are_negotiated(new_server, old, tmp_path):
+    suite = "TLS_AES_256_GCM_SHA384"
+    _, port = start(new_server, old, **{"ssl.cipher.suites": suite})
+    assert negotiated(port, "-tls1_2") == "(NONE)"
+    assert negotiated(port, "-tls1_3 -ciphersuites TLS_AES_128_GCM_SHA256") == "(NONE)"
+    assert negotiated(port, f"-ciphersuites TLS_AES_128_GCM_SHA256:{suite}") == suite
+
+    def client_connects(line):
+        properties = tmp_path / "client.properties"
+        properties.write_text(f"security.protocol=SSL\nssl.truststore.location={old.path('ca.pem')}\n{line}\n")
+        return subprocess.run(
+            [BINARY, "topics", "--list", "--bootstrap-server", f"127.0.0.1:{port}",
+             "--command-config", properties], check=False, capture_output=True, timeout=120).returncode == 0
+
+    assert client_connects(f"ssl.cipher.suites={suite}")
+    assert not client_connects("ssl.cipher.suites=TLS_AES_128_GCM_SHA256")
+    assert not client_connects("ssl.enabled.protocols=TLSv1.2")
+    assert not client_connects("ssl.protocol=TLSv1.2")
+
+
+def test_rotated_stores_override_the_file_after_a_restart(new_server, old, new, both):
+    node, port = start(new_server, old, **{"ssl.client.auth": "required", "ssl.truststore.location": both})
+    assert connect(port, old) == certificate(old)
+    password = "listener.name.ssl.ssl.keystore.password"
+    alter(node, f"{TRUSTSTORE}={new.path('ca.pem')},{KEYSTORE}={new.path('node.p12')},{password}=sesame")
+    wait_for(lambda: connect(port, new) == certificate(new), "new certificate")
+    assert connect(port, old) is None
+    node.stop()
+    node.start()
+    assert connect(port, old) is None
+    assert connect(port, new) == certificate(new)
+    described = configs(node.bootstrap, 1, "--describe").stdout
+    assert f"{TRUSTSTORE}={new.path('ca.pem')}" in described
+    assert f"{password}=null" in described and "sesame" not in described + node.output.read_text()
+    assert "not in force" not in node.output.read_text()
+    assert configs(node.bootstrap, 1, "--alter", "--delete-config", TRUSTSTORE).returncode == 0
+    wait_for(lambda: connect(port, old), "the file's trust store")
+
+
+def test_invalid_rotations_are_rejected(new_server, old, tmp_path):
+    node, port = start(new_server, old)
+    other = Authority(tmp_path / "other")
+    other.sign("stranger")
+    other.sign("node", hosts="DNS:localhost")
+    for change, reason in [
+        (f"{KEYSTORE}={tmp_path}/missing.pem", "missing.pem cannot be read"),
+        (f"{KEYSTORE}={old.path('node.p12')}", "the password does not open"),
+        (f"{KEYSTORE}={other.path('stranger.store.pem')}", "DistinguishedName does not match"),
+        (f"{KEYSTORE}={other.path('node.store.pem')}", "SubjectAltNames do not match"),
+        (f"{TRUSTSTORE}={old.path('ca.pem')}", "cannot add a trust store"),
+    ]:
+        result = configs(node.bootstrap, 1, "--alter", "--add-config", change)
+        assert result.returncode != 0 and reason in result.stdout + result.stderr
+    assert connect(port, old) == certificate(old)
+    assert "listener.name" not in configs(node.bootstrap, 1, "--describe").stdout
+
+
+def test_an_unusable_stored_value_stops_the_start(new_server, old, both):
+    node, port = start(new_server, old, **{"ssl.truststore.location": old.path("ca.pem")})
+    alter(node, f"{TRUSTSTORE}={both}")
+    node.stop()
+    pathlib.Path(both).unlink()
+    node.spawn()
+    assert node.process.wait(60) == 1
+    assert TRUSTSTORE in node.tail() and "martlet.dynamic.configs.ignored" in node.tail()
+    node.overrides["martlet.dynamic.configs.ignored"] = TRUSTSTORE
+    node.start()
+    assert configs(node.bootstrap, 1, "--alter", "--delete-config", TRUSTSTORE).returncode == 0
+    node.stop()
+    del node.overrides["martlet.dynamic.configs.ignored"]
+    node.start()
+    assert connect(port, old) == certificate(old)
+
+
+def test_a_broker_uses_stored_stores_between_nodes(new_cluster, old, new, both):
+    """The controller trusts only the new authority in the end, and the broker's file has the old."""
+    cluster = new_cluster(roles=["controller", "broker"])
+    controller, broker = cluster.nodes
+    port = free_port()
+    listeners = f"{broker.overrides['listeners']},SSL://127.0.0.1:{port}"
+    settings = {
+        "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,SSL:SSL,CONTROLLER:SSL",
+        "ssl.client.auth": "required", "ssl.cipher.suites": "TLS_CHACHA20_POLY1305_SHA256",
+        "ssl.keystore.location": old.path("node.store.pem"), "ssl.truststore.location": both}
+    controller.write_config(settings)
+    broker.write_config(settings | {
+        "listeners": listeners, "advertised.listeners": listeners, "inter.broker.listener.name": "SSL"})
+    cluster.start()
+    # Other brokers would still present certificates of the old authority.
+    result = configs(broker.bootstrap, 2, "--alter", "--add-config", f"{TRUSTSTORE}={new.path('ca.pem')}")
+    assert "could not connect" in result.stdout + result.stderr
+    store = new.path("node.store.pem")
+    alter(broker, f"{KEYSTORE}={store},listener.name.controller.ssl.keystore.location={store}", broker=2)
+    wait_for(lambda: connect(port, new) == certificate(new), "new certificate")
+    alter(broker, f"{TRUSTSTORE}={new.path('ca.pem')}", broker=2)
+    wait_for(lambda: connect(port, old) is None, "removal of the old authority")
+    broker.stop()
+    controller.stop()
+    controller.write_config(settings | {"ssl.truststore.location": new.path("ca.pem")})
+    controller.spawn()
+    broker.start(seconds=60)
+    assert connect(port, old) is None
+    assert connect(port, new) == certificate(new)
