@@ -15,7 +15,7 @@ final class NodeShell: @unchecked Sendable {
     // Sendable: all is set before the first connection; `latestView` and
     // `isDetached` are guarded by `lock`.
     private let log: EventLog
-    private let certificates: NodeCertificates
+    private let security: NodeSecurity
     private let surroundings: NodeSurroundings
     private let files: DescriptorRecovery
     private let pool: IOThreads
@@ -29,7 +29,7 @@ final class NodeShell: @unchecked Sendable {
     private var controllerPeers: PeerShell?
     private var limits = LoopLimits()
     let memory: MemoryGate
-    let logins: LoginChecks
+    var logins: LoginChecks { security.checks }
     /// What the node's threads tell of themselves.
     let fold = NodeFold()
     /// Clients may come; called at most once.
@@ -39,8 +39,7 @@ final class NodeShell: @unchecked Sendable {
 
     init(
         view: BrokerView, surroundings: NodeSurroundings, files: DescriptorRecovery,
-        pool: IOThreads, log: EventLog,
-        certificates: NodeCertificates, logins: LoginChecks,
+        pool: IOThreads, log: EventLog, security: NodeSecurity,
         memoryMax: Int, nodeServes: @escaping @Sendable () throws -> Void,
         nodeFailed: @escaping @Sendable (String) -> Void
     ) {
@@ -52,8 +51,7 @@ final class NodeShell: @unchecked Sendable {
         self.files = files
         self.pool = pool
         self.log = log
-        self.certificates = certificates
-        self.logins = logins
+        self.security = security
     }
 
     /// The view that was published last.
@@ -62,9 +60,8 @@ final class NodeShell: @unchecked Sendable {
     // MARK: Start and stop
 
     /// Makes the event loops' cores. Connections may come from then on.
-    func prepare(
-        _ eventLoops: [any EventLoop], _ limits: LoopLimits, _ logins: LoginOptions
-    ) {
+    func prepare(_ eventLoops: [any EventLoop], _ limits: LoopLimits) {
+        let (certificates, logins) = (security.certificates, security.logins)
         var peers = PeerSettings()
         peers.brokerLogin = logins.broker
         peers.controllerLogin = logins.controller
@@ -82,6 +79,7 @@ final class NodeShell: @unchecked Sendable {
             let core = BrokerLoop(
                 index: Int32(index), view: view, limits: limits,
                 random: SplitMix64(seed: seeds.next()), logins: settings)
+            core.securityConfigValidator = { [security] in security.validate($0) }
             return LoopShell(
                 core: core, eventLoop: eventLoop, node: self, clock: clock, log: log,
                 peers: peers, certificates: certificates)
@@ -152,6 +150,7 @@ final class NodeShell: @unchecked Sendable {
     /// Ends the threads after what they have in hand; returns when `last`, on the controller's
     /// thread, has.
     func stop(_ last: @escaping @Sendable (NodeController) -> Void) {
+        logins.stop()
         for flusher in flushers.values { flusher.stop() }
         let done = ConditionLock(value: false)
         controllerThread?.submit { controller in
@@ -248,12 +247,14 @@ final class NodeShell: @unchecked Sendable {
     }
 
     private func carryOut(_ effects: NodeController.Effects) {
+        // Before the view is published, so that the configs that it describes are in effect.
+        let isSecured = followSecurity(effects)
         if let view = effects.view {
             lock.withLock { latestView = view }
             pool.resize(to: Int(view.controller.brokerConfigs.number("num.io.threads")))
             for loop in loops { loop.submit { core, _ in core.published(view) } }
         }
-        if effects.serves { letClientsIn() }
+        if effects.serves, isSecured { letClientsIn() }
         wake(effects.wakes, except: nil)
         // After the view that they tell of.
         for (ticket, message) in effects.completions { complete(ticket, message) }
@@ -264,6 +265,21 @@ final class NodeShell: @unchecked Sendable {
         }
         if let reason = effects.failure { nodeFailed(reason) }
         for task in effects.tasks { submit(task) }
+    }
+
+    /// Applies the dynamic TLS and SASL configs. Returns `false` if that stops the node.
+    private func followSecurity(_ effects: NodeController.Effects) -> Bool {
+        guard effects.view != nil || effects.serves else { return true }
+        switch security.follow(effects.view ?? view, startsServing: effects.serves) {
+        case .unchanged: return true
+        case .changed(let logins):
+            for loop in loops { loop.use(logins) }
+            whileLoopsRun { controllerPeers?.use(logins) }
+            return true
+        case .failed(let error):
+            nodeFailed(error.description)
+            return false
+        }
     }
 
     /// What was begun comes to its end, even while the pool shuts down.

@@ -90,13 +90,12 @@ public final class Server: Sendable {
         let log = EventLog(logger, isStructured: configuration.logsFields)
         let open = configuration.openListeners
         if !open.isEmpty { log.report(.connection(.openListeners(open))) }
-        let certificates = try NodeCertificates(configuration)
-        let logins = try LoginChecks(configuration.logins, on: group.next(), pool)
+        let security = try NodeSecurity(configuration, pool, log)
         let acceptor = Acceptor(
             group: group, acceptGroup: acceptGroup,
             brokerListeners: configuration.bindings.map(\.name),
             frameLimit: configuration.limits.frameBytes, logins: configuration.logins,
-            settings: configuration.connections, certificates: certificates, log: log)
+            settings: configuration.connections, certificates: security.certificates, log: log)
         var options = configuration.node
         let clients = try ClientListeners(configuration.bindings, acceptor)
         for (index, port) in clients.ports.enumerated() where options.listeners[index].port == 0 {
@@ -119,17 +118,18 @@ public final class Server: Sendable {
         let controller = try NodeStart.start(
             options, settings: configuration.controllerSettings, surroundings: surroundings,
             seed: seeds.next(), clock: { clock.now })
+        try security.start(with: controller)
         let view = controller.currentView
         let shell = NodeShell(
             view: view, surroundings: surroundings, files: files, pool: pool, log: log,
-            certificates: certificates, logins: logins,
+            security: security,
             memoryMax: configuration.connections.memoryMax,
             nodeServes: { try clients.open() },
             nodeFailed: {
                 clients.nodeFailed($0)
                 failed($0)
             })
-        shell.prepare(Array(group.makeIterator()), configuration.limits, configuration.logins)
+        shell.prepare(Array(group.makeIterator()), configuration.limits)
         acceptor.open(shell)
         // Whoever sees the node serve may ask it for metrics.
         let monitoring = Monitoring(
@@ -144,7 +144,7 @@ public final class Server: Sendable {
         }
         let maintenance = Maintenance(
             shell: shell, surroundings: surroundings, pool: pool, eventLoop: group.next(),
-            intervals: configuration.intervals, certificates: certificates, log: log)
+            intervals: configuration.intervals, certificates: security.certificates, log: log)
         let server = Server(
             group: group, acceptGroup: acceptGroup, pool: pool, shell: shell, channels: channels,
             clients: clients,

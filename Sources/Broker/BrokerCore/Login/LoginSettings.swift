@@ -18,7 +18,7 @@ public struct LoginRules: Sendable {
     /// `sasl.enabled.mechanisms`
     public var mechanisms: [LoginMechanism]
     /// Users of PLAIN, from the `user_…` options of `sasl.jaas.config`.
-    public var passwords: [String: Secret] = [:]
+    public var passwords = UTF8Dictionary<Secret>()
     /// `connections.max.reauth.ms`: when a session ends unless the client logs in again; 0 never.
     public var sessionMs: [LoginMechanism: Int64] = [:]
     /// `connection.failed.authentication.delay.ms`: how long who is refused waits for the answer.

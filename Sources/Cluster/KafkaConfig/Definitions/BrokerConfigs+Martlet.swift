@@ -47,6 +47,11 @@ extension BrokerConfigs {
                 + "`manual-replicas` and `manual-min-isr`, which an operator has chosen and it "
                 + "leaves alone until the entry is removed; `growing`, replicas on their way."),
         define(
+            "martlet.dynamic.configs.ignored", .list, "", .list(of: [], allowsEmpty: true), .low,
+            .readOnly,
+            "Dynamic listener, TLS and SASL configs that this node does not apply. Use it to start "
+                + "a node whose stored value is unusable, then delete that value."),
+        define(
             "martlet.log.format", .string, "text", .oneOf(["text", "json"]), .low, .readOnly,
             "How a node writes its log to standard error: lines of text, or of JSON with each "
                 + "event's name and fields."),

@@ -37,8 +37,7 @@ struct WorkerRequest: Sendable {
         let path = url[start...].drop { $0 != "/" }
         let address = try RESTAddress(String(url[..<path.startIndex]))
         // Such requests are few, and files with certificates change.
-        let encryption =
-            try address.isEncrypted ? NIOSSLContext(configuration: tls.configuration()) : nil
+        let encryption = try address.isEncrypted ? tls.makeContext() : nil
         var headers: HTTPHeaders = [
             "Host": "\(address.host):\(address.port)", "Connection": "close",
             "Accept": "application/json", "Content-Length": "\(body.count)",
