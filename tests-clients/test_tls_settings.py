@@ -46,9 +46,9 @@ def start(new_server, authority, **settings):
     return node, encrypted
 
 
-def configs(address, broker, *arguments):
+def configs(address, broker, *arguments, flag="--bootstrap-server"):
     return subprocess.run(
-        [BINARY, "configs", "--bootstrap-server", address, "--entity-type", "brokers",
+        [BINARY, "configs", flag, address, "--entity-type", "brokers",
          "--entity-name", str(broker), *arguments], check=False, capture_output=True, text=True, timeout=120)
 
 
@@ -187,3 +187,21 @@ def test_a_broker_uses_stored_stores_between_nodes(new_cluster, old, new, both):
     broker.start(seconds=60)
     assert connect(port, old) is None
     assert connect(port, new) == certificate(new)
+
+
+def test_a_running_broker_stops_when_it_cannot_apply_a_value(new_cluster, old, tmp_path):
+    """A controller cannot read a broker's files, so it stores the value without validation."""
+    cluster = new_cluster(roles=["controller", "broker"])
+    broker = cluster.node(2)
+    listeners = f"{broker.overrides['listeners']},SSL://127.0.0.1:{free_port()}"
+    broker.write_config({
+        "listeners": listeners, "advertised.listeners": listeners,
+        "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,SSL:SSL,CONTROLLER:PLAINTEXT",
+        "ssl.keystore.location": old.path("node.store.pem"), "ssl.truststore.location": old.path("ca.pem")})
+    cluster.start()
+    result = configs(
+        cluster.bootstrap_controllers, 2, "--alter", "--add-config", f"{TRUSTSTORE}={tmp_path}/missing.pem",
+        flag="--bootstrap-controller")
+    assert result.returncode == 0, result.stderr
+    assert broker.process.wait(60) == 1
+    assert f"cannot apply the dynamic broker configs [{TRUSTSTORE}]" in broker.tail()

@@ -165,6 +165,10 @@ import Testing
             #expect(entry.configSource == ConfigSource.dynamicBroker.rawValue, "\(key)")
         }
         #expect(cluster.controller.brokerConfigs.passedOver.isEmpty)
+        let type = "listener.name.s.ssl.keystore.type"
+        _ = try set(&cluster, .broker(1), [type: "PEM"])
+        let synonyms = try describe(cluster, .broker(1), type).synonyms
+        #expect(synonyms.map(\.name) == [type, "ssl.keystore.type"])
     }
 
     @Test func aBrokerChecksAgainstItsOwnFile() throws {

@@ -20,6 +20,7 @@ import Testing
                 "martlet.internal.topics", "martlet.log.format", "martlet.memory.max",
                 "martlet.otlp.endpoint",
                 "martlet.otlp.interval.ms", "martlet.unauthenticated.connections.max",
+                "martlet.dynamic.configs.ignored",
             ])
     }
 

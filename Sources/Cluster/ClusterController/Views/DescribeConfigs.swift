@@ -138,7 +138,8 @@ extension Controller {
                     .init(name: name, value: layer.configs[name], source: layer.source.rawValue))
             }
         }
-        for name in names {
+        // A key with a listener prefix has no default of its own.
+        for name in names where BrokerConfigs.listenerBaseName(name) == nil {
             let value = configs.given[name] ?? BrokerConfigs.definition(name)?.defaultValue
             guard let value else { continue }
             let source = ConfigSource.defaultValue.rawValue
