@@ -95,7 +95,7 @@ enum CaseConversion: String, Sendable {
     private static func withFinalSigmas(_ name: String) -> String {
         var scalars = Array(name.unicodeScalars)
         func isCased(_ side: some Sequence<Unicode.Scalar>) -> Bool {
-            side.first { !$0.properties.isCaseIgnorable }?.properties.isCased ?? false
+            side.prefix(while: continuesWord).contains { $0.properties.isCased }
         }
         for index in scalars.indices where scalars[index] == "\u{3A3}" {
             if isCased(scalars[..<index].reversed()), !isCased(scalars[(index + 1)...]) {
@@ -103,6 +103,14 @@ enum CaseConversion: String, Sendable {
             }
         }
         return String(String.UnicodeScalarView(scalars))
+    }
+
+    /// Approximates Java's word boundaries, which a hyphen, an underscore or a dot does not cause.
+    private static func continuesWord(_ scalar: Unicode.Scalar) -> Bool {
+        let properties = scalar.properties
+        return properties.isAlphabetic || properties.isCaseIgnorable
+            || [.decimalNumber, .dashPunctuation, .connectorPunctuation]
+                .contains(properties.generalCategory)
     }
 }
 
