@@ -361,7 +361,7 @@ let package = Package(
             ],
             data: ["Cluster/Golden"]),
         tests("ProcessSignals", ["ProcessSignals"]),
-        tests("MartletServer", server + ["MartletServer"]),
+        tests("MartletServer", server + ["MartletServer"], data: ["Golden"]),
         tests(
             "KafkaConnection", ["KafkaConnection", "KafkaProtocol", "KafkaSecurity", "KafkaWire"]),
         tests("ClientCore", wire + ["ClientCore", "KafkaSecurity"]),
