@@ -1,5 +1,6 @@
-/// JSON as it was written: members keep their order, numbers their characters.
-package indirect enum JSONValue: Sendable, Hashable {
+/// JSON as it was written: members keep their order, numbers their characters. Strings and member
+/// names are compared by their UTF-8 bytes.
+package indirect enum JSONValue: Sendable {
     case null
     case boolean(Bool)
     /// Its text, which is a number as JSON has them: `1.50`, `2e3`.
@@ -49,8 +50,42 @@ package indirect enum JSONValue: Sendable, Hashable {
         case .object(let object):
             .object(
                 JSONObject(
-                    object.members.map { ($0.name, $0.value.sorted) }.sorted { $0.0 < $1.0 }))
+                    object.members.map { ($0.name, $0.value.sorted) }
+                        .sorted { UTF8Key($0.0) < UTF8Key($1.0) }))
         default: self
+        }
+    }
+}
+
+extension JSONValue: Hashable {
+    package static func == (a: JSONValue, b: JSONValue) -> Bool {
+        switch (a, b) {
+        case (.null, .null): true
+        case (.boolean(let a), .boolean(let b)): a == b
+        case (.number(let a), .number(let b)), (.string(let a), .string(let b)):
+            a.hasSameBytes(as: b)
+        case (.array(let a), .array(let b)): a == b
+        case (.object(let a), .object(let b)): a == b
+        default: false
+        }
+    }
+
+    package func hash(into hasher: inout Hasher) {
+        switch self {
+        case .null: hasher.combine(0 as UInt8)
+        case .boolean(let value): hasher.combine(value ? 1 : 2 as UInt8)
+        case .number(let text):
+            hasher.combine(3 as UInt8)
+            hasher.combine(UTF8Key(text))
+        case .string(let text):
+            hasher.combine(4 as UInt8)
+            hasher.combine(UTF8Key(text))
+        case .array(let elements):
+            hasher.combine(5 as UInt8)
+            hasher.combine(elements)
+        case .object(let object):
+            hasher.combine(6 as UInt8)
+            hasher.combine(object)
         }
     }
 }
@@ -61,11 +96,20 @@ package struct JSONObject: Sendable {
     package struct Member: Sendable, Hashable {
         package let name: String
         package var value: JSONValue
+
+        package static func == (a: Member, b: Member) -> Bool {
+            a.name.hasSameBytes(as: b.name) && a.value == b.value
+        }
+
+        package func hash(into hasher: inout Hasher) {
+            hasher.combine(UTF8Key(name))
+            hasher.combine(value)
+        }
     }
 
     package private(set) var members: [Member] = []
     /// Only for objects of many members; a few are faster compared one by one.
-    private var indexes: [String: Int] = [:]
+    private var indexes: UTF8Dictionary<Int> = [:]
 
     package init() {}
 
@@ -77,7 +121,15 @@ package struct JSONObject: Sendable {
     package var isEmpty: Bool { members.isEmpty }
 
     private func index(of name: String) -> Int? {
-        indexes.isEmpty ? members.firstIndex { $0.name == name } : indexes[name]
+        guard members.count <= 8 else { return indexes[name] }
+        let length = name.utf8.count
+        var index = 0
+        while index < members.count {
+            let other = members[index].name
+            if other.utf8.count == length, other.hasSameBytes(as: name) { return index }
+            index += 1
+        }
+        return nil
     }
 
     /// The value of a member. Setting nil removes it; a new one goes to the end.
@@ -113,8 +165,8 @@ package struct JSONObject: Sendable {
 /// Order does not count.
 extension JSONObject: Hashable {
     package static func == (a: JSONObject, b: JSONObject) -> Bool {
-        if a.members == b.members { return true }
-        return a.members.count == b.members.count && a.members.allSatisfy { b[$0.name] == $0.value }
+        // Each value is compared once: a second pass would double the work at every level.
+        a.members.count == b.members.count && a.members.allSatisfy { b[$0.name] == $0.value }
     }
 
     package func hash(into hasher: inout Hasher) {
