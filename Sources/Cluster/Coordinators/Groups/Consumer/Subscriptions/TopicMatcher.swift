@@ -1,70 +1,4 @@
-/// A pattern as instructions that lead from one to the next (Thompson 1968).
-struct PatternProgram: Sendable {
-    enum Instruction {
-        /// Takes a character of the set.
-        case take(CharacterSet, then: Int)
-        case require(PatternAssertion, then: Int)
-        case either(Int, or: Int)
-        case match
-    }
-
-    private(set) var instructions: [Instruction] = [.match]
-    private(set) var start = 0
-    /// Bounds the time that nested repetitions of nothing would take.
-    private var work = 0
-
-    init(_ node: PatternNode) throws(TopicPatternError) {
-        start = try write(node, then: 0)
-    }
-
-    /// Writes what matches `node` and goes on at `next`; where it begins.
-    private mutating func write(
-        _ node: PatternNode, then next: Int
-    ) throws(TopicPatternError) -> Int {
-        work += 1
-        guard work <= TopicPattern.maxInstructions else {
-            throw TopicPatternError("expression too large")
-        }
-        switch node {
-        case .empty: return next
-        case .characters(let set): return add(.take(set, then: next))
-        case .assertion(let assertion): return add(.require(assertion, then: next))
-        case .sequence(let nodes):
-            var place = next
-            for node in nodes.reversed() { place = try write(node, then: place) }
-            return place
-        case .choice(let branches):
-            var place: Int?
-            for branch in branches.reversed() {
-                let begin = try write(branch, then: next)
-                place = place.map { add(.either(begin, or: $0)) } ?? begin
-            }
-            return place ?? next
-        case .repeated(let node, let min, let max):
-            return try writeRepeated(node, min, max, then: next)
-        }
-    }
-
-    private mutating func writeRepeated(
-        _ node: PatternNode, _ min: Int, _ max: Int?, then next: Int
-    ) throws(TopicPatternError) -> Int {
-        var place = next
-        if let max {
-            for _ in min..<max { place = add(.either(try write(node, then: place), or: next)) }
-        } else {
-            let loop = add(.either(next, or: next))
-            instructions[loop] = .either(try write(node, then: loop), or: next)
-            place = loop
-        }
-        for _ in 0..<min { place = try write(node, then: place) }
-        return place
-    }
-
-    private mutating func add(_ instruction: Instruction) -> Int {
-        instructions.append(instruction)
-        return instructions.count - 1
-    }
-}
+import KafkaText
 
 /// Matches names against one pattern, building a deterministic automaton as it goes.
 public struct TopicMatcher {
@@ -112,7 +46,7 @@ public struct TopicMatcher {
                 places.insert(then)
             }
         }
-        let isWord = CharacterSet.word.contains(byte)
+        let isWord = PatternClass.word.contains(byte)
         let before: Before = isWord ? .wordCharacter : .otherCharacter
         let full = states.count >= Self.maxStates
         let next = self.number(of: State(places: places.sorted(), before: before))
@@ -141,21 +75,21 @@ public struct TopicMatcher {
         while let place = open.popLast() {
             guard reached.insert(place).inserted else { continue }
             switch program.instructions[place] {
-            case .take, .match: break
             case .either(let one, let other): open += [one, other]
             case .require(let assertion, let then):
                 if holds(assertion, state.before, next) { open.append(then) }
+            default: break
             }
         }
         return reached
     }
 
     private func holds(_ assertion: PatternAssertion, _ before: Before, _ next: UInt8?) -> Bool {
-        let isWordNext = next.map { CharacterSet.word.contains($0) } ?? false
+        let isWordNext = next.map { PatternClass.word.contains($0) } ?? false
         let isBoundary = (before == .wordCharacter) != isWordNext
         switch assertion {
-        case .start: return before == .nothing
-        case .end: return next == nil
+        case .start, .lineStart: return before == .nothing
+        case .end, .lineEnd: return next == nil
         case .wordBoundary: return isBoundary
         case .noWordBoundary: return !isBoundary
         }

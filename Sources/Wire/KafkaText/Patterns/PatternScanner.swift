@@ -17,7 +17,9 @@ struct PatternScanner {
     /// Passes over `text` if it comes next.
     @discardableResult
     mutating func skip(_ text: String) -> Bool {
-        guard scalars[position...].starts(with: text.unicodeScalars) else { return false }
+        guard peek == text.unicodeScalars.first,
+            scalars[position...].starts(with: text.unicodeScalars)
+        else { return false }
         position += text.unicodeScalars.count
         return true
     }
@@ -30,11 +32,11 @@ struct PatternScanner {
     // MARK: Characters
 
     /// A character, written plainly or with a backslash.
-    mutating func takeCharacter() throws(TopicPatternError) -> Unicode.Scalar {
-        guard let first = next() else { throw TopicPatternError("missing argument") }
+    mutating func takeCharacter() throws(PatternSyntaxError) -> Unicode.Scalar {
+        guard let first = next() else { throw PatternSyntaxError("missing argument") }
         guard first == "\\" else { return first }
         guard let escaped = next() else {
-            throw TopicPatternError("trailing backslash at end of expression")
+            throw PatternSyntaxError("trailing backslash at end of expression")
         }
         switch escaped {
         case "a": return "\u{7}"
@@ -47,8 +49,8 @@ struct PatternScanner {
         case "0"..."7": return try takeOctal(from: escaped)
         default:
             // Punctuation stands for itself; letters and digits are kept for meanings to come.
-            guard escaped.isASCII, !CharacterSet.word.contains(UInt8(ascii: escaped)) else {
-                throw TopicPatternError("invalid escape sequence")
+            guard escaped.isASCII, !PatternClass.word.contains(UInt8(ascii: escaped)) else {
+                throw PatternSyntaxError("invalid escape sequence")
             }
             return escaped
         }
@@ -57,7 +59,7 @@ struct PatternScanner {
     /// `\0` to `\377`; `\1` to `\7` alone would be references to groups.
     private mutating func takeOctal(
         from first: Unicode.Scalar
-    ) throws(TopicPatternError) -> Unicode.Scalar {
+    ) throws(PatternSyntaxError) -> Unicode.Scalar {
         var digits = [first]
         while digits.count < 3, let digit = peek, ("0"..."7").contains(digit) {
             digits.append(digit)
@@ -65,21 +67,21 @@ struct PatternScanner {
         }
         guard first == "0" || digits.count > 1,
             let scalar = scalar(digits, radix: 8)
-        else { throw TopicPatternError("invalid escape sequence") }
+        else { throw PatternSyntaxError("invalid escape sequence") }
         return scalar
     }
 
     /// `7F` or `{10FFFF}`.
-    private mutating func takeHexadecimal() throws(TopicPatternError) -> Unicode.Scalar {
+    private mutating func takeHexadecimal() throws(PatternSyntaxError) -> Unicode.Scalar {
         var digits: [Unicode.Scalar] = []
         if skip("{") {
             while let digit = next(), digit != "}" { digits.append(digit) }
         } else {
             while digits.count < 2, let digit = next() { digits.append(digit) }
-            guard digits.count == 2 else { throw TopicPatternError("invalid escape sequence") }
+            guard digits.count == 2 else { throw PatternSyntaxError("invalid escape sequence") }
         }
         guard let scalar = scalar(digits, radix: 16) else {
-            throw TopicPatternError("invalid escape sequence")
+            throw PatternSyntaxError("invalid escape sequence")
         }
         return scalar
     }
@@ -88,6 +90,64 @@ struct PatternScanner {
         guard let first = digits.first, first.properties.isASCIIHexDigit else { return nil }
         return UInt32(String(String.UnicodeScalarView(digits)), radix: radix)
             .flatMap(Unicode.Scalar.init)
+    }
+
+    /// Reads an escape that ECMA-262 has and RE2 lacks, or returns nil if none is next. A lone
+    /// surrogate is a valid code unit there, so the result is a number.
+    mutating func takeECMAEscape() throws(PatternSyntaxError) -> UInt32? {
+        guard peek == "\\", position + 1 < scalars.count else { return nil }
+        let escaped = scalars[position + 1]
+        guard "ubec".unicodeScalars.contains(escaped) || !escaped.isASCII else { return nil }
+        position += 2
+        switch escaped {
+        case "b": return 0x08
+        case "e": return 0x1b
+        case "c":
+            guard let letter = next(), letter.isASCII else {
+                throw PatternSyntaxError("invalid escape sequence")
+            }
+            return letter.value & 0x1f
+        case "u":
+            if peek == "{" { return try takeHexadecimal().value }
+            let first = try takeCodeUnit()
+            let start = position
+            if (0xd800..<0xdc00).contains(first), skip("\\u"), peek != "{" {
+                let second = try takeCodeUnit()
+                if (0xdc00..<0xe000).contains(second) {
+                    return 0x10000 + (first - 0xd800) << 10 + (second - 0xdc00)
+                }
+            }
+            position = start
+            return first
+        default: return escaped.value
+        }
+    }
+
+    private mutating func takeCodeUnit() throws(PatternSyntaxError) -> UInt32 {
+        var value: UInt32 = 0
+        for _ in 0..<4 {
+            guard let scalar = next(), scalar.isASCII, let digit = Character(scalar).hexDigitValue
+            else { throw PatternSyntaxError("invalid escape sequence") }
+            value = value << 4 | UInt32(digit)
+        }
+        return value
+    }
+
+    /// Reads a numbered backreference such as `\1`, or returns nil if none is next.
+    mutating func takeBackreference() -> Int? {
+        guard peek == "\\", position + 1 < scalars.count,
+            ("1"..."9").contains(scalars[position + 1])
+        else { return nil }
+        position += 1
+        return takeNumber()
+    }
+
+    /// Skips whitespace and comments, which the flag `x` allows.
+    mutating func skipComments() {
+        while let scalar = peek, scalar == "#" || scalar.properties.isWhitespace {
+            position += 1
+            while scalar == "#", let commented = next(), commented != "\n" {}
+        }
     }
 
     /// Everything up to `\E` or the end, taken as it stands.
@@ -124,31 +184,31 @@ struct PatternScanner {
     }
 
     /// `P<name>` or `<name>`, which opens a group like any other.
-    mutating func takeGroupName() throws(TopicPatternError) -> String? {
+    mutating func takeGroupName() throws(PatternSyntaxError) -> String? {
         guard skip("P<") || skip("<") else { return nil }
         var name = String.UnicodeScalarView()
         while let scalar = next(), scalar != ">" {
-            guard scalar.isASCII, CharacterSet.word.contains(UInt8(ascii: scalar)) else {
-                throw TopicPatternError("invalid named capture")
+            guard scalar.isASCII, PatternClass.word.contains(UInt8(ascii: scalar)) else {
+                throw PatternSyntaxError("invalid named capture")
             }
             name.append(scalar)
         }
         guard !name.isEmpty, scalars[position - 1] == ">" else {
-            throw TopicPatternError("invalid named capture")
+            throw PatternSyntaxError("invalid named capture")
         }
         return String(name)
     }
 
     /// The name in `\p{name}` or `\pN`.
-    mutating func takeClassName() throws(TopicPatternError) -> String {
-        guard let first = next() else { throw TopicPatternError("invalid character class range") }
+    mutating func takeClassName() throws(PatternSyntaxError) -> String {
+        guard let first = next() else { throw PatternSyntaxError("invalid character class range") }
         guard first == "{" else { return String(first) }
         var name = String.UnicodeScalarView()
         while let scalar = next() {
             if scalar == "}" { return String(name) }
             name.append(scalar)
         }
-        throw TopicPatternError("invalid character class range")
+        throw PatternSyntaxError("invalid character class range")
     }
 
     /// The name in `[:name:]`, inside of brackets.

@@ -1,0 +1,127 @@
+/// Searches for a pattern that has lookaround, backreferences or atomic groups.
+///
+/// Alternatives are kept on the heap. Recursion follows only the nesting of the pattern's groups.
+struct BacktrackingSearch {
+    /// Maximum number of pending alternatives, of 16 bytes each. More exhaust the work limit.
+    private static let maxAlternatives = 1 << 22
+
+    private enum Entry {
+        case resume(instruction: Int32, position: Int)
+        case restore(register: Int32, value: Int)
+    }
+
+    private let program: PatternProgram
+    private let input: PatternInput
+    private var registers: [Int]
+    private var stack: [Entry] = []
+
+    init(_ program: PatternProgram, _ input: PatternInput) {
+        self.program = program
+        self.input = input
+        registers = Array(repeating: -1, count: program.registerCount)
+    }
+
+    /// Returns whether the pattern matches. The result is meaningless once the work is exhausted.
+    mutating func run() -> Bool {
+        for position in 0...input.scalars.count where input.work >= 0 {
+            if match(program.start, at: position, isBackward: false) != nil { return true }
+        }
+        return false
+    }
+
+    /// Runs the program from an instruction. Returns the position at which the match ends.
+    private mutating func match(_ start: Int, at position: Int, isBackward: Bool) -> Int? {
+        let base = stack.count
+        var index = start
+        var position = position
+        while input.work >= 0 {
+            if index == 0 {
+                discardAlternatives(from: base)
+                return position
+            }
+            input.work -= 1
+            if stack.count > Self.maxAlternatives { input.work = -1 }
+            if let next = execute(index, at: &position, isBackward: isBackward) {
+                index = next
+            } else if let alternative = backtrack(to: base) {
+                (index, position) = alternative
+            } else {
+                return nil
+            }
+        }
+        return nil
+    }
+
+    /// Executes one instruction. Returns the next one, or nil if this path fails.
+    private mutating func execute(_ index: Int, at position: inout Int, isBackward: Bool) -> Int? {
+        switch program.instructions[index] {
+        case .match: return index
+        case .take(let set, let then):
+            guard input.matches(set, at: isBackward ? position - 1 : position) else { return nil }
+            position += isBackward ? -1 : 1
+            return then
+        case .require(let assertion, let then):
+            return input.satisfies(assertion, at: position) ? then : nil
+        case .either(let first, let second):
+            stack.append(.resume(instruction: Int32(second), position: position))
+            return first
+        case .save(let register, let then):
+            stack.append(.restore(register: Int32(register), value: registers[register]))
+            registers[register] = position
+            return then
+        case .repeatIfAdvanced(let register, let loop, let exit):
+            return registers[register] == position ? exit : loop
+        case .backreference(let group, let ignoresCase, let then):
+            return consume(group, at: &position, ignoresCase, isBackward) ? then : nil
+        case .lookaround(let start, let isBehind, let isNegated, let then):
+            let isFound = match(start, at: position, isBackward: isBehind) != nil
+            return isFound == isNegated ? nil : then
+        case .atomic(let start, let then):
+            guard let end = match(start, at: position, isBackward: isBackward) else { return nil }
+            position = end
+            return then
+        }
+    }
+
+    /// Consumes the characters that a group captured; none if the group has not matched.
+    private func consume(
+        _ group: Int, at position: inout Int, _ ignoresCase: Bool, _ isBackward: Bool
+    ) -> Bool {
+        let (first, second) = (registers[2 * group], registers[2 * group + 1])
+        guard first >= 0, second >= 0 else { return true }
+        let count = abs(second - first)
+        let start = isBackward ? position - count : position
+        guard start >= 0, start + count <= input.scalars.count else { return false }
+        for offset in 0..<count {
+            input.work -= 1
+            let captured = input.scalars[min(first, second) + offset]
+            let found = input.scalars[start + offset]
+            guard captured == found || ignoresCase && input.cases(of: found).contains(captured)
+            else { return false }
+        }
+        position = isBackward ? start : start + count
+        return true
+    }
+
+    private mutating func backtrack(to base: Int) -> (Int, Int)? {
+        while stack.count > base {
+            switch stack.removeLast() {
+            case .resume(let instruction, let position): return (Int(instruction), position)
+            case .restore(let register, let value): registers[Int(register)] = value
+            }
+        }
+        return nil
+    }
+
+    /// Drops the alternatives of a finished match. Its captures can still be undone.
+    private mutating func discardAlternatives(from base: Int) {
+        input.work -= (stack.count - base) / 4
+        var end = base
+        for index in base..<stack.count {
+            guard case .restore = stack[index] else { continue }
+            stack[end] = stack[index]
+            end += 1
+        }
+        stack.removeLast(stack.count - end)
+    }
+}

@@ -1,0 +1,122 @@
+/// A pattern as instructions that lead from one to the next (Thompson 1968).
+package struct PatternProgram: Sendable {
+    /// One instruction. Only programs for backtracking have those after `match`.
+    package enum Instruction: Sendable {
+        /// Consumes a character of the set.
+        case take(PatternClass, then: Int)
+        case require(PatternAssertion, then: Int)
+        /// Tries both instructions, the first one first.
+        case either(Int, or: Int)
+        case match
+        /// Stores the position in a register. Group `n` has the registers `2n` and `2n + 1`.
+        case save(register: Int, then: Int)
+        /// Leaves a loop if its body has consumed nothing since the register was saved.
+        case repeatIfAdvanced(register: Int, loop: Int, exit: Int)
+        case backreference(Int, ignoresCase: Bool, then: Int)
+        case lookaround(start: Int, isBehind: Bool, isNegated: Bool, then: Int)
+        case atomic(start: Int, then: Int)
+    }
+
+    /// The instructions; the first is `match`.
+    package private(set) var instructions: [Instruction] = [.match]
+    /// The index of the instruction at which matching starts.
+    package private(set) var start = 0
+    /// The number of registers; 0 unless the program is for backtracking.
+    private(set) var registerCount: Int
+    /// The number of nodes compiled. Bounds the time that nested repetitions of nothing would take.
+    private(set) var size = 0
+    private let maxSize: Int
+    private let maxInputLength: Int
+    /// Within a lookbehind, the input is read backward.
+    private var isBackward = false
+
+    /// Compiles a pattern.
+    ///
+    /// - Parameters:
+    ///   - maxSize: the maximum number of nodes once repetitions are expanded.
+    ///   - maxInputLength: a bound on the input. Larger repetition counts need no expansion.
+    ///   - groupCount: the number of capturing groups, to compile for backtracking.
+    package init(
+        _ node: PatternNode, maxSize: Int, maxInputLength: Int = .max, groupCount: Int? = nil
+    ) throws(PatternSyntaxError) {
+        self.maxSize = maxSize
+        self.maxInputLength = maxInputLength
+        registerCount = groupCount.map { 2 * ($0 + 1) } ?? 0
+        start = try write(node, then: 0)
+    }
+
+    /// Writes instructions that match `node` and continue at `next`. Returns the first of them.
+    private mutating func write(
+        _ node: PatternNode, then next: Int
+    ) throws(PatternSyntaxError) -> Int {
+        size += 1
+        guard size <= maxSize else { throw .tooLarge }
+        switch node {
+        case .characters(let set): return add(.take(set, then: next))
+        case .assertion(let assertion): return add(.require(assertion, then: next))
+        case .sequence(let nodes):
+            var first = next
+            for node in isBackward ? nodes : nodes.reversed() {
+                first = try write(node, then: first)
+            }
+            return first
+        case .choice(let branches):
+            var first: Int?
+            for branch in branches.reversed() {
+                let begin = try write(branch, then: next)
+                first = first.map { add(.either(begin, or: $0)) } ?? begin
+            }
+            return first ?? next
+        case .repeated(let node, let min, let max, let isLazy):
+            var first = try writeOptional(node, max.map { $0 - min }, isLazy, then: next)
+            for _ in 0..<min { first = try write(node, then: first) }
+            return first
+        case .group(let node, let number):
+            guard registerCount > 0 else { return try write(node, then: next) }
+            let body = try write(node, then: add(.save(register: 2 * number + 1, then: next)))
+            return add(.save(register: 2 * number, then: body))
+        case .backreference(let number, let ignoresCase):
+            return add(.backreference(number, ignoresCase: ignoresCase, then: next))
+        case .lookaround(let node, let isBehind, let isNegated):
+            let outer = isBackward
+            isBackward = isBehind
+            let body = try write(node, then: 0)
+            isBackward = outer
+            return add(
+                .lookaround(start: body, isBehind: isBehind, isNegated: isNegated, then: next))
+        case .atomic(let node): return add(.atomic(start: try write(node, then: 0), then: next))
+        }
+    }
+
+    /// Writes up to `count` repetitions of `node`, or any number of them for nil.
+    private mutating func writeOptional(
+        _ node: PatternNode, _ count: Int?, _ isLazy: Bool, then next: Int
+    ) throws(PatternSyntaxError) -> Int {
+        func branch(_ body: Int) -> Instruction {
+            isLazy ? .either(next, or: body) : .either(body, or: next)
+        }
+        if let count, count < maxInputLength {
+            var first = next
+            for _ in 0..<count { first = add(branch(try write(node, then: first))) }
+            return first
+        }
+        let loop = add(.match)
+        var body: Int
+        if registerCount > 0 {
+            let register = registerCount
+            registerCount += 1
+            body = add(.repeatIfAdvanced(register: register, loop: loop, exit: next))
+            body = try write(node, then: body)
+            body = add(.save(register: register, then: body))
+        } else {
+            body = try write(node, then: loop)
+        }
+        instructions[loop] = branch(body)
+        return loop
+    }
+
+    private mutating func add(_ instruction: Instruction) -> Int {
+        instructions.append(instruction)
+        return instructions.count - 1
+    }
+}
