@@ -134,7 +134,7 @@ import Testing
         let other = SchemaImport(name: "air.Bird", text: Self.record(""))
         let schema = try AvroSchema(#"{"type":"array","items":"air.Bird"}"#, imports: [other])
         #expect(schema.canonicalText == #"{"type":"array","items":"air.Bird"}"#)
-        #expect(schema.resolvedText.contains(#""name":"Bird""#))
+        #expect(try schema.resolvedText().contains(#""name":"Bird""#))
     }
 
     @Test func oldSchemasNeedNoGoodDefaults() throws {

@@ -7,28 +7,47 @@ import Synchronization
 final class KnownCodecs: Sendable {
     private struct State {
         var codecs: [Int32: SchemaCodec] = [:]
-        var ids: [[String]: Int32] = [:]
+        var codecBytes = 0
+        var ids: [[UTF8Key]: Int32] = [:]
+        var idBytes = 0
     }
     private let state = Mutex(State())
     /// Most schemas that are kept; all are looked up anew then.
     private static let limit = 1000
+    /// Maximum estimated memory of the cached codecs, and of the cached lookup keys, in bytes.
+    private static let maxBytes = 128 << 20
 
     func codec(_ id: Int32) -> SchemaCodec? { state.withLock { $0.codecs[id] } }
-    func id(_ name: [String]) -> Int32? { state.withLock { $0.ids[name] } }
+    func id(_ name: [UTF8Key]) -> Int32? { state.withLock { $0.ids[name] } }
 
-    func keep(_ codec: SchemaCodec) {
+    func keep(_ codec: SchemaCodec, bytes: Int) {
         state.withLock { state in
-            if state.codecs.count >= Self.limit { state.codecs = [:] }
+            if state.codecs.count >= Self.limit || state.codecBytes + bytes > Self.maxBytes {
+                (state.codecs, state.codecBytes) = ([:], 0)
+            }
+            state.codecBytes += bytes
             state.codecs[codec.id] = codec
         }
     }
 
-    func keep(_ id: Int32, as name: [String]) {
+    func keep(_ id: Int32, as name: [UTF8Key]) {
+        let bytes = name.reduce(0) { $0 + $1.string.utf8.count }
         state.withLock { state in
-            if state.ids.count >= Self.limit { state.ids = [:] }
+            if state.ids.count >= Self.limit || state.idBytes + bytes > Self.maxBytes {
+                (state.ids, state.idBytes) = ([:], 0)
+            }
+            state.idBytes += bytes
             state.ids[name] = id
         }
     }
+}
+
+/// The budget that all records of one request or stream share when they are decoded.
+package final class DecodingSession: Sendable {
+    fileprivate let budget = Mutex(SchemaBudget())
+
+    /// Creates a session with a full budget.
+    package init() {}
 }
 
 extension RegistryResponder {
@@ -40,18 +59,22 @@ extension RegistryResponder {
     }
 
     /// The JSON of data that have a schema, without a wait; nil for other data, and for those that
-    /// their schema does not fit.
-    package func json(of data: [UInt8]) -> (schemaID: Int32, json: [UInt8])? {
+    /// their schema does not fit or that exceed the session's budget.
+    package func json(of data: [UInt8], in session: DecodingSession = DecodingSession()) -> (
+        schemaID: Int32, json: [UInt8]
+    )? {
         guard let id = SchemaCodec.id(of: data) else { return nil }
         do {
-            return (id, try (codecs.codec(id) ?? readCodec(id)).decode(data))
+            let codec = try codecs.codec(id) ?? readCodec(id)
+            return (id, try session.budget.withLock { try codec.decode(data, budget: $0) })
         } catch { return nil }
     }
 
     /// A schema among those that the registry has read, kept from now on.
     private func readCodec(_ id: Int32) throws(RegistryError) -> SchemaCodec {
-        let codec = SchemaCodec(id: id, try contents.schema(id))
-        codecs.keep(codec)
+        let budget = SchemaBudget()
+        let codec = SchemaCodec(id: id, try contents.schema(id, budget: budget))
+        codecs.keep(codec, bytes: budget.allocatedBytes)
         return codec
     }
 
@@ -59,7 +82,7 @@ extension RegistryResponder {
     package func codec(
         _ text: String, _ language: SchemaLanguage, of subject: String
     ) async throws(RegistryError) -> SchemaCodec {
-        let name = [subject, language.rawValue, text]
+        let name = [subject, language.rawValue, text].map { UTF8Key($0) }
         if let id = codecs.id(name) { return try await codec(id) }
         let body = JSONValue.members([
             "schema": .string(text), "schemaType": .string(language.rawValue),

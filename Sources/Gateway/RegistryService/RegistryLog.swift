@@ -10,7 +10,7 @@ final class RegistryLog: Sendable {
     private struct Contents {
         var state = RegistryState() { didSet { answers.removeAll() } }
         /// What look-ups came to since the last change, by path and query.
-        var answers: [String: [UInt8]] = [:]
+        var answers: UTF8Dictionary<[UInt8]> = [:]
         /// The offset after the last record that the state has.
         var position: Int64 = 0
         var isReady = false
@@ -69,8 +69,8 @@ final class RegistryLog: Sendable {
     }
 
     /// The schema with an id, whose subjects may all be deleted.
-    func schema(_ id: Int32) throws(RegistryError) -> ParsedSchema {
-        try contents.withLock({ $0.state }).schema(id: Int(id))
+    func schema(_ id: Int32, budget: SchemaBudget) throws(RegistryError) -> ParsedSchema {
+        try contents.withLock({ $0.state }).schema(id: Int(id), budget: budget)
     }
 
     /// Whether the topic has been read to its end, if need be after a wait.

@@ -28,16 +28,17 @@ package enum CompatibilityLevel: String, Sendable, CaseIterable {
 
     /// The rules that a new schema breaks with one before it; empty when it may follow.
     ///
-    /// - Throws: `DataError` for schemas that are too entangled to be compared.
+    /// - Throws: `DataError` if the comparison exceeds the budget.
     package func differences(
-        of new: ParsedSchema, after old: ParsedSchema, isLenient: Bool = false
+        of new: ParsedSchema, after old: ParsedSchema, isLenient: Bool = false,
+        budget: SchemaBudget = SchemaBudget()
     ) throws(DataError) -> [SchemaDifference] {
         var found: [SchemaDifference] = []
         for role in roles {
             found +=
                 role == .backward
-                ? try new.differences(reading: old, role, isLenient: isLenient)
-                : try old.differences(reading: new, role, isLenient: isLenient)
+                ? try new.differences(reading: old, role, isLenient: isLenient, budget: budget)
+                : try old.differences(reading: new, role, isLenient: isLenient, budget: budget)
         }
         return found
     }

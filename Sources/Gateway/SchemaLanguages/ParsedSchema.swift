@@ -6,21 +6,25 @@ package enum ParsedSchema: Sendable {
     case json(JSONSchema)
     case protobuf(ProtobufSchema)
 
-    /// Reads a schema.
+    /// Reads a schema. The budget also pays for its canonical and normalized forms and its codec.
     ///
     /// - Parameter imports: the schemas that it uses, each after those that it uses itself.
     /// - Throws: `DataError` with the place and what is wrong there.
     package init(
         _ language: SchemaLanguage, _ text: String, imports: [SchemaImport] = [],
-        checks: SchemaChecks = .all
+        checks: SchemaChecks = .all, budget: SchemaBudget = SchemaBudget()
     ) throws(DataError) {
         guard text.utf8.count <= SchemaLimits.length else {
             throw DataError("a schema has at most \(SchemaLimits.length) bytes")
         }
         switch language {
-        case .avro: self = .avro(try AvroSchema(text, imports: imports, checks: checks))
-        case .json: self = .json(try JSONSchema(text, imports: imports))
-        case .protobuf: self = .protobuf(try ProtobufSchema(text, imports: imports, checks: checks))
+        case .avro:
+            self = .avro(try AvroSchema(text, imports: imports, checks: checks, budget: budget))
+        case .json:
+            self = .json(try JSONSchema(text, imports: imports, checks: checks, budget: budget))
+        case .protobuf:
+            self = .protobuf(
+                try ProtobufSchema(text, imports: imports, checks: checks, budget: budget))
         }
     }
 
@@ -53,10 +57,10 @@ package enum ParsedSchema: Sendable {
     /// The text in another form: `resolved` for Avro, with all that it uses in it, `serialized` for
     /// Protobuf, a descriptor in base64. Forms that a language does not have give the usual text.
     ///
-    /// - Throws: `DataError` for an option whose value does not fit.
+    /// - Throws: `DataError` for an option whose value does not fit, or beyond a limit.
     package func text(format: String) throws(DataError) -> String {
         switch (self, format) {
-        case (.avro(let schema), "resolved"): schema.resolvedText
+        case (.avro(let schema), "resolved"): try schema.resolvedText()
         case (.protobuf(let schema), "serialized"): try schema.serialized()
         default: canonicalText
         }
@@ -65,17 +69,19 @@ package enum ParsedSchema: Sendable {
     /// What keeps this schema from reading data that was written with another one; empty when
     /// nothing does.
     ///
-    /// - Throws: `DataError` for schemas that are too entangled to be compared.
+    /// - Throws: `DataError` if the comparison exceeds the budget.
     package func differences(
-        reading writer: ParsedSchema, _ roles: SchemaRoles, isLenient: Bool = false
+        reading writer: ParsedSchema, _ roles: SchemaRoles, isLenient: Bool = false,
+        budget: SchemaBudget = SchemaBudget()
     ) throws(DataError) -> [SchemaDifference] {
         switch (self, writer) {
         case (.avro(let reader), .avro(let writer)):
-            return try reader.differences(reading: writer, roles)
+            return try reader.differences(reading: writer, roles, budget: budget)
         case (.json(let reader), .json(let writer)):
-            return try reader.differences(reading: writer, roles, isLenient: isLenient)
+            return try reader.differences(
+                reading: writer, roles, isLenient: isLenient, budget: budget)
         case (.protobuf(let reader), .protobuf(let writer)):
-            return try reader.differences(reading: writer, roles)
+            return try reader.differences(reading: writer, roles, budget: budget)
         default:
             return [
                 SchemaDifference(

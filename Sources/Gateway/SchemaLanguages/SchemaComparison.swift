@@ -27,23 +27,12 @@ package struct SchemaDifference: Sendable, Hashable, CustomStringConvertible {
     }
 }
 
-/// What a comparison may still cost.
-struct ComparisonBudget {
-    private var comparisons = SchemaLimits.comparisons
-    private var depth = 0
-
-    /// Begins with one more pair of parts; `leave` ends it.
-    ///
-    /// - Throws: `DataError` when there were too many, or too many within each other.
-    mutating func enter() throws(DataError) {
-        comparisons -= 1
-        depth += 1
-        guard comparisons >= 0, depth <= SchemaLimits.comparisonDepth else {
-            throw DataError(
-                "the schemas are too entangled to be compared: split them, or set the subject's "
-                    + "compatibility to NONE")
-        }
+extension SchemaBudget {
+    /// Creates a difference, and uses the memory for it.
+    func difference(
+        _ rule: String, _ place: String, _ reason: String
+    ) throws(DataError) -> SchemaDifference {
+        try allocate(Self.valueSize + place.utf8.count + reason.utf8.count)
+        return SchemaDifference(rule: rule, place: place, reason: reason)
     }
-
-    mutating func leave() { depth -= 1 }
 }

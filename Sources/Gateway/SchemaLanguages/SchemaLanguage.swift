@@ -6,7 +6,7 @@ package enum SchemaLanguage: String, Sendable, CaseIterable {
 }
 
 /// Another schema that a schema uses.
-package struct SchemaImport: Sendable, Hashable {
+package struct SchemaImport: Sendable {
     /// What the schema calls it: a full name in Avro, the path of an `import` in Protobuf, a URL in
     /// JSON Schema.
     package let name: String
@@ -19,24 +19,15 @@ package struct SchemaImport: Sendable, Hashable {
     }
 }
 
+extension [SchemaImport] {
+    /// The total size of the schemas' text, in bytes.
+    var size: Int { reduce(0) { $0 + $1.text.utf8.count } }
+}
+
 /// How much is asked of a schema's text.
 package enum SchemaChecks: Sendable {
     /// All that its language asks, also names and default values: for new schemas.
     case all
     /// What is needed to understand it: for those that have been accepted before.
     case structure
-}
-
-/// Limits on schemas that anybody may send.
-package enum SchemaLimits {
-    /// Characters of a schema, all that it uses not counted.
-    package static let length = 2 << 20
-    /// Levels of types in types.
-    package static let depth = 100
-    /// Differences that a comparison of two schemas lists.
-    package static let differences = 100
-    /// Pairs of parts that a comparison looks at.
-    package static let comparisons = 200_000
-    /// Parts within parts that a comparison follows, through types that name others.
-    package static let comparisonDepth = 400
 }

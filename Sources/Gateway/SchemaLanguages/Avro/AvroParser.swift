@@ -3,7 +3,8 @@ import KafkaText
 /// Reads schemas, one after the other; each knows the named types of those before it.
 struct AvroParser {
     let checks: SchemaChecks
-    private(set) var definitions: [String: AvroDefinition] = [:]
+    private let budget: SchemaBudget
+    private(set) var definitions: UTF8Dictionary<AvroDefinition> = [:]
 
     private static let ofSchemas: Set<String> = [
         "type", "name", "namespace", "doc", "aliases", "fields", "symbols", "size", "items",
@@ -13,12 +14,16 @@ struct AvroParser {
         "name", "type", "doc", "default", "order", "aliases",
     ]
 
-    init(checks: SchemaChecks) { self.checks = checks }
+    init(checks: SchemaChecks, budget: SchemaBudget) {
+        self.checks = checks
+        self.budget = budget
+    }
 
     /// Reads a text: JSON, or the bare name of a type.
     mutating func parse(_ text: String) throws(DataError) -> AvroType {
         let json: JSONValue
-        do throws(DataError) { json = try JSONValue(parsing: text) } catch {
+        do throws(DataError) { json = try budget.parseJSON(text) } catch {
+            guard !budget.isExceeded else { throw error }
             let name = text.javaTrimmed
             guard AvroPrimitive(rawValue: name) != nil || definitions[name] != nil else {
                 throw DataError("an Avro schema is JSON: \(error)")
@@ -34,6 +39,7 @@ struct AvroParser {
         guard depth < SchemaLimits.depth else {
             throw error(place, "types are nested deeper than \(SchemaLimits.depth) levels")
         }
+        try budget.spend(on: place)
         switch json {
         case .string(let name): return try named(name, JSONObject(), in: namespace, at: place)
         case .array(let branches):
@@ -79,6 +85,7 @@ struct AvroParser {
         if let primitive = AvroPrimitive(rawValue: name) {
             return .primitive(primitive, rest(of: object, without: Self.ofSchemas))
         }
+        try allocate(name, in: namespace)
         for candidate in [AvroName(name, in: namespace).full, AvroName(name, in: "").full]
         where definitions[candidate] != nil { return .named(candidate) }
         throw error(
@@ -91,7 +98,7 @@ struct AvroParser {
         _ branches: [JSONValue], in namespace: String, at place: String, depth: Int
     ) throws(DataError) -> AvroType {
         var types: [AvroType] = []
-        var names: Set<String> = []
+        var names = UTF8Set()
         for (index, branch) in branches.enumerated() {
             let place = "\(place)/\(index)"
             let type = try self.type(branch, in: namespace, at: place, depth: depth + 1)
@@ -113,23 +120,29 @@ struct AvroParser {
             throw error(place, "\(kind == "enum" ? "an" : "a") \(kind) needs the member \"name\"")
         }
         let name = AvroName(given, in: object["namespace"]?.string ?? namespace)
+        try allocate(name.name, in: name.namespace)
         try check(name.name, at: place)
-        for part in name.namespace.split(separator: ".") { try check(String(part), at: place) }
+        // An inherited namespace has been checked with the enclosing type.
+        if !name.namespace.hasSameBytes(as: namespace) {
+            for part in name.namespace.split(separator: ".") { try check(String(part), at: place) }
+        }
+        let aliases = try texts(object["aliases"], "aliases", at: place)
+        for alias in aliases { try allocate(alias, in: name.namespace) }
         guard definitions[name.full] == nil, AvroPrimitive(rawValue: name.full) == nil else {
             throw error(place, "\(name.full) is defined twice")
         }
         var definition = AvroDefinition(
             name: name, kind: .record([], isError: kind == "error"), doc: object["doc"]?.string,
-            aliases: try texts(object["aliases"], "aliases", at: place).map {
-                AvroName($0, in: name.namespace)
-            },
+            aliases: aliases.map { AvroName($0, in: name.namespace) },
             properties: rest(of: object, without: Self.ofSchemas))
         // Its own fields may be of this type.
         definitions[name.full] = definition
         switch kind {
         case "enum":
             definition.properties["default"] = nil
-            definition.kind = try symbols(object, at: place)
+            let (symbols, defaultSymbol) = try symbols(object, at: place)
+            definition.kind = .enumeration(symbols, defaultSymbol: defaultSymbol)
+            definition.indexes = UTF8Dictionary(zip(symbols, symbols.indices))
         case "fixed":
             guard let size = object["size"]?.integer, size >= 0 else {
                 throw error(place, "a fixed needs \"size\", the number of its bytes")
@@ -138,6 +151,7 @@ struct AvroParser {
         default:
             let fields = try fields(object, in: name.namespace, at: place, depth: depth)
             definition.kind = .record(fields, isError: kind == "error")
+            definition.indexes = UTF8Dictionary(zip(fields.map(\.name), fields.indices))
         }
         definitions[name.full] = definition
         if checks == .all { try checkDefaults(of: definition, at: place) }
@@ -146,20 +160,23 @@ struct AvroParser {
 
     private func symbols(
         _ object: JSONObject, at place: String
-    ) throws(DataError) -> AvroDefinition.Kind {
+    ) throws(DataError) -> (symbols: [String], defaultSymbol: String?) {
         guard object["symbols"] != nil else {
             throw error(place, "an enum needs the member \"symbols\"")
         }
         let symbols = try texts(object["symbols"], "symbols", at: place)
         for symbol in symbols { try check(symbol, at: place + "/symbols") }
-        guard Set(symbols).count == symbols.count else {
+        guard UTF8Set(symbols).count == symbols.count else {
             throw error(place + "/symbols", "a symbol stands there twice")
         }
         let defaultSymbol = object["default"]?.string
-        if let defaultSymbol, !symbols.contains(defaultSymbol) {
+        // Earlier releases stored schemas whose default is only Unicode-equivalent to a symbol.
+        if let defaultSymbol, !symbols.containsBytes(of: defaultSymbol),
+            checks == .all || !symbols.contains(defaultSymbol)
+        {
             throw error(place, "the default \"\(defaultSymbol)\" is none of the symbols")
         }
-        return .enumeration(symbols, defaultSymbol: defaultSymbol)
+        return (symbols, defaultSymbol)
     }
 
     private mutating func fields(
@@ -169,7 +186,7 @@ struct AvroParser {
             throw error(place, "a record needs \"fields\", an array")
         }
         var fields: [AvroField] = []
-        var names: Set<String> = []
+        var names = UTF8Set()
         for (index, json) in list.enumerated() {
             let place = "\(place)/fields/\(index)"
             guard let member = json.object, let name = member["name"]?.string else {
@@ -198,6 +215,11 @@ struct AvroParser {
     }
 
     // MARK: Parts
+
+    /// Pays for a full name, which repeats its namespace however short the name in the text is.
+    private func allocate(_ name: String, in namespace: String) throws(DataError) {
+        try budget.allocate(4 * (name.utf8.count + namespace.utf8.count))
+    }
 
     private func texts(
         _ json: JSONValue?, _ name: String, at place: String
@@ -239,9 +261,9 @@ struct AvroParser {
         of definition: AvroDefinition, at place: String
     ) throws(DataError) {
         guard case .record(let fields, _) = definition.kind else { return }
-        let schema = AvroSchema(root: .named(""), definitions: definitions, imported: [])
+        let matcher = AvroValueMatcher(definitions: definitions, budget: budget)
         for (index, field) in fields.enumerated() {
-            guard let value = field.defaultValue, !schema.accepts(value, as: field.type) else {
+            guard let value = field.defaultValue, try !matcher.accepts(value, as: field.type) else {
                 continue
             }
             throw error(

@@ -4,12 +4,15 @@ extension AvroSchema {
     /// What keeps this schema from reading data that was written with another one, by Avro's rules
     /// of schema resolution; empty when nothing does.
     ///
-    /// - Throws: `DataError` for schemas that are too entangled to be compared.
+    /// - Throws: `DataError` if the comparison exceeds the budget.
     package func differences(
-        reading writer: AvroSchema, _ roles: SchemaRoles = .backward
+        reading writer: AvroSchema, _ roles: SchemaRoles = .backward,
+        budget: SchemaBudget = SchemaBudget()
     ) throws(DataError) -> [SchemaDifference] {
-        var comparison = AvroComparison(reader: self, writer: writer, roles: roles)
-        return try comparison.compare(root, writer.root, at: "/")
+        budget.addInput(bytes: size + writer.size)
+        var comparison = AvroComparison(reader: self, writer: writer, roles: roles, budget: budget)
+        return Array(
+            try comparison.compare(root, writer.root, at: "/").prefix(SchemaLimits.differences))
     }
 }
 
@@ -19,17 +22,18 @@ extension AvroSchema {
 /// hold itself.
 private struct AvroComparison {
     private struct Pair: Hashable {
-        let reader: String
-        let writer: String
+        let reader: UTF8Key
+        let writer: UTF8Key
     }
 
     let reader: AvroSchema
     let writer: AvroSchema
     let roles: SchemaRoles
     private var known: [Pair: [SchemaDifference]] = [:]
-    private var budget = ComparisonBudget()
+    private let budget: SchemaBudget
 
-    init(reader: AvroSchema, writer: AvroSchema, roles: SchemaRoles) {
+    init(reader: AvroSchema, writer: AvroSchema, roles: SchemaRoles, budget: SchemaBudget) {
+        self.budget = budget
         self.reader = reader
         self.writer = writer
         self.roles = roles
@@ -44,6 +48,7 @@ private struct AvroComparison {
     ) throws(DataError) -> [SchemaDifference] {
         try budget.enter()
         defer { budget.leave() }
+        try budget.spend(place.utf8.count / 256)
         if case .union(let branches) = written {
             var found: [SchemaDifference] = []
             for (index, branch) in branches.enumerated() {
@@ -67,7 +72,7 @@ private struct AvroComparison {
         case (.named(let read), .named(let written)): return try compare(read, written, at: place)
         default:
             return [
-                difference(
+                try budget.difference(
                     "TYPE_MISMATCH", place,
                     "\(read.name) in the \(roles.reader) schema cannot read \(written.name) of the "
                         + "\(roles.writer) one")
@@ -79,28 +84,55 @@ private struct AvroComparison {
     private mutating func compare(
         _ branches: [AvroType], _ written: AvroType, at place: String
     ) throws(DataError) -> [SchemaDifference] {
-        for branch in branches where try compare(branch, written, at: place).isEmpty { return [] }
+        for branch in branches where try !hasOtherName(branch, than: written) {
+            if try compare(branch, written, at: place).isEmpty { return [] }
+        }
         return [
-            difference(
+            try budget.difference(
                 "MISSING_UNION_BRANCH", place,
                 "the union in the \(roles.reader) schema has no branch that reads \(written.name) "
                     + "of the \(roles.writer) one")
         ]
     }
 
+    /// Returns whether both types are named and their names rule out a match. Skipping such pairs
+    /// keeps a union of hundreds of records cheap.
+    private func hasOtherName(_ read: AvroType, than written: AvroType) throws(DataError) -> Bool {
+        guard case .named(let read) = read, case .named(let written) = written else { return false }
+        try budget.spend(1 + (read.utf8.count + written.utf8.count) / 128)
+        guard let read = reader.definitions[read], let written = writer.definitions[written] else {
+            return false
+        }
+        return try !matches(read, written.name)
+    }
+
+    private func matches(_ read: AvroDefinition, _ written: AvroName) throws(DataError) -> Bool {
+        if read.name.name.hasSameBytes(as: written.name) { return true }
+        for alias in read.aliases {
+            try budget.spend(on: alias.full)
+            if alias == written { return true }
+        }
+        return false
+    }
+
     private mutating func compare(
         _ read: String, _ written: String, at place: String
     ) throws(DataError) -> [SchemaDifference] {
+        try budget.spend((read.utf8.count + written.utf8.count) / 64)
+        let pair = Pair(reader: UTF8Key(read), writer: UTF8Key(written))
         guard let read = reader.definitions[read], let written = writer.definitions[written] else {
             return []
         }
-        let pair = Pair(reader: read.name.full, writer: written.name.full)
-        if let differences = known[pair] { return differences }
+        if let differences = known[pair] {
+            try budget.allocate(differences.count * SchemaBudget.valueSize)
+            return differences
+        }
+        try budget.allocate(SchemaBudget.valueSize)
         known[pair] = []
         var found: [SchemaDifference] = []
-        if read.name.name != written.name.name, !read.aliases.contains(written.name) {
+        if try !matches(read, written.name) {
             found.append(
-                difference(
+                try budget.difference(
                     "NAME_MISMATCH", Self.join(place, "name"),
                     "\(written.name.full) of the \(roles.writer) schema is called "
                         + "\(read.name.full) in the \(roles.reader) one; give that the alias "
@@ -117,12 +149,13 @@ private struct AvroComparison {
     ) throws(DataError) -> [SchemaDifference] {
         switch (read.kind, written.kind) {
         case (.record(let readFields, _), .record(let writtenFields, _)):
-            return try compare(readFields, writtenFields, of: read, at: place)
-        case (.enumeration(let readable, let fallback), .enumeration(let symbols, _)):
-            let missing = symbols.filter { !readable.contains($0) }
+            return try compare(readFields, writtenFields, written.indexes, of: read, at: place)
+        case (.enumeration(_, let fallback), .enumeration(let symbols, _)):
+            for symbol in symbols { try budget.spend(on: symbol) }
+            let missing = symbols.filter { read.indexes[$0] == nil }
             guard !missing.isEmpty, fallback == nil else { return [] }
             return [
-                difference(
+                try budget.difference(
                     "MISSING_ENUM_SYMBOLS", Self.join(place, "symbols"),
                     "enum \(read.name.full) of the \(roles.reader) schema lacks "
                         + "\(missing.joined(separator: ", ")) of the \(roles.writer) one, and no "
@@ -131,14 +164,14 @@ private struct AvroComparison {
         case (.fixed(let readSize), .fixed(let size)):
             guard readSize != size else { return [] }
             return [
-                difference(
+                try budget.difference(
                     "FIXED_SIZE_MISMATCH", Self.join(place, "size"),
                     "fixed \(read.name.full) has \(readSize) bytes in the \(roles.reader) schema, "
                         + "\(size) in the \(roles.writer) one")
             ]
         default:
             return [
-                difference(
+                try budget.difference(
                     "TYPE_MISMATCH", place,
                     "\(read.name.full) is \(read.kind.name) in the \(roles.reader) schema, "
                         + "\(written.kind.name) in the \(roles.writer) one")
@@ -147,17 +180,19 @@ private struct AvroComparison {
     }
 
     private mutating func compare(
-        _ read: [AvroField], _ written: [AvroField], of record: AvroDefinition, at place: String
+        _ read: [AvroField], _ written: [AvroField], _ indexes: UTF8Dictionary<Int>,
+        of record: AvroDefinition, at place: String
     ) throws(DataError) -> [SchemaDifference] {
-        let byName = Dictionary(written.map { ($0.name, $0) }) { first, _ in first }
         var found: [SchemaDifference] = []
         for (index, field) in read.enumerated() {
             let place = Self.join(place, "fields/\(index)")
-            if let source = ([field.name] + field.aliases).compactMap({ byName[$0] }).first {
-                found += try compare(field.type, source.type, at: place + "/type")
-            } else if field.defaultValue == nil, !hasDefaultSymbol(field.type) {
+            let names = [field.name] + field.aliases
+            for name in names { try budget.spend(on: name) }
+            if let source = names.compactMap({ indexes[$0] }).first {
+                found += try compare(field.type, written[source].type, at: place + "/type")
+            } else if field.defaultValue == nil, try !hasDefaultSymbol(field.type) {
                 found.append(
-                    difference(
+                    try budget.difference(
                         "READER_FIELD_MISSING_DEFAULT_VALUE", place,
                         "field \(field.name) of \(record.name.full) is in the \(roles.reader) "
                             + "schema and not in the \(roles.writer) one, and has no default"))
@@ -166,16 +201,13 @@ private struct AvroComparison {
         return found
     }
 
-    private func hasDefaultSymbol(_ type: AvroType) -> Bool {
+    private func hasDefaultSymbol(_ type: AvroType) throws(DataError) -> Bool {
+        try budget.spend(on: type.name)
         guard case .named(let name) = type,
             case .enumeration(_, _?) = reader.definitions[name]?.kind
         else { return false }
         return true
     }
-
-    private func difference(
-        _ rule: String, _ place: String, _ reason: String
-    ) -> SchemaDifference { SchemaDifference(rule: rule, place: place, reason: reason) }
 }
 
 extension AvroPrimitive {

@@ -50,6 +50,8 @@ package struct AvroDefinition: Sendable {
     package var aliases: [AvroName]
     /// Members that Avro itself has no use for, and `logicalType` with what it needs.
     package var properties: JSONObject
+    /// The index of each field or symbol, by name.
+    var indexes: UTF8Dictionary<Int> = [:]
 }
 
 /// A field of a record.
@@ -65,16 +67,16 @@ package struct AvroField: Sendable {
 }
 
 /// A name in its namespace.
-package struct AvroName: Sendable, Hashable {
+package struct AvroName: Sendable, Equatable {
     package let name: String
     /// Empty for none.
     package let namespace: String
 
     /// A name with dots has its namespace with it; any other gets the one given.
     init(_ text: String, in namespace: String) {
-        if let dot = text.lastIndex(of: ".") {
-            name = String(text[text.index(after: dot)...])
-            self.namespace = String(text[..<dot])
+        if let dot = text.utf8.lastIndex(of: UInt8(ascii: ".")) {
+            name = String(decoding: text.utf8[dot...].dropFirst(), as: UTF8.self)
+            self.namespace = String(decoding: text.utf8[..<dot], as: UTF8.self)
         } else {
             name = text
             self.namespace = namespace
@@ -85,7 +87,11 @@ package struct AvroName: Sendable, Hashable {
 
     /// As it is written where `namespace` is the default.
     func text(in namespace: String) -> String {
-        self.namespace.isEmpty || self.namespace == namespace ? name : full
+        self.namespace.isEmpty || self.namespace.hasSameBytes(as: namespace) ? name : full
+    }
+
+    package static func == (a: AvroName, b: AvroName) -> Bool {
+        a.name.hasSameBytes(as: b.name) && a.namespace.hasSameBytes(as: b.namespace)
     }
 }
 
@@ -93,30 +99,37 @@ package struct AvroName: Sendable, Hashable {
 package struct AvroSchema: Sendable {
     package let root: AvroType
     /// By full name.
-    package let definitions: [String: AvroDefinition]
+    package let definitions: UTF8Dictionary<AvroDefinition>
     /// Full names that come from other schemas: the text only mentions them.
-    let imported: Set<String>
+    let imported: UTF8Set
+    /// The size of its text and of the schemas that it references, in bytes.
+    let size: Int
 
     /// Reads a schema.
     ///
     /// - Parameter imports: the schemas that it uses, each after those that it uses itself.
     /// - Throws: `DataError` with the place and what is wrong there.
     package init(
-        _ text: String, imports: [SchemaImport] = [], checks: SchemaChecks = .all
+        _ text: String, imports: [SchemaImport] = [], checks: SchemaChecks = .all,
+        budget: SchemaBudget = SchemaBudget()
     ) throws(DataError) {
-        var parser = AvroParser(checks: checks)
+        size = text.utf8.count + imports.size
+        budget.addInput(bytes: size)
+        var parser = AvroParser(checks: checks, budget: budget)
         for other in imports {
             do throws(DataError) { _ = try parser.parse(other.text) } catch {
                 throw DataError("in the referenced schema \(other.name): \(error)")
             }
         }
-        let imported = Set(parser.definitions.keys)
+        let imported = UTF8Set(parser.definitions.keys)
         root = try parser.parse(text)
         definitions = parser.definitions
         self.imported = imported
     }
 
-    init(root: AvroType, definitions: [String: AvroDefinition], imported: Set<String>) {
+    init(root: AvroType, definitions: UTF8Dictionary<AvroDefinition>, imported: UTF8Set, size: Int)
+    {
+        self.size = size
         self.root = root
         self.definitions = definitions
         self.imported = imported

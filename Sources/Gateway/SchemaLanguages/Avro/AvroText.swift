@@ -5,13 +5,22 @@ import KafkaText
 extension AvroSchema {
     /// Without blanks; each type with a name is defined where it is first used.
     package var canonicalText: String {
-        var writer = AvroWriter(schema: self)
+        var writer = AvroWriter(schema: self, omitting: imported)
         return writer.json(root, in: "").description
     }
 
     /// The same with the types of other schemas in it.
-    package var resolvedText: String {
-        AvroSchema(root: root, definitions: definitions, imported: []).canonicalText
+    ///
+    /// - Throws: `DataError` if the referenced types, written out, are nested too deeply.
+    package func resolvedText() throws(DataError) -> String {
+        var writer = AvroWriter(schema: self, omitting: [])
+        let json = writer.json(root, in: "")
+        guard !writer.isTooDeep else {
+            throw DataError(
+                "the resolved schema exceeds the depth limit of \(SchemaLimits.recursion) levels; "
+                    + "request it without format=resolved")
+        }
+        return json.description
     }
 
     /// The same schema with what has no order in the order of names: members that are not Avro's,
@@ -19,7 +28,7 @@ extension AvroSchema {
     package var normalized: AvroSchema {
         AvroSchema(
             root: Self.normalized(root), definitions: definitions.mapValues(Self.normalized),
-            imported: imported)
+            imported: imported, size: size)
     }
 
     private static func normalized(_ type: AvroType) -> AvroType {
@@ -35,13 +44,18 @@ extension AvroSchema {
     private static func normalized(_ definition: AvroDefinition) -> AvroDefinition {
         var definition = definition
         if definition.doc?.isEmpty == true { definition.doc = nil }
-        definition.aliases.sort { $0.full < $1.full }
+        // Sorted as they will be read back: the text cannot show an alias without a namespace.
+        let namespace = definition.name.namespace
+        definition.aliases = definition.aliases.map {
+            (key: UTF8Key(AvroName($0.text(in: namespace), in: namespace).full), alias: $0)
+        }
+        .sorted { $0.key < $1.key }.map(\.alias)
         definition.properties = sorted(definition.properties)
         if case .record(let fields, let isError) = definition.kind {
             let fields = fields.map { field in
                 var field = field
                 field.type = normalized(field.type)
-                field.aliases.sort()
+                field.aliases = field.aliases.sortedByBytes()
                 field.defaultValue = field.defaultValue?.sorted
                 field.properties = sorted(field.properties)
                 return field
@@ -58,14 +72,24 @@ extension AvroSchema {
 
 private struct AvroWriter {
     let schema: AvroSchema
-    private var written: Set<String>
+    /// Whether types were omitted for their depth. Only referenced types can be nested that deeply.
+    private(set) var isTooDeep = false
+    private var written: UTF8Set
+    private var depth = 0
 
-    init(schema: AvroSchema) {
+    /// - Parameter omitted: the types that are only mentioned by name.
+    init(schema: AvroSchema, omitting omitted: UTF8Set) {
         self.schema = schema
-        written = schema.imported
+        written = omitted
     }
 
     mutating func json(_ type: AvroType, in namespace: String) -> JSONValue {
+        guard depth < SchemaLimits.recursion else {
+            isTooDeep = true
+            return .null
+        }
+        depth += 1
+        defer { depth -= 1 }
         switch type {
         case .primitive(let primitive, let rest):
             return rest.isEmpty
@@ -82,10 +106,18 @@ private struct AvroWriter {
         case .named(let name):
             guard let definition = schema.definitions[name] else { return .string(name) }
             guard written.insert(name).inserted else {
-                return .string(definition.name.text(in: namespace))
+                return .string(reference(to: definition.name, in: namespace))
             }
             return json(definition, in: namespace)
         }
+    }
+
+    /// Returns the shortest name that is read back as this type.
+    private func reference(to name: AvroName, in namespace: String) -> String {
+        if name.namespace.isEmpty, written.contains("\(namespace).\(name.name)") {
+            return ".\(name.name)"
+        }
+        return AvroPrimitive(rawValue: name.name) == nil ? name.text(in: namespace) : name.full
     }
 
     private mutating func json(_ definition: AvroDefinition, in namespace: String) -> JSONValue {
@@ -93,7 +125,9 @@ private struct AvroWriter {
         var members: [(String, JSONValue)] = [
             ("type", .string(definition.kind.name)), ("name", .string(name.name)),
         ]
-        if name.namespace != namespace { members.append(("namespace", .string(name.namespace))) }
+        if !name.namespace.hasSameBytes(as: namespace) {
+            members.append(("namespace", .string(name.namespace)))
+        }
         if let doc = definition.doc { members.append(("doc", .string(doc))) }
         switch definition.kind {
         case .record(let fields, _):

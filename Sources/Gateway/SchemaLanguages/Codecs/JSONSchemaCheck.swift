@@ -4,229 +4,314 @@ extension JSONSchema {
     /// Checks a value.
     ///
     /// - Throws: `DataError` with the first place at which the value is not what the schema asks
-    ///   for.
-    package func check(_ value: JSONValue) throws(DataError) {
-        var checker = JSONSchemaChecker(documents: documents)
-        try checker.check(value, json, in: 0, at: "#")
+    ///   for, or with the limit that the check exceeds.
+    package func check(_ value: JSONValue, budget: SchemaBudget = SchemaBudget()) throws(DataError)
+    {
+        budget.addInput(bytes: value.textLength)
+        var checker = JSONSchemaChecker(documents: documents, budget: budget)
+        try checker.check(value, json, in: 0)
     }
 }
 
 /// Checks values against schemas as they are written, keyword by keyword.
 private struct JSONSchemaChecker {
+    private typealias Target = (schema: JSONValue, document: Int)
+
     let documents: [JSONSchemaDocument]
-    private var depth = 0
-    /// A value and a schema of many alternatives could take for ever.
-    private var steps = SchemaLimits.comparisons
+    let budget: SchemaBudget
+    /// The member names and array indexes that lead to the current value.
+    private var path: [String] = []
+    /// Whether an alternative is being tried, so that a mismatch needs no message.
+    private var isProbing = false
+    /// Whether the schema itself is invalid, which no alternative can make up for.
+    private var isInvalid = false
+    /// The resolved references, by document and text.
+    private var targets: [JSONSchemaPlace: Target] = [:]
 
-    init(documents: [JSONSchemaDocument]) { self.documents = documents }
-
-    private func wrong(_ place: String, _ reason: String) -> DataError {
-        DataError("at \(place): \(reason)")
+    init(documents: [JSONSchemaDocument], budget: SchemaBudget) {
+        self.documents = documents
+        self.budget = budget
     }
 
-    mutating func check(
-        _ value: JSONValue, _ schema: JSONValue, in document: Int, at place: String
-    ) throws(DataError) {
-        steps -= 1
-        depth += 1
-        defer { depth -= 1 }
-        guard steps >= 0, depth < SchemaLimits.comparisonDepth else {
-            throw wrong(place, "the schema is too entangled to be checked")
-        }
-        if schema.boolean == false { throw wrong(place, "nothing is allowed here") }
+    private func wrong(_ reason: @autoclosure () -> String) -> DataError {
+        guard !isProbing || isInvalid else { return DataError("") }
+        return DataError("at \((["#"] + path).joined(separator: "/")): \(reason())")
+    }
+
+    mutating func check(_ value: JSONValue, _ schema: JSONValue, in document: Int) throws(DataError)
+    {
+        try budget.enter()
+        defer { budget.leave() }
+        if schema.boolean == false { throw wrong("nothing is allowed here") }
         guard let rules = schema.object else { return }
-        if let reference = rules["$ref"]?.string, !reference.contains("json-schema.org/") {
-            guard let target = documents.place(of: reference, in: document),
-                let other = documents[target.document].part(at: target.fragment)
-            else { throw wrong(place, "\"$ref\" leads nowhere: \(reference)") }
-            try check(value, other, in: target.document, at: place)
+        try budget.spend()
+        if let reference = rules["$ref"]?.string {
+            let target = try resolve(reference, in: document)
+            try check(value, target.schema, in: target.document)
         }
-        try checkType(value, rules, at: place)
-        try checkAlternatives(value, rules, in: document, at: place)
+        try checkType(value, rules)
+        try checkAlternatives(value, rules, in: document)
         switch value {
-        case .string(let text): try check(text, rules, at: place)
-        case .number: try checkNumber(value, rules, at: place)
-        case .array(let elements): try check(elements, rules, in: document, at: place)
-        case .object(let object): try check(object, rules, in: document, at: place)
+        case .string(let text): try check(text, rules)
+        case .number: try checkNumber(value, rules)
+        case .array(let elements): try check(elements, rules, in: document)
+        case .object(let object): try check(object, rules, in: document)
         default: break
         }
     }
 
+    /// Checks a member or element of the current value.
+    private mutating func check(
+        _ value: JSONValue, _ schema: JSONValue, in document: Int, at name: String
+    ) throws(DataError) {
+        path.append(name)
+        defer { path.removeLast() }
+        try check(value, schema, in: document)
+    }
+
     private mutating func fits(
-        _ value: JSONValue, _ schema: JSONValue, in document: Int, at place: String
+        _ value: JSONValue, _ schema: JSONValue, in document: Int
     ) throws(DataError) -> Bool {
-        do throws(DataError) { try check(value, schema, in: document, at: place) } catch {
-            guard steps >= 0 else { throw error }
+        let outer = isProbing
+        isProbing = true
+        defer { isProbing = outer }
+        do throws(DataError) { try check(value, schema, in: document) } catch {
+            guard !budget.isExceeded, !isInvalid else { throw error }
             return false
         }
         return true
     }
 
-    // MARK: Any value
+    private mutating func resolve(_ reference: String, in document: Int) throws(DataError) -> Target
+    {
+        try budget.spend(reference.utf8.count / 64)
+        let key = JSONSchemaPlace(document: document, fragment: reference)
+        if let known = targets[key] { return known }
+        var target: Target = (.boolean(true), document)
+        try budget.spend(reference.utf8.count / 8)
+        if !reference.contains("json-schema.org/") {
+            guard let place = try documents.place(of: reference, in: document, budget: budget),
+                let schema = try documents[place.document].part(at: place.fragment, budget: budget)
+            else {
+                isInvalid = true
+                throw wrong("\"$ref\" leads nowhere: \(reference)")
+            }
+            target = (schema, place.document)
+        }
+        targets[key] = target
+        return target
+    }
 
-    private func checkType(
-        _ value: JSONValue, _ rules: JSONObject, at place: String
-    ) throws(DataError) {
-        let types = rules["type"]?.array?.compactMap(\.string) ?? rules["type"]?.string.map { [$0] }
-        if let types, !types.contains(where: { value.isType($0) }) {
-            throw wrong(place, "\(value.kind) is no \(types.joined(separator: " or "))")
-        }
-        if let allowed = rules["enum"]?.array, !allowed.contains(where: { $0.isSame(as: value) }) {
+    private mutating func matches(_ text: String, _ pattern: String) throws(DataError) -> Bool {
+        switch try budget.search(text, for: pattern) {
+        case .success(let isFound): return isFound
+        case .failure(let error):
+            isInvalid = true
             throw wrong(
-                place, "\(value) is none of \(allowed.map(\.description).joined(separator: ", "))")
-        }
-        if let only = rules["const"], !only.isSame(as: value) {
-            throw wrong(place, "\(value) is not \(only)")
+                "the schema's pattern \(pattern.abbreviated) is invalid (\(error.reason)); "
+                    + "register a version with an ECMA-262 regular expression")
         }
     }
 
-    private mutating func checkAlternatives(
-        _ value: JSONValue, _ rules: JSONObject, in document: Int, at place: String
-    ) throws(DataError) {
-        for schema in rules["allOf"]?.array ?? [] {
-            try check(value, schema, in: document, at: place)
+    /// Returns the value of a number; nil for anything else.
+    private func double(_ value: JSONValue?) throws(DataError) -> Double? {
+        guard case .number(let text)? = value else { return nil }
+        try budget.spend(text.utf8.count / 32)
+        return Double(text)
+    }
+
+    /// Returns the strings of an array; nil for anything else.
+    private func strings(_ value: JSONValue?) throws(DataError) -> [String]? {
+        guard let elements = value?.array else { return nil }
+        try budget.spend(elements.reduce(0) { $0 + 16 + ($1.string?.utf8.count ?? 0) } / 64)
+        return elements.compactMap(\.string)
+    }
+
+    // MARK: Any value
+
+    private func checkType(_ value: JSONValue, _ rules: JSONObject) throws(DataError) {
+        if let types = try strings(rules["type"]) ?? rules["type"]?.string.map({ [$0] }) {
+            // 1.0 is an integer, too.
+            let isInteger = try double(value).map { $0 == $0.rounded() } ?? false
+            guard
+                types.containsBytes(of: value.typeName)
+                    || isInteger && types.containsBytes(of: "integer")
+            else {
+                throw wrong("\(value.kind) is no \(types.joined(separator: " or "))")
+            }
         }
-        for (keyword, most) in [("anyOf", Int.max), ("oneOf", 1)] {
+        if let allowed = rules["enum"]?.array, try !contains(value, allowed) {
+            throw wrong(
+                "\(value) is none of \(allowed.map(\.description).joined(separator: ", "))")
+        }
+        if let only = rules["const"], try !contains(value, [only]) {
+            throw wrong("\(value) is not \(only)")
+        }
+    }
+
+    /// Numbers are equal by their value, however they are written.
+    private func contains(_ value: JSONValue, _ allowed: [JSONValue]) throws(DataError) -> Bool {
+        let number = try double(value)
+        var compared = 0
+        let isFound = allowed.contains { candidate in
+            compared += candidate.size
+            return number == nil ? candidate == value : candidate.double == number
+        }
+        try budget.spend(compared / 256)
+        return isFound
+    }
+
+    private mutating func checkAlternatives(
+        _ value: JSONValue, _ rules: JSONObject, in document: Int
+    ) throws(DataError) {
+        for schema in rules["allOf"]?.array ?? [] { try check(value, schema, in: document) }
+        for keyword in ["anyOf", "oneOf"] {
             guard let schemas = rules[keyword]?.array else { continue }
             var count = 0
-            for schema in schemas where try fits(value, schema, in: document, at: place) {
+            for schema in schemas where try fits(value, schema, in: document) {
                 count += 1
+                if keyword == "anyOf" { break }
             }
-            guard (1...most).contains(count) else {
-                throw wrong(
-                    place, "\(keyword): the value fits \(count) of \(schemas.count) schemas")
+            guard count == 1 else {
+                throw wrong("\(keyword): the value fits \(count) of \(schemas.count) schemas")
             }
         }
-        if let schema = rules["not"], try fits(value, schema, in: document, at: place) {
-            throw wrong(place, "the value is what \"not\" excludes")
+        if let schema = rules["not"], try fits(value, schema, in: document) {
+            throw wrong("the value is what \"not\" excludes")
         }
         if let condition = rules["if"] {
-            let isMet = try fits(value, condition, in: document, at: place)
+            let isMet = try fits(value, condition, in: document)
             if let schema = rules[isMet ? "then" : "else"] {
-                try check(value, schema, in: document, at: place)
+                try check(value, schema, in: document)
             }
         }
     }
 
     // MARK: Strings and numbers
 
-    private func check(_ text: String, _ rules: JSONObject, at place: String) throws(DataError) {
-        let count = text.unicodeScalars.count
-        if let most = rules["maxLength"]?.double, Double(count) > most {
-            throw wrong(place, "\(count) characters are more than \(most)")
+    private mutating func check(_ text: String, _ rules: JSONObject) throws(DataError) {
+        let hasLimit = rules["maxLength"] != nil || rules["minLength"] != nil
+        if hasLimit { try budget.spend(text.utf8.count / 64) }
+        let count = hasLimit ? text.unicodeScalars.count : 0
+        if let most = try double(rules["maxLength"]), Double(count) > most {
+            throw wrong("\(count) characters are more than \(most)")
         }
-        if let least = rules["minLength"]?.double, Double(count) < least {
-            throw wrong(place, "\(count) characters are fewer than \(least)")
+        if let least = try double(rules["minLength"]), Double(count) < least {
+            throw wrong("\(count) characters are fewer than \(least)")
         }
-        if let pattern = rules["pattern"]?.string, !JSONSchema.matches(text, pattern: pattern) {
-            throw wrong(place, "the text does not match \(pattern)")
+        if let pattern = rules["pattern"]?.string, try !matches(text, pattern) {
+            throw wrong("the text does not match \(pattern)")
         }
     }
 
     private func checkNumber(
-        _ value: JSONValue, _ rules: JSONObject, at place: String
+        _ value: JSONValue, _ rules: JSONObject
     ) throws(DataError) {
-        guard case .number(let text) = value, let number = value.double else { return }
+        guard case .number(let text) = value, let number = try double(value) else { return }
         // In draft 4, the exclusive limits say whether the others are.
         let excludes = (
             maximum: rules["exclusiveMaximum"]?.boolean ?? false,
             minimum: rules["exclusiveMinimum"]?.boolean ?? false
         )
-        if let most = rules["maximum"]?.double, number > most || excludes.maximum && number == most
+        if let most = try double(rules["maximum"]),
+            number > most || excludes.maximum && number == most
         {
-            throw wrong(place, "\(text) is more than \(most)")
+            throw wrong("\(text) is more than \(most)")
         }
-        if let least = rules["minimum"]?.double,
+        if let least = try double(rules["minimum"]),
             number < least || excludes.minimum && number == least
         {
-            throw wrong(place, "\(text) is less than \(least)")
+            throw wrong("\(text) is less than \(least)")
         }
-        if let limit = rules["exclusiveMaximum"]?.double, number >= limit {
-            throw wrong(place, "\(text) is not below \(limit)")
+        if let limit = try double(rules["exclusiveMaximum"]), number >= limit {
+            throw wrong("\(text) is not below \(limit)")
         }
-        if let limit = rules["exclusiveMinimum"]?.double, number <= limit {
-            throw wrong(place, "\(text) is not above \(limit)")
+        if let limit = try double(rules["exclusiveMinimum"]), number <= limit {
+            throw wrong("\(text) is not above \(limit)")
         }
-        if case .number(let divisor)? = rules["multipleOf"],
-            !JSONSchema.isMultiple(text, of: divisor)
-        {
-            throw wrong(place, "\(text) is no multiple of \(divisor)")
+        guard case .number(let divisor)? = rules["multipleOf"] else { return }
+        try budget.spend(DecimalNumber.cost(text, divisor))
+        if !DecimalNumber(text).isMultiple(of: DecimalNumber(divisor)) {
+            throw wrong("\(text) is no multiple of \(divisor)")
         }
     }
 
     private func checkCount(
-        _ count: Int, _ rules: JSONObject, _ least: String, _ most: String, at place: String
+        _ count: Int, _ rules: JSONObject, _ least: String, _ most: String
     ) throws(DataError) {
-        if let limit = rules[most]?.double, Double(count) > limit {
-            throw wrong(place, "\(most): \(count) are more than \(limit)")
+        if let limit = try double(rules[most]), Double(count) > limit {
+            throw wrong("\(most): \(count) are more than \(limit)")
         }
-        if let limit = rules[least]?.double, Double(count) < limit {
-            throw wrong(place, "\(least): \(count) are fewer than \(limit)")
+        if let limit = try double(rules[least]), Double(count) < limit {
+            throw wrong("\(least): \(count) are fewer than \(limit)")
         }
     }
 
     // MARK: Arrays and objects
 
     private mutating func check(
-        _ elements: [JSONValue], _ rules: JSONObject, in document: Int, at place: String
+        _ elements: [JSONValue], _ rules: JSONObject, in document: Int
     ) throws(DataError) {
-        try checkCount(elements.count, rules, "minItems", "maxItems", at: place)
-        if rules["uniqueItems"]?.boolean == true, Set(elements).count < elements.count {
-            throw wrong(place, "an element stands there twice")
+        try checkCount(elements.count, rules, "minItems", "maxItems")
+        if rules["uniqueItems"]?.boolean == true {
+            for element in elements { try budget.spend(on: element) }
+            if Set(elements).count < elements.count { throw wrong("an element stands there twice") }
         }
         let prefix = rules["prefixItems"]?.array ?? rules["items"]?.array ?? []
         let isOld = rules["items"]?.array != nil
         let rest = isOld ? rules["additionalItems"] : rules["items"]
         for (index, element) in elements.enumerated() {
-            guard let schema = index < prefix.count ? prefix[index] : rest else { continue }
-            try check(element, schema, in: document, at: "\(place)/\(index)")
+            guard let schema = index < prefix.count ? prefix[index] : rest else { break }
+            try check(element, schema, in: document, at: "\(index)")
         }
         guard let schema = rules["contains"] else { return }
         var count = 0
-        for element in elements where try fits(element, schema, in: document, at: place) {
+        for element in elements where try fits(element, schema, in: document) {
             count += 1
         }
         if rules["minContains"] == nil, count == 0 {
-            throw wrong(place, "no element is what \"contains\" asks for")
+            throw wrong("no element is what \"contains\" asks for")
         }
-        try checkCount(count, rules, "minContains", "maxContains", at: place)
+        try checkCount(count, rules, "minContains", "maxContains")
     }
 
     private mutating func check(
-        _ object: JSONObject, _ rules: JSONObject, in document: Int, at place: String
+        _ object: JSONObject, _ rules: JSONObject, in document: Int
     ) throws(DataError) {
-        try checkCount(object.members.count, rules, "minProperties", "maxProperties", at: place)
-        for name in rules["required"]?.array?.compactMap(\.string) ?? [] where object[name] == nil {
-            throw wrong(place, "the required property \(name) is missing")
+        try checkCount(object.members.count, rules, "minProperties", "maxProperties")
+        for name in try strings(rules["required"]) ?? [] where object[name] == nil {
+            throw wrong("the required property \(name) is missing")
         }
         let patterns = rules["patternProperties"]?.object?.members ?? []
         for member in object.members {
-            let place = "\(place)/\(member.name)"
+            try budget.spend(on: member.name)
             var isNamed = false
             if let schema = rules["properties"]?[member.name] {
                 isNamed = true
-                try check(member.value, schema, in: document, at: place)
+                try check(member.value, schema, in: document, at: member.name)
             }
             for pattern in patterns
-            where JSONSchema.matches(member.name, pattern: pattern.name) {
+            where try matches(member.name, pattern.name) {
                 isNamed = true
-                try check(member.value, pattern.value, in: document, at: place)
+                try check(member.value, pattern.value, in: document, at: member.name)
             }
             if !isNamed, let schema = rules["additionalProperties"] {
-                try check(member.value, schema, in: document, at: place)
+                try check(member.value, schema, in: document, at: member.name)
             }
             if let schema = rules["propertyNames"] {
-                try check(.string(member.name), schema, in: document, at: place)
+                try check(.string(member.name), schema, in: document, at: member.name)
             }
         }
         for keyword in ["dependencies", "dependentRequired", "dependentSchemas"] {
-            for member in rules[keyword]?.object?.members ?? [] where object[member.name] != nil {
-                guard let names = member.value.array else {
-                    try check(.object(object), member.value, in: document, at: place)
+            for member in rules[keyword]?.object?.members ?? [] {
+                try budget.spend(on: member.name)
+                guard object[member.name] != nil else { continue }
+                guard let names = try strings(member.value) else {
+                    try check(.object(object), member.value, in: document)
                     continue
                 }
-                for name in names.compactMap(\.string) where object[name] == nil {
-                    throw wrong(place, "with \(member.name), the property \(name) is required")
+                for name in names where object[name] == nil {
+                    throw wrong("with \(member.name), the property \(name) is required")
                 }
             }
         }
@@ -234,22 +319,15 @@ private struct JSONSchemaChecker {
 }
 
 extension JSONValue {
-    fileprivate func isType(_ name: String) -> Bool {
+    /// The name of the value's type in JSON Schema.
+    fileprivate var typeName: String {
         switch self {
-        case .null: name == "null"
-        case .boolean: name == "boolean"
-        case .string: name == "string"
-        case .array: name == "array"
-        case .object: name == "object"
-        // 1.0 is whole, too.
-        case .number:
-            name == "number" || name == "integer" && double.map { $0 == $0.rounded() } ?? false
+        case .null: "null"
+        case .boolean: "boolean"
+        case .string: "string"
+        case .array: "array"
+        case .object: "object"
+        case .number: "number"
         }
-    }
-
-    /// Numbers are the same by their value, however they are written.
-    fileprivate func isSame(as other: JSONValue) -> Bool {
-        if case .number = self, case .number = other { return double == other.double }
-        return self == other
     }
 }

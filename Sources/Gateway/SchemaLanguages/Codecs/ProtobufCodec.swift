@@ -5,7 +5,7 @@ import KafkaWire
 /// are strings, bytes are base64, enums are names, and the types that come with Protobuf have the
 /// forms that are known of them.
 package struct ProtobufCodec: Sendable {
-    private let layouts: [String: ProtobufLayout]
+    private let layouts: UTF8Dictionary<ProtobufLayout>
     /// Fields have the names that the schema gives them, and those that are not set are left out.
     let isPlain: Bool
 
@@ -19,7 +19,7 @@ package struct ProtobufCodec: Sendable {
         extensions: [(scope: String, extension: ProtobufExtension)], isPlain: Bool
     ) {
         self.isPlain = isPlain
-        var layouts: [String: ProtobufLayout] = [:]
+        var layouts: UTF8Dictionary<ProtobufLayout> = [:]
         for (name, entry) in types {
             guard case .message(let message) = entry.kind else { continue }
             layouts[name] = ProtobufLayout(name, message, types)
@@ -51,25 +51,28 @@ package struct ProtobufCodec: Sendable {
     /// The bytes of a message, by its full name.
     ///
     /// - Throws: `DataError` that names the field that does not fit.
-    package func encode(_ value: JSONValue, as message: String) throws(DataError) -> [UInt8] {
-        try write(value, as: message, depth: 0).bytes
+    package func encode(
+        _ value: JSONValue, as message: String, budget: SchemaBudget = SchemaBudget()
+    ) throws(DataError) -> [UInt8] {
+        budget.addInput(bytes: value.textLength)
+        return try write(value, as: message, budget).bytes
     }
 
     func write(
-        _ value: JSONValue, as message: String, depth: Int
+        _ value: JSONValue, as message: String, _ budget: SchemaBudget
     ) throws(DataError) -> ProtobufWriter {
-        guard depth < SchemaLimits.depth else {
-            throw DataError("messages are nested deeper than \(SchemaLimits.depth) levels")
-        }
-        if !isPlain, let special = try writeWellKnown(value, as: message, depth: depth) {
+        try budget.enter(maxDepth: SchemaLimits.depth)
+        defer { budget.leave() }
+        try budget.spend(message.utf8.count / 64)
+        if !isPlain, let special = try writeWellKnown(value, as: message, budget) {
             return special
         }
-        return try writeFields(of: value, as: message, depth)
+        return try writeFields(of: value, as: message, budget)
     }
 
     /// A message as it is, whatever form it has in JSON.
     func writeFields(
-        of value: JSONValue, as message: String, _ depth: Int
+        of value: JSONValue, as message: String, _ budget: SchemaBudget
     ) throws(DataError) -> ProtobufWriter {
         guard let object = value.object else {
             throw DataError("\(message) is an object, not \(value.kind)")
@@ -77,12 +80,13 @@ package struct ProtobufCodec: Sendable {
         let layout = try layout(message)
         var writer = ProtobufWriter()
         for member in object.members {
+            try budget.spend(on: member.name)
             guard let field = layout.field(member.name) else {
                 throw DataError("\(message) has no field \(member.name)")
             }
             if member.value == .null, !Self.takesNull(field) { continue }
-            do throws(DataError) { try write(member.value, field, to: &writer, depth) } catch {
-                throw DataError("field \(member.name): \(error)")
+            do throws(DataError) { try write(member.value, field, to: &writer, budget) } catch {
+                throw budget.locating(error, at: "field \(member.name.abbreviated)")
             }
         }
         return writer
@@ -95,7 +99,7 @@ package struct ProtobufCodec: Sendable {
 
     private func write(
         _ value: JSONValue, _ field: ProtobufLayout.Field, to writer: inout ProtobufWriter,
-        _ depth: Int
+        _ budget: SchemaBudget
     ) throws(DataError) {
         if case .map(let key, let kind) = field.kind {
             guard let object = isPlain ? Self.map(value) : value.object else {
@@ -103,21 +107,21 @@ package struct ProtobufCodec: Sendable {
             }
             for member in object.members {
                 var entry = ProtobufWriter()
-                try write(.string(member.name), .scalar(key), 1, to: &entry, depth)
-                try write(member.value, kind, 2, to: &entry, depth)
+                try write(.string(member.name), .scalar(key), 1, to: &entry, budget)
+                try write(member.value, kind, 2, to: &entry, budget)
                 writer.message(field.number, entry)
             }
             return
         }
         guard field.isRepeated else {
-            return try write(value, field.kind, field.number, to: &writer, depth)
+            return try write(value, field.kind, field.number, to: &writer, budget)
         }
         guard let elements = value.array ?? (isPlain ? [value] : nil) else {
             throw DataError("an array, not \(value.kind)")
         }
         guard field.isPacked else {
             for element in elements {
-                try write(element, field.kind, field.number, to: &writer, depth)
+                try write(element, field.kind, field.number, to: &writer, budget)
             }
             return
         }
@@ -138,11 +142,13 @@ package struct ProtobufCodec: Sendable {
 
     private func write(
         _ value: JSONValue, _ kind: ProtobufLayout.Kind, _ field: Int,
-        to writer: inout ProtobufWriter, _ depth: Int
+        to writer: inout ProtobufWriter, _ budget: SchemaBudget
     ) throws(DataError) {
         switch kind {
         case .message(let name):
-            writer.message(field, try write(value, as: name, depth: depth + 1))
+            let inner = try write(value, as: name, budget)
+            try budget.spend(inner.bytes.count / 1024)
+            writer.message(field, inner)
         case .scalar(.string):
             guard let text = value.string else { throw DataError("a string, not \(value.kind)") }
             writer.string(field, text)
@@ -162,7 +168,7 @@ package struct ProtobufCodec: Sendable {
             }
             guard let number = value.integer.flatMap({ Int32(exactly: $0) }) else {
                 throw DataError(
-                    "\(value) is none of \(numbers.keys.sorted().joined(separator: ", "))")
+                    "\(value) is none of \(numbers.keys.sortedByBytes().joined(separator: ", "))")
             }
             return .varint(UInt64(bitPattern: Int64(number)))
         default: throw DataError("\(value) is no number")
@@ -174,53 +180,64 @@ package struct ProtobufCodec: Sendable {
     /// A message as JSON. Fields that the schema does not know are left out.
     ///
     /// - Throws: `DataError` with the byte at which something is wrong.
-    package func decode(_ bytes: [UInt8], as message: String) throws(DataError) -> JSONValue {
-        try read(ProtobufReader(bytes), as: message, depth: 0)
+    package func decode(_ bytes: [UInt8], as message: String, budget: SchemaBudget = SchemaBudget())
+        throws(DataError) -> JSONValue
+    {
+        budget.addInput(bytes: bytes.count)
+        return try read(ProtobufReader(bytes), as: message, budget)
     }
 
     func read(
-        _ reader: ProtobufReader, as message: String, depth: Int
+        _ reader: ProtobufReader, as message: String, _ budget: SchemaBudget
     ) throws(DataError) -> JSONValue {
-        guard depth < SchemaLimits.depth else {
-            throw DataError("messages are nested deeper than \(SchemaLimits.depth) levels")
-        }
+        try budget.enter(maxDepth: SchemaLimits.depth)
+        defer { budget.leave() }
+        try budget.spend(message.utf8.count / 64)
         let layout = try layout(message)
         var reader = reader
         var object = JSONObject()
         while let (number, value) = try reader.next() {
+            try budget.spend()
             guard let field = layout.field(number) else { continue }
             let name = isPlain ? field.name : field.jsonName
+            // Names are taken from the schema, so the size of the data does not bound them.
+            try budget.allocate(SchemaBudget.valueSize + name.utf8.count)
             do throws(DataError) {
-                try read(value, field, name, reader.bytes, into: &object, depth)
-            } catch { throw DataError("field \(field.name): \(error)") }
+                try read(value, field, name, reader.bytes, into: &object, budget)
+            } catch { throw budget.locating(error, at: "field \(field.name.abbreviated)") }
         }
         if isPlain { return .object(object) }
+        try budget.spend(layout.fields.count / 8)
         for field in layout.fields where !field.hasPresence && object[field.jsonName] == nil {
-            object[field.jsonName] = Self.defaultValue(of: field)
+            let value = Self.defaultValue(of: field)
+            try budget.allocate(SchemaBudget.valueSize + field.jsonName.utf8.count + value.size)
+            object[field.jsonName] = value
         }
-        return try wellKnown(object, message, depth: depth)
+        return try wellKnown(object, message, budget)
     }
 
     private func read(
         _ value: ProtobufReader.Value, _ field: ProtobufLayout.Field, _ name: String,
-        _ bytes: [UInt8], into object: inout JSONObject, _ depth: Int
+        _ bytes: [UInt8], into object: inout JSONObject, _ budget: SchemaBudget
     ) throws(DataError) {
         if case .map(let key, let kind) = field.kind {
             guard case .range(let range) = value else { throw DataError("a map's entry has bytes") }
             var reader = ProtobufReader(bytes, range)
             var entry: (key: JSONValue, value: JSONValue?) = (Self.defaultValue(of: key), nil)
             while let (number, part) = try reader.next() {
-                if number == 1 { entry.key = try read(part, .scalar(key), bytes, depth) }
-                if number == 2 { entry.value = try read(part, kind, bytes, depth) }
+                if number == 1 { entry.key = try read(part, .scalar(key), bytes, budget) }
+                if number == 2 { entry.value = try read(part, kind, bytes, budget) }
             }
             var map = object[name]?.object ?? JSONObject()
-            if entry.value == nil { entry.value = try defaultValue(of: kind, depth) }
+            // Released, so that it grows in place.
+            object[name] = .null
+            if entry.value == nil { entry.value = try defaultValue(of: kind, budget) }
             map[entry.key.string ?? entry.key.description] = entry.value
             object[name] = .object(map)
             return
         }
         guard field.isRepeated else {
-            object[name] = try read(value, field.kind, bytes, depth)
+            object[name] = try read(value, field.kind, bytes, budget)
             return
         }
         var elements = object[name]?.array ?? []
@@ -230,20 +247,21 @@ package struct ProtobufCodec: Sendable {
             var reader = ProtobufReader(bytes, range)
             while !reader.isAtEnd {
                 let number = try ProtobufNumber(packed: field.kind, &reader)
-                elements.append(json(number, field.kind))
+                elements.append(try json(number, field.kind, budget))
             }
         } else {
-            elements.append(try read(value, field.kind, bytes, depth))
+            elements.append(try read(value, field.kind, bytes, budget))
         }
         object[name] = .array(elements)
     }
 
     private func read(
-        _ value: ProtobufReader.Value, _ kind: ProtobufLayout.Kind, _ bytes: [UInt8], _ depth: Int
+        _ value: ProtobufReader.Value, _ kind: ProtobufLayout.Kind, _ bytes: [UInt8],
+        _ budget: SchemaBudget
     ) throws(DataError) -> JSONValue {
         switch (value, kind) {
         case (.range(let range), .message(let name)):
-            return try read(ProtobufReader(bytes, range), as: name, depth: depth + 1)
+            return try read(ProtobufReader(bytes, range), as: name, budget)
         case (.range(let range), .scalar(.string)):
             guard let text = String(validating: bytes[range], as: UTF8.self) else {
                 throw DataError("a string is not UTF-8")
@@ -255,15 +273,19 @@ package struct ProtobufCodec: Sendable {
             guard let number = ProtobufNumber(value), number.fits(kind) else {
                 throw DataError("the bytes are not those of its type")
             }
-            return json(number, kind)
+            return try json(number, kind, budget)
         }
     }
 
-    private func json(_ number: ProtobufNumber, _ kind: ProtobufLayout.Kind) -> JSONValue {
+    private func json(_ number: ProtobufNumber, _ kind: ProtobufLayout.Kind, _ budget: SchemaBudget)
+        throws(DataError) -> JSONValue
+    {
+        try budget.allocate(SchemaBudget.valueSize)
         switch kind {
         case .scalar(let scalar): return number.json(scalar)
         case .enumeration(let names, _):
             let value = Int(Int32(truncatingIfNeeded: number.bits))
+            try budget.allocate(names[value]?.utf8.count ?? 0)
             return names[value].map(JSONValue.string) ?? .integer(value)
         default: return .null
         }
@@ -272,12 +294,14 @@ package struct ProtobufCodec: Sendable {
     // MARK: Defaults
 
     private func defaultValue(
-        of kind: ProtobufLayout.Kind, _ depth: Int
+        of kind: ProtobufLayout.Kind, _ budget: SchemaBudget
     ) throws(DataError) -> JSONValue {
         if case .message(let name) = kind {
-            return try read(ProtobufReader([]), as: name, depth: depth + 1)
+            return try read(ProtobufReader([]), as: name, budget)
         }
-        return Self.defaultValue(of: kind)
+        let value = Self.defaultValue(of: kind)
+        try budget.allocate(value.size)
+        return value
     }
 
     private static func defaultValue(of field: ProtobufLayout.Field) -> JSONValue {

@@ -1,9 +1,11 @@
+import KafkaText
+
 /// How a message is written, made once for each.
 package struct ProtobufLayout: Sendable {
     package indirect enum Kind: Sendable {
         case scalar(ProtobufScalar)
         /// Names by number; of several with one number, the first.
-        case enumeration(names: [Int: String], numbers: [String: Int])
+        case enumeration(names: [Int: String], numbers: UTF8Dictionary<Int>)
         /// By its full name.
         case message(String)
         case map(key: ProtobufScalar, value: Kind)
@@ -22,14 +24,16 @@ package struct ProtobufLayout: Sendable {
 
     private(set) var fields: [Field] = []
     private var byNumber: [Int: Int] = [:]
-    private var byName: [String: Int] = [:]
+    private var byName: UTF8Dictionary<Int> = [:]
 
     func field(_ number: Int) -> Field? { byNumber[number].map { fields[$0] } }
     /// By its name in the schema or in JSON.
     func field(_ name: String) -> Field? { byName[name].map { fields[$0] } }
 
     private mutating func add(_ field: Field, isExtension: Bool = false) {
-        guard byNumber[field.number] == nil else { return }
+        // The numbers of extensions, and those in stored schemas, have not been checked.
+        guard (1...ProtobufParser.maxNumber).contains(field.number), byNumber[field.number] == nil
+        else { return }
         fields.append(field)
         byNumber[field.number] = fields.count - 1
         byName[field.name] = fields.count - 1
@@ -121,14 +125,8 @@ extension ProtobufLayout {
         guard let name = types.resolve(type, in: scope), let entry = types[name] else {
             return nil
         }
-        switch entry.kind {
-        case .message: return .message(name)
-        case .enumeration(let type):
-            return .enumeration(
-                names: Dictionary(type.constants.map { ($0.number, $0.name) }) { first, _ in first
-                },
-                numbers: Dictionary(type.constants.map { ($0.name, $0.number) }) { $1 })
-        }
+        return entry.constants.map { .enumeration(names: $0.names, numbers: $0.numbers) }
+            ?? .message(name)
     }
 }
 

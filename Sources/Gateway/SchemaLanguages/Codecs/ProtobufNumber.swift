@@ -155,8 +155,12 @@ package enum ProtobufNumber {
     /// Both alphabets of base64 are read.
     static func data(_ value: JSONValue) throws(DataError) -> [UInt8] {
         guard let text = value.string else { throw DataError("a string, not \(value.kind)") }
-        let digits = String(text.map { $0 == "-" ? "+" : $0 == "_" ? "/" : $0 })
-        let padded = digits + String(repeating: "=", count: (4 - digits.count % 4) % 4)
+        let digits = text.utf8.map { byte in
+            byte == UInt8(ascii: "-")
+                ? UInt8(ascii: "+") : byte == UInt8(ascii: "_") ? UInt8(ascii: "/") : byte
+        }
+        let padding = repeatElement(UInt8(ascii: "="), count: (4 - digits.count % 4) % 4)
+        let padded = String(decoding: digits + padding, as: UTF8.self)
         guard let data = Base64.decode(padded) else { throw DataError("a string is not base64") }
         return data
     }

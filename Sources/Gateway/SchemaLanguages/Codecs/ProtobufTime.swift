@@ -17,7 +17,7 @@ struct ProtobufTime {
         let parts = text.drop { $0 == "-" }.split(separator: ".", maxSplits: 1)
         let digits = parts.count > 1 ? parts[1].dropLast() : ""
         guard text.hasSuffix("s"), let first = parts.first,
-            let seconds = Int64(parts.count > 1 ? first : first.dropLast()),
+            let seconds = Int64(parts.count > 1 ? first : first.dropLast()), seconds >= 0,
             let nanoseconds = Self.nanoseconds(digits)
         else { throw DataError("\"\(text)\" is no duration such as \"1.5s\"") }
         self.init(

@@ -12,13 +12,14 @@ extension ProtobufCodec {
 
     /// Writes a value of such a type; nil for all others.
     func writeWellKnown(
-        _ value: JSONValue, as message: String, depth: Int
+        _ value: JSONValue, as message: String, _ budget: SchemaBudget
     ) throws(DataError) -> ProtobufWriter? {
         guard message.hasPrefix(Self.package) else { return nil }
         let name = message.dropFirst(Self.package.count)
         let fields: KeyValuePairs<String, JSONValue?>
         switch name {
         case "Timestamp":
+            try budget.spend(16)
             let time = try ProtobufTime(timestamp: value.string ?? "")
             fields = ["seconds": .integer(time.seconds), "nanos": .integer(time.nanoseconds)]
         case "Duration":
@@ -27,7 +28,7 @@ extension ProtobufCodec {
         case "FieldMask":
             let paths = (value.string ?? "").split(separator: ",")
             fields = ["paths": .array(paths.map { .string(String($0)) })]
-        case "Any": fields = try any(value, depth)
+        case "Any": fields = try any(value, budget)
         case "Struct": fields = ["fields": value]
         case "ListValue": fields = ["values": value]
         case "Value":
@@ -42,12 +43,12 @@ extension ProtobufCodec {
         case _ where Self.isWrapper(name): fields = ["value": value]
         default: return nil
         }
-        return try writeFields(of: .members(fields), as: message, depth)
+        return try writeFields(of: .members(fields), as: message, budget)
     }
 
     /// The form in JSON of a message whose fields have been read.
     func wellKnown(
-        _ object: JSONObject, _ message: String, depth: Int
+        _ object: JSONObject, _ message: String, _ budget: SchemaBudget
     ) throws(DataError) -> JSONValue {
         guard message.hasPrefix(Self.package) else { return .object(object) }
         let name = message.dropFirst(Self.package.count)
@@ -60,7 +61,7 @@ extension ProtobufCodec {
         case "FieldMask":
             let paths = object["paths"]?.array?.compactMap(\.string) ?? []
             return .string(paths.joined(separator: ","))
-        case "Any": return try any(object, depth)
+        case "Any": return try any(object, budget)
         case "Struct": return object["fields"] ?? .object(JSONObject())
         case "ListValue": return object["values"] ?? .array([])
         case "Value":
@@ -73,19 +74,21 @@ extension ProtobufCodec {
     // MARK: Any: a message of any type, with the name of that
 
     private func any(
-        _ value: JSONValue, _ depth: Int
+        _ value: JSONValue, _ budget: SchemaBudget
     ) throws(DataError) -> KeyValuePairs<String, JSONValue?> {
         guard var object = value.object, let type = object["@type"]?.string else {
             throw DataError("an Any is an object with the name of its type in \"@type\"")
         }
+        try budget.spend(object.members.count)
         object["@type"] = nil
         let name = String(type.split(separator: "/").last ?? "")
         let content = hasForm(name) ? object["value"] ?? .null : .object(object)
-        let bytes = try write(content, as: name, depth: depth + 1).bytes
+        let bytes = try write(content, as: name, budget).bytes
+        try budget.spend(bytes.count / 16)
         return ["typeUrl": .string(type), "value": ProtobufNumber.json(data: bytes)]
     }
 
-    private func any(_ object: JSONObject, _ depth: Int) throws(DataError) -> JSONValue {
+    private func any(_ object: JSONObject, _ budget: SchemaBudget) throws(DataError) -> JSONValue {
         let type = object["typeUrl"]?.string ?? ""
         let name = String(type.split(separator: "/").last ?? "")
         var members: [(String, JSONValue)] = [("@type", .string(type))]
@@ -94,8 +97,12 @@ extension ProtobufCodec {
             members.append(("value", object["value"] ?? .null))
         } else {
             let bytes = try ProtobufNumber.data(object["value"] ?? .string(""))
-            let content = try read(ProtobufReader(bytes), as: name, depth: depth + 1)
+            // Each level of nested `Any` holds its own copies of the data.
+            try budget.allocate(4 * bytes.count)
+            try budget.spend(bytes.count / 16)
+            let content = try read(ProtobufReader(bytes), as: name, budget)
             if !hasForm(name), let object = content.object {
+                try budget.spend(object.members.count)
                 members += object.members.map { ($0.name, $0.value) }
             } else {
                 members.append(("value", content))

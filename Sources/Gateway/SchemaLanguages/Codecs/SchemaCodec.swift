@@ -25,39 +25,47 @@ package struct SchemaCodec: Sendable {
             }
     }
 
-    /// - Throws: `DataError` that names the field that does not fit.
-    package func encode(_ json: [UInt8]) throws(DataError) -> [UInt8] {
+    /// Returns the key or value for JSON. Pass one budget for all records of a request.
+    ///
+    /// - Throws: `DataError` that names the field that does not fit, or the exceeded limit.
+    package func encode(_ json: [UInt8], budget: SchemaBudget = SchemaBudget()) throws(DataError)
+        -> [UInt8]
+    {
+        budget.addRecord()
         let value = try JSONValue(parsing: json)
         switch form {
         case .avro(let codec):
-            return MessagePrefix(schemaID: id).bytes + (try codec.encode(value))
+            return MessagePrefix(schemaID: id).bytes + (try codec.encode(value, budget: budget))
         case .json(let schema):
-            try schema.check(value)
+            try schema.check(value, budget: budget)
             return MessagePrefix(schemaID: id).bytes + json
         case .protobuf(let codec, let schema):
             guard let message = schema.message(at: [0]) else {
                 throw DataError("the schema has no message")
             }
             return MessagePrefix(schemaID: id, messageIndexes: [0]).bytes
-                + (try codec.encode(value, as: message))
+                + (try codec.encode(value, as: message, budget: budget))
         }
     }
 
     /// The JSON of data that `encode` or another serializer has written by this schema.
-    package func decode(_ bytes: [UInt8]) throws(DataError) -> [UInt8] {
+    package func decode(_ bytes: [UInt8], budget: SchemaBudget = SchemaBudget()) throws(DataError)
+        -> [UInt8]
+    {
+        budget.addRecord()
         let isProtobuf = language == .protobuf
         guard let (prefix, count) = MessagePrefix.read(bytes, hasIndexes: isProtobuf) else {
             throw DataError("the data names no schema")
         }
         let data = Array(bytes[count...])
         switch form {
-        case .avro(let codec): return try codec.decode(data).bytes
+        case .avro(let codec): return try codec.decode(data, budget: budget).bytes
         case .json: return data
         case .protobuf(let codec, let schema):
             guard let message = schema.message(at: prefix.messageIndexes) else {
                 throw DataError("the schema has no message \(prefix.messageIndexes)")
             }
-            return try codec.decode(data, as: message).bytes
+            return try codec.decode(data, as: message, budget: budget).bytes
         }
     }
 

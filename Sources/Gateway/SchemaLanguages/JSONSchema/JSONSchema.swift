@@ -8,23 +8,33 @@ package struct JSONSchema: Sendable {
     package let nodes: [JSONSchemaNode]
     /// The texts that references lead to, the schema's own first.
     let documents: [JSONSchemaDocument]
+    /// The size of its text and of the schemas that it references, in bytes.
+    let size: Int
 
     /// Reads a schema. References to others are found among `imports`, by their name or `$id`;
     /// nothing is ever fetched.
     ///
     /// - Throws: `DataError` with the place and what is wrong there.
-    package init(_ text: String, imports: [SchemaImport] = []) throws(DataError) {
-        do throws(DataError) { json = try JSONValue(parsing: text) } catch {
-            throw DataError("a JSON Schema is JSON: \(error)")
+    package init(
+        _ text: String, imports: [SchemaImport] = [], checks: SchemaChecks = .all,
+        budget: SchemaBudget = SchemaBudget()
+    ) throws(DataError) {
+        size = text.utf8.count + imports.size
+        budget.addInput(bytes: size)
+        do throws(DataError) { json = try budget.parseJSON(text) } catch {
+            throw budget.locating(error, at: "a JSON Schema is JSON")
         }
         guard json.object != nil || json.boolean != nil else {
             throw DataError("a JSON Schema is an object or a boolean, not \(json.kind)")
         }
-        var loader = JSONSchemaLoader(json)
+        var loader = JSONSchemaLoader(json, checks: checks, budget: budget)
         for other in imports {
             do throws(DataError) {
-                loader.add(try JSONValue(parsing: other.text), name: other.name)
-            } catch { throw DataError("the referenced schema \(other.name) is no JSON: \(error)") }
+                loader.add(try budget.parseJSON(other.text), name: other.name)
+            } catch {
+                throw budget.locating(
+                    error, at: "the referenced schema \(other.name) is not valid JSON")
+            }
         }
         try loader.load()
         nodes = loader.nodes
@@ -35,6 +45,7 @@ package struct JSONSchema: Sendable {
         self.json = json
         nodes = other.nodes
         documents = other.documents
+        size = other.size
     }
 
     /// Without blanks, members in their order.
@@ -109,16 +120,18 @@ package struct JSONSchemaNode: Sendable {
 
     package struct ObjectRules: Sendable {
         package var properties: [(name: String, node: Int)] = []
-        package var required: Set<String> = []
+        /// The node of each of `properties`, by name.
+        var propertyNodes: UTF8Dictionary<Int> = [:]
+        package var required = UTF8Set()
         var patterns: [(pattern: String, node: Int)] = []
         package var additional = Rest()
         var unevaluated: Int?
         var maxProperties: Int?
         var minProperties: Int?
-        var requiredWith: [String: Set<String>] = [:]
+        var requiredWith: UTF8Dictionary<UTF8Set> = [:]
         var schemasWith: [(name: String, node: Int)] = []
 
-        package func property(_ name: String) -> Int? { properties.first { $0.name == name }?.node }
+        package func property(_ name: String) -> Int? { propertyNodes[name] }
     }
 
     package struct ArrayRules: Sendable {

@@ -5,16 +5,19 @@ extension JSONSchema {
     ///
     /// - Parameter isLenient: whether properties may be added to and removed from open content
     ///   models, and closed ones, at will (`compatibilityPolicy` LENIENT).
-    /// - Throws: `DataError` for schemas that are too entangled to be compared.
+    /// - Throws: `DataError` if the comparison exceeds the budget.
     package func differences(
-        reading writer: JSONSchema, _ roles: SchemaRoles = .backward, isLenient: Bool = false
+        reading writer: JSONSchema, _ roles: SchemaRoles = .backward, isLenient: Bool = false,
+        budget: SchemaBudget = SchemaBudget()
     ) throws(DataError) -> [SchemaDifference] {
+        budget.addInput(bytes: size + writer.size)
         // A pair of schemas that hold themselves counts as compatible while it is compared. Where
         // that was wrong, all is compared again with that known, until nothing new comes of it.
         var refuted: [JSONSchemaComparison.Pair: [SchemaDifference]] = [:]
         while true {
             var comparison = JSONSchemaComparison(
-                old: writer, new: self, roles: roles, isLenient: isLenient, refuted: refuted)
+                old: writer, new: self, roles: roles, isLenient: isLenient, refuted: refuted,
+                budget: budget)
             let found = try comparison.compare(0, 0)
             let next = comparison.known.filter { !$0.value.isEmpty }
             if !comparison.hasAssumed || next.count == refuted.count {
@@ -44,12 +47,13 @@ struct JSONSchemaComparison {
     private var pending: Set<Pair> = []
     /// A pair was taken for compatible while it was compared.
     private(set) var hasAssumed = false
-    private var budget = ComparisonBudget()
+    let budget: SchemaBudget
 
     init(
         old: JSONSchema, new: JSONSchema, roles: SchemaRoles, isLenient: Bool,
-        refuted: [Pair: [SchemaDifference]]
+        refuted: [Pair: [SchemaDifference]], budget: SchemaBudget
     ) {
+        self.budget = budget
         self.old = old
         self.new = new
         self.roles = roles
@@ -57,8 +61,10 @@ struct JSONSchemaComparison {
         self.refuted = refuted
     }
 
-    func broken(_ rule: String, _ place: String = "", _ reason: String) -> [SchemaDifference] {
-        [SchemaDifference(rule: rule, place: place.isEmpty ? "" : "/\(place)", reason: reason)]
+    func broken(_ rule: String, _ place: String = "", _ reason: String) throws(DataError)
+        -> [SchemaDifference]
+    {
+        [try budget.difference(rule, place.isEmpty ? "" : "/\(place)", reason)]
     }
 
     /// The nodes behind references.
@@ -82,23 +88,25 @@ struct JSONSchemaComparison {
         let pair = Pair(old: resolved(oldIndex, in: old), new: resolved(newIndex, in: new))
         let found = try compare(pair)
         guard !place.isEmpty else { return found }
-        return found.map {
-            SchemaDifference(rule: $0.rule, place: "/\(place)\($0.place)", reason: $0.reason)
+        return try found.map { difference throws(DataError) in
+            try budget.difference(
+                difference.rule, "/\(place.abbreviated)\(difference.place)", difference.reason)
         }
     }
 
     private mutating func compare(_ pair: Pair) throws(DataError) -> [SchemaDifference] {
-        if let found = known[pair] { return found }
+        try budget.spend()
+        if let found = known[pair] {
+            try budget.allocate(found.count * SchemaBudget.valueSize)
+            return found
+        }
         guard pending.insert(pair).inserted else {
             if let found = refuted[pair] { return found }
             hasAssumed = true
             return []
         }
-        try budget.enter()
-        defer {
-            budget.leave()
-            pending.remove(pair)
-        }
+        defer { pending.remove(pair) }
+        try budget.allocate(SchemaBudget.valueSize)
         let found = try compareShapes(old.nodes[pair.old], new.nodes[pair.new])
         known[pair] = Array(found.prefix(SchemaLimits.differences))
         return known[pair] ?? []
@@ -112,7 +120,7 @@ struct JSONSchemaComparison {
         case (let oldIndex?, let newIndex?):
             return try compare(oldIndex, newIndex, at: place)
         case (nil, _?):
-            return broken(
+            return try broken(
                 "SCHEMA_ADDED", place, "only the \(roles.reader) schema says what is allowed here")
         default: return []
         }
@@ -121,34 +129,42 @@ struct JSONSchemaComparison {
     private mutating func compareShapes(
         _ old: JSONSchemaNode, _ new: JSONSchemaNode
     ) throws(DataError) -> [SchemaDifference] {
+        try budget.enter()
+        defer { budget.leave() }
         if try isCovered(old, new) { return [] }
         switch (old.shape, new.shape) {
         case (.nothing, _), (_, .anything): return []
-        case (.string(let old), .string(let new)): return compare(old, new)
-        case (.number(let old), .number(let new)): return compare(old, new)
+        // Only a cycle or a very long chain of references is still unresolved here.
+        case (.reference(let old), .reference(let new)): return try compare(old, new)
+        case (.string(let old), .string(let new)): return try compare(old, new)
+        case (.number(let old), .number(let new)): return try compare(old, new)
         case (.object(let old), .object(let new)): return try compare(old, new)
         case (.array(let old), .array(let new)): return try compare(old, new)
         case (.boolean, .boolean), (.null, .null), (.conditional, .conditional): return []
         case (.constant(let old), .constant(let new)):
+            try budget.spend(on: old)
             guard old != new else { return [] }
-            return broken("ENUM_ARRAY_CHANGED", "const", "\(old) has become \(new)")
+            return try broken("ENUM_ARRAY_CHANGED", "const", "\(old) has become \(new)")
         case (.enumeration(let old), .enumeration(let new)):
-            let missing = old.filter { !new.contains($0) }
+            for value in old + new { try budget.spend(on: value) }
+            let allowed = Set(new)
+            let missing = old.filter { !allowed.contains($0) }
             guard !missing.isEmpty else { return [] }
-            let rule = new.allSatisfy(old.contains) ? "ENUM_ARRAY_NARROWED" : "ENUM_ARRAY_CHANGED"
+            let rule = allowed.isSubset(of: old) ? "ENUM_ARRAY_NARROWED" : "ENUM_ARRAY_CHANGED"
             let values = missing.map(\.description).joined(separator: ", ")
-            return broken(
+            return try broken(
                 rule, "enum",
                 "the \(roles.reader) schema does not allow \(values) of the \(roles.writer) one")
         case (.negation(let old), .negation(let new)):
             // What is excluded must have been excluded before.
             guard try !isExcluded(new, by: old) else { return [] }
-            return broken("NOT_TYPE_EXTENDED", "not", "the \(roles.reader) schema excludes more")
+            return try broken(
+                "NOT_TYPE_EXTENDED", "not", "the \(roles.reader) schema excludes more")
         case (.combined(let criterion, let parts), .combined(let newCriterion, let newParts)):
             return try compare(criterion, parts, newCriterion, newParts)
         default:
             if old.isConnectBytes, new.isConnectBytes { return [] }
-            return broken(
+            return try broken(
                 "TYPE_CHANGED", "",
                 "\(old.shape.name) of the \(roles.writer) schema is \(new.shape.name) in the "
                     + "\(roles.reader) one")
@@ -158,7 +174,8 @@ struct JSONSchemaComparison {
     private func isExcluded(_ new: Int, by old: Int) throws(DataError) -> Bool {
         // The other way round: what the new one excludes is the data here.
         var comparison = JSONSchemaComparison(
-            old: self.new, new: self.old, roles: roles, isLenient: isLenient, refuted: [:])
+            old: self.new, new: self.old, roles: roles, isLenient: isLenient, refuted: [:],
+            budget: budget)
         return try comparison.compare(new, old).isEmpty
     }
 

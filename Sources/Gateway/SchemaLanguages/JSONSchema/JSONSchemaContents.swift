@@ -8,12 +8,13 @@ extension JSONSchemaComparison {
     mutating func compare(
         _ old: JSONSchemaNode.ObjectRules, _ new: JSONSchemaNode.ObjectRules
     ) throws(DataError) -> [SchemaDifference] {
+        for (name, _) in old.properties + new.properties { try budget.spend(on: name) }
         var found: [SchemaDifference] = []
         for (name, _) in old.properties where !old.required.contains(name) {
             guard let node = new.property(name), new.required.contains(name),
                 !newNode(node).hasDefault
             else { continue }
-            found += broken(
+            found += try broken(
                 "REQUIRED_ATTRIBUTE_ADDED", "required/\(name)",
                 "\(name) is required by the \(roles.reader) schema only, and has no default")
         }
@@ -34,24 +35,24 @@ extension JSONSchemaComparison {
         found += try compareUnevaluated(
             old.unevaluated, new.unevaluated, "unevaluatedProperties", "UNEVALUATED_PROPERTIES",
             isLenient: isLenient)
-        found += count(
+        found += try count(
             old.maxProperties, new.maxProperties, "maxProperties", "MAX_PROPERTIES", isUpper: true)
-        found += count(
+        found += try count(
             old.minProperties, new.minProperties, "minProperties", "MIN_PROPERTIES", isUpper: false)
         return found
     }
 
     private func count(
         _ old: Int?, _ new: Int?, _ keyword: String, _ rule: String, isUpper: Bool
-    ) -> [SchemaDifference] {
+    ) throws(DataError) -> [SchemaDifference] {
         guard let new, old != new else { return [] }
         guard let old else {
-            return broken(
+            return try broken(
                 "\(rule)_ADDED", keyword,
                 "\(keyword) \(new) is in the \(roles.reader) schema only")
         }
         guard isUpper ? new < old : new > old else { return [] }
-        return broken(
+        return try broken(
             "\(rule)_\(isUpper ? "DECREASED" : "INCREASED")", keyword,
             "\(keyword) is \(new) in the \(roles.reader) schema, \(old) in the \(roles.writer) one")
     }
@@ -64,17 +65,17 @@ extension JSONSchemaComparison {
     ) throws(DataError) -> [SchemaDifference] {
         let place = "properties/\(name)"
         if isOpen(new, newNode) { return [] }
-        if let cover = cover(of: name, new, newNode) {
+        if let cover = try cover(of: name, new, newNode) {
             if isLenient { return [] }
             guard try !compare(node, cover).isEmpty else { return [] }
-            return broken(
+            return try broken(
                 "PROPERTY_REMOVED_NOT_COVERED_BY_PARTIALLY_OPEN_CONTENT_MODEL", place,
                 "property \(name) is not in the \(roles.reader) schema, which allows others, but "
                     + "not with these values")
         }
         if isLenient { return [] }
         if case .nothing = oldNode(node).shape { return [] }
-        return broken(
+        return try broken(
             "PROPERTY_REMOVED_FROM_CLOSED_CONTENT_MODEL", place,
             "property \(name) is not in the \(roles.reader) schema, which allows no others")
     }
@@ -95,22 +96,23 @@ extension JSONSchemaComparison {
                 !isRequired
                 ? "OPTIONAL_PROPERTY_ADDED"
                 : isMissing ? "REQUIRED_PROPERTY_ADDED" : "REQUIRED_PROPERTY_WITH_DEFAULT_ADDED"
-            return broken(
+            return try broken(
                 "\(rule)_TO_OPEN_CONTENT_MODEL", place,
                 "property \(name) is in the \(roles.reader) schema only; the \(roles.writer) one "
                     + "is open, so its data may have any value there. Schemas with "
                     + "\"additionalProperties\": false can grow")
         }
         var found: [SchemaDifference] = []
-        if !isLenient, let cover = cover(of: name, old, oldNode), try !compare(cover, node).isEmpty
+        if !isLenient, let cover = try cover(of: name, old, oldNode),
+            try !compare(cover, node).isEmpty
         {
-            found += broken(
+            found += try broken(
                 "PROPERTY_ADDED_NOT_COVERED_BY_PARTIALLY_OPEN_CONTENT_MODEL", place,
                 "property \(name) is in the \(roles.reader) schema only, and refuses values that "
                     + "the \(roles.writer) one allows there")
         }
         if isMissing {
-            found += broken(
+            found += try broken(
                 "REQUIRED_PROPERTY_ADDED_TO_UNOPEN_CONTENT_MODEL", place,
                 "property \(name) is in the \(roles.reader) schema only, is required, and has no "
                     + "default")
@@ -134,9 +136,10 @@ extension JSONSchemaComparison {
     /// What says which values a property may have that is not named.
     private func cover(
         of name: String, _ rules: JSONSchemaNode.ObjectRules, _ node: (Int) -> JSONSchemaNode
-    ) -> Int? {
+    ) throws(DataError) -> Int? {
+        // An invalid pattern covers no name, so that a later version can correct it.
         for (pattern, index) in rules.patterns
-        where JSONSchema.matches(name, pattern: pattern) { return index }
+        where try budget.search(name, for: pattern) == .success(true) { return index }
         return cover(rules.additional, rules.unevaluated, node)
     }
 
@@ -155,20 +158,28 @@ extension JSONSchemaComparison {
         _ old: JSONSchemaNode.ObjectRules, _ new: JSONSchemaNode.ObjectRules
     ) throws(DataError) -> [SchemaDifference] {
         var found: [SchemaDifference] = []
-        for (name, names) in new.requiredWith.sorted(by: { $0.key < $1.key }) {
+        for (name, names) in new.requiredWith.sortedByKey() {
             let before = old.requiredWith[name]
-            guard !names.isSubset(of: before ?? []) else { continue }
+            for text in [name] + names + (before ?? []) { try budget.spend(on: text) }
+            guard !names.allSatisfy({ before?.contains($0) == true }) else { continue }
             let rule =
-                before.map { $0.isSubset(of: names) ? "EXTENDED" : "CHANGED" } ?? "ADDED"
-            found += broken(
+                before.map { $0.allSatisfy(names.contains) ? "EXTENDED" : "CHANGED" } ?? "ADDED"
+            found += try broken(
                 "DEPENDENCY_ARRAY_\(rule)", "dependencies/\(name)",
                 "with \(name), the \(roles.reader) schema requires more properties")
         }
+        for (name, _) in old.schemasWith + new.schemasWith { try budget.spend(on: name) }
+        // A name can have a schema under each of the dependency keywords.
+        var oldSchemas: UTF8Dictionary<[Int]> = [:]
+        for (name, node) in old.schemasWith { oldSchemas[name, default: []].append(node) }
         for (name, node) in new.schemasWith {
-            if let before = old.schemasWith.first(where: { $0.name == name }) {
-                found += try compare(before.node, node, at: "dependencies/\(name)")
+            if let before = oldSchemas[name] {
+                let results = try before.map { other throws(DataError) in
+                    try compare(other, node, at: "dependencies/\(name)")
+                }
+                if !results.contains(where: \.isEmpty) { found += results[0] }
             } else {
-                found += broken(
+                found += try broken(
                     "DEPENDENCY_SCHEMA_ADDED", "dependencies/\(name)",
                     "only the \(roles.reader) schema asks for more where there is \(name)")
             }
@@ -184,13 +195,13 @@ extension JSONSchemaComparison {
     ) throws(DataError) -> [SchemaDifference] {
         if old.isAllowed != new.isAllowed {
             guard old.isAllowed, !isLenient else { return [] }
-            return broken(
+            return try broken(
                 "\(rule)_REMOVED", keyword, "\(keyword) is false in the \(roles.reader) schema only"
             )
         }
         if old.node == nil, new.node != nil {
             guard !isLenient else { return [] }
-            return broken(
+            return try broken(
                 "\(rule)_NARROWED", keyword,
                 "only the \(roles.reader) schema says what \(keyword) may be")
         }
@@ -204,14 +215,14 @@ extension JSONSchemaComparison {
         if let old, case .nothing = oldNode(old).shape { return [] }
         if case .nothing = newNode(new).shape {
             guard !isLenient else { return [] }
-            return broken(
+            return try broken(
                 "\(rule)_REMOVED", keyword, "\(keyword) is false in the \(roles.reader) schema only"
             )
         }
         if isAnything(new, newNode), old != nil { return [] }
         if let old, !isAnything(old, oldNode) { return try compare(old, new, at: keyword) }
         guard !isLenient else { return [] }
-        return broken(
+        return try broken(
             "\(rule)_NARROWED", keyword,
             "only the \(roles.reader) schema says what \(keyword) may be")
     }
@@ -223,6 +234,7 @@ extension JSONSchemaComparison {
     ) throws(DataError) -> [SchemaDifference] {
         var found = try compare(optional: old.items, new.items, at: "items")
         for index in 0..<max(old.first.count, new.first.count) {
+            try budget.spend()
             let place = "items/\(index)"
             if index >= new.first.count {
                 found += try removedItem(old.first[index], new, place)
@@ -237,14 +249,14 @@ extension JSONSchemaComparison {
         found += try compareUnevaluated(
             old.unevaluated, new.unevaluated, "unevaluatedItems", "UNEVALUATED_ITEMS",
             isLenient: false)
-        found += count(old.maxItems, new.maxItems, "maxItems", "MAX_ITEMS", isUpper: true)
-        found += count(old.minItems, new.minItems, "minItems", "MIN_ITEMS", isUpper: false)
-        found += count(
+        found += try count(old.maxItems, new.maxItems, "maxItems", "MAX_ITEMS", isUpper: true)
+        found += try count(old.minItems, new.minItems, "minItems", "MIN_ITEMS", isUpper: false)
+        found += try count(
             old.maxContains, new.maxContains, "maxContains", "MAX_CONTAINS", isUpper: true)
-        found += count(
+        found += try count(
             old.minContains, new.minContains, "minContains", "MIN_CONTAINS", isUpper: false)
         if new.isUnique, !old.isUnique {
-            found += broken(
+            found += try broken(
                 "UNIQUE_ITEMS_ADDED", "uniqueItems",
                 "uniqueItems is in the \(roles.reader) schema only")
         }
@@ -265,14 +277,14 @@ extension JSONSchemaComparison {
         if let cover = cover(new.additional, new.unevaluated, newNode) {
             let found = try compare(node, cover, at: place)
             guard !found.isEmpty else { return [] }
-            return found
+            return try found
                 + broken(
                     "ITEM_REMOVED_NOT_COVERED_BY_PARTIALLY_OPEN_CONTENT_MODEL", place,
                     "this element is not in the \(roles.reader) schema, which does not take its "
                         + "values")
         }
         if case .nothing = oldNode(node).shape { return [] }
-        return broken(
+        return try broken(
             "ITEM_REMOVED_FROM_CLOSED_CONTENT_MODEL", place,
             "this element is not in the \(roles.reader) schema, which allows no others")
     }
@@ -282,7 +294,7 @@ extension JSONSchemaComparison {
     ) throws(DataError) -> [SchemaDifference] {
         if isOpen(old, oldNode) {
             if case .anything = newNode(node).shape { return [] }
-            return broken(
+            return try broken(
                 "ITEM_ADDED_TO_OPEN_CONTENT_MODEL", place,
                 "this element is in the \(roles.reader) schema only; data of the \(roles.writer) "
                     + "one may have anything there")
@@ -290,18 +302,10 @@ extension JSONSchemaComparison {
         guard let cover = cover(old.additional, old.unevaluated, oldNode) else { return [] }
         let found = try compare(cover, node, at: place)
         guard !found.isEmpty else { return [] }
-        return found
+        return try found
             + broken(
                 "ITEM_ADDED_NOT_COVERED_BY_PARTIALLY_OPEN_CONTENT_MODEL", place,
                 "this element is in the \(roles.reader) schema only, and refuses values that the "
                     + "\(roles.writer) one allows there")
-    }
-}
-
-extension JSONSchema {
-    /// Whether a pattern is found in a text; one that is no pattern is found in none.
-    static func matches(_ text: String, pattern: String) -> Bool {
-        guard let regex = try? Regex(pattern) else { return false }
-        return text.firstMatch(of: regex) != nil
     }
 }

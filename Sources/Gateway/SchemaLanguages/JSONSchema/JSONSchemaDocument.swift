@@ -4,7 +4,10 @@ import KafkaText
 struct JSONSchemaDocument: Sendable {
     let json: JSONValue
     /// The names under which others refer to it.
-    let names: Set<String>
+    let names: UTF8Set
+    /// Whether a reference without an exact match may use a Unicode-equivalent name. Earlier
+    /// releases compared names that way, and the schemas that they stored must still load.
+    let acceptsEquivalentNames: Bool
 
     /// `$id`, or `id` in draft 4.
     static func identifier(of json: JSONValue) -> String? {
@@ -17,15 +20,24 @@ struct JSONSchemaDocument: Sendable {
     }
 
     /// A part by a JSON pointer or an anchor.
-    func part(at fragment: String) -> JSONValue? {
+    func part(at fragment: String, budget: SchemaBudget) throws(DataError) -> JSONValue? {
         if fragment.isEmpty { return json }
-        guard fragment.hasPrefix("/") else { return Self.anchor(fragment, in: json, depth: 0) }
+        try budget.spend(1 + fragment.utf8.count / 8)
+        guard fragment.hasBytePrefix("/") else {
+            let exact = try Self.anchor(in: json, depth: 0, budget) {
+                $0.hasSameBytes(as: fragment)
+            }
+            guard exact == nil, acceptsEquivalentNames else { return exact }
+            return try Self.anchor(in: json, depth: 0, budget) { $0 == fragment }
+        }
         var current = json
-        for token in fragment.split(separator: "/", omittingEmptySubsequences: false).dropFirst() {
-            let name = Self.unescaped(token)
+        let tokens = fragment.utf8.split(
+            separator: UInt8(ascii: "/"), omittingEmptySubsequences: false)
+        for token in tokens.dropFirst() {
+            let name = Self.unescaped(Substring(token))
             switch current {
             case .object(let object):
-                guard let next = object[name] else { return nil }
+                guard let next = try member(name, of: object, budget) else { return nil }
                 current = next
             case .array(let elements):
                 guard let index = Int(name), elements.indices.contains(index) else { return nil }
@@ -36,22 +48,37 @@ struct JSONSchemaDocument: Sendable {
         return current
     }
 
-    private static func anchor(_ name: String, in json: JSONValue, depth: Int) -> JSONValue? {
+    private func member(
+        _ name: String, of object: JSONObject, _ budget: SchemaBudget
+    ) throws(DataError) -> JSONValue? {
+        if let exact = object[name] { return exact }
+        guard acceptsEquivalentNames else { return nil }
+        try budget.spend(object.members.count * (1 + name.utf8.count / 8))
+        return object.members.first { $0.name == name }?.value
+    }
+
+    private static func anchor(
+        in json: JSONValue, depth: Int, _ budget: SchemaBudget, _ isWanted: (String) -> Bool
+    ) throws(DataError) -> JSONValue? {
         guard depth < SchemaLimits.depth else { return nil }
-        switch json {
-        case .object(let object):
-            for key in ["$anchor", "$dynamicAnchor"] where object[key]?.string == name {
-                return json
+        var children = json.array ?? []
+        if let object = json.object {
+            var names = ["$anchor", "$dynamicAnchor"].compactMap { object[$0]?.string }
+            if let identifier = identifier(of: json) {
+                try budget.spend(on: identifier)
+                if identifier.hasPrefix("#") { names.append(String(identifier.dropFirst())) }
             }
-            if identifier(of: json) == "#\(name)" { return json }
-            for member in object.members {
-                if let found = anchor(name, in: member.value, depth: depth + 1) { return found }
+            for name in names {
+                try budget.spend(1 + name.utf8.count / 8)
+                if isWanted(name) { return json }
             }
-        case .array(let elements):
-            for element in elements {
-                if let found = anchor(name, in: element, depth: depth + 1) { return found }
+            children = object.members.map(\.value)
+        }
+        try budget.spend(1 + children.count / 16)
+        for child in children where child.object != nil || child.array != nil {
+            if let found = try anchor(in: child, depth: depth + 1, budget, isWanted) {
+                return found
             }
-        default: break
         }
         return nil
     }
@@ -82,20 +109,42 @@ struct JSONSchemaPlace: Hashable, Sendable {
     let document: Int
     /// Behind the `#`.
     let fragment: String
+
+    static func == (a: JSONSchemaPlace, b: JSONSchemaPlace) -> Bool {
+        a.document == b.document && a.fragment.hasSameBytes(as: b.fragment)
+    }
+
+    func hash(into hasher: inout Hasher) {
+        hasher.combine(document)
+        hasher.combine(UTF8Key(fragment))
+    }
 }
 
 extension [JSONSchemaDocument] {
     /// The place that a `$ref` in the document of that index means; nil if there is none.
-    func place(of reference: String, in document: Int) -> JSONSchemaPlace? {
+    func place(of reference: String, in document: Int, budget: SchemaBudget) throws(DataError)
+        -> JSONSchemaPlace?
+    {
+        try budget.spend(1 + reference.utf8.count / 8)
         let parts = reference.split(
             separator: "#", maxSplits: 1, omittingEmptySubsequences: false)
         let fragment = parts.count > 1 ? String(parts[1]) : ""
         guard let name = parts.first, !name.isEmpty else {
             return JSONSchemaPlace(document: document, fragment: fragment)
         }
+        let base = JSONSchemaDocument.identifier(of: self[document].json) ?? ""
+        try budget.spend(base.utf8.count / 8)
         let candidates = [String(name), self[document].resolved(String(name))]
         for candidate in candidates {
+            try budget.spend(count * (16 + candidate.utf8.count) / 128)
             if let index = firstIndex(where: { $0.names.contains(candidate) }) {
+                return JSONSchemaPlace(document: index, fragment: fragment)
+            }
+        }
+        guard self[document].acceptsEquivalentNames else { return nil }
+        for candidate in candidates {
+            try budget.spend(count * (1 + candidate.utf8.count / 8))
+            if let index = firstIndex(where: { $0.names.contains { $0 == candidate } }) {
                 return JSONSchemaPlace(document: index, fragment: fragment)
             }
         }

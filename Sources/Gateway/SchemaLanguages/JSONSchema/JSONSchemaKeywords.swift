@@ -4,8 +4,10 @@ import KafkaText
 struct JSONSchemaKeywords {
     private let object: JSONObject
     private let place: String
+    private let budget: SchemaBudget
 
-    init(_ object: JSONObject, place: String) {
+    init(_ object: JSONObject, place: String, budget: SchemaBudget) {
+        self.budget = budget
         self.object = object
         self.place = place
     }
@@ -17,6 +19,7 @@ struct JSONSchemaKeywords {
     /// A number of things, 0 or more.
     func count(_ key: String) throws(DataError) -> Int? {
         guard let value = object[key] else { return nil }
+        try budget.allocate(4 * value.size)
         guard let number = value.double, let count = Int(exactly: number), count >= 0 else {
             throw error(key, "a whole number, 0 or more", value)
         }
@@ -25,12 +28,14 @@ struct JSONSchemaKeywords {
 
     func number(_ key: String) throws(DataError) -> Double? {
         guard let value = object[key] else { return nil }
+        try budget.allocate(4 * value.size)
         guard let number = value.double else { throw error(key, "a number", value) }
         return number
     }
 
     func names(_ key: String) throws(DataError) -> [String]? {
         guard let value = object[key] else { return nil }
+        try budget.allocate(4 * value.size)
         // In draft 3 and by mistake in later ones, a property says that itself is required.
         if value.boolean != nil { return nil }
         guard let elements = value.array, elements.allSatisfy({ $0.string != nil }) else {
@@ -42,6 +47,7 @@ struct JSONSchemaKeywords {
     func members(_ key: String) throws(DataError) -> [JSONObject.Member] {
         guard let value = object[key] else { return [] }
         guard let object = value.object else { throw error(key, "an object", value) }
+        for member in object.members { try budget.spend(on: member.name) }
         return object.members
     }
 
@@ -72,6 +78,7 @@ struct JSONSchemaKeywords {
             (rules.exclusiveMinimum, rules.minimum) = (rules.minimum, nil)
         }
         if let value = object["multipleOf"] {
+            try budget.spend(on: value)
             guard case .number(let text) = value, let number = value.double, number > 0 else {
                 throw error("multipleOf", "a number above 0", value)
             }

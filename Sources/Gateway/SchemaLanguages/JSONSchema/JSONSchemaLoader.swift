@@ -7,29 +7,42 @@ struct JSONSchemaLoader {
     private(set) var nodes: [JSONSchemaNode] = []
     private var places: [JSONSchemaPlace: Int] = [:]
     private var waiting: [JSONSchemaPlace] = []
+    /// The estimated memory of the nodes of one schema or type.
+    private static let nodeSize = 256
     /// From 2019-09 on, `$ref` may have neighbours.
     private let isModern: Bool
+    private let checks: SchemaChecks
+    private let budget: SchemaBudget
 
-    init(_ json: JSONValue) {
+    init(_ json: JSONValue, checks: SchemaChecks, budget: SchemaBudget) {
+        self.checks = checks
+        self.budget = budget
         let names = JSONSchemaDocument.identifier(of: json).map { [$0] } ?? []
-        documents = [JSONSchemaDocument(json: json, names: Set(names))]
+        documents = [
+            JSONSchemaDocument(
+                json: json, names: UTF8Set(names), acceptsEquivalentNames: checks == .structure)
+        ]
         let dialect = json["$schema"]?.string ?? ""
         isModern = dialect.contains("2019-09") || dialect.contains("2020-12")
     }
 
     mutating func add(_ json: JSONValue, name: String) {
-        var names: Set = [JSONSchemaDocument.trimmed(name)]
+        var names: UTF8Set = [JSONSchemaDocument.trimmed(name)]
         if let identifier = JSONSchemaDocument.identifier(of: json) { names.insert(identifier) }
-        documents.append(JSONSchemaDocument(json: json, names: names))
+        documents.append(
+            JSONSchemaDocument(
+                json: json, names: names, acceptsEquivalentNames: checks == .structure))
     }
 
     mutating func load() throws(DataError) {
         _ = node(at: JSONSchemaPlace(document: 0, fragment: ""))
         while let place = waiting.popLast(), let index = places[place] {
-            guard let json = documents[place.document].part(at: place.fragment) else {
+            guard let json = try documents[place.document].part(at: place.fragment, budget: budget)
+            else {
                 throw DataError("\"#\(place.fragment)\" is not in the schema that it refers to")
             }
-            let loaded = try load(json, Position(place: "#\(place.fragment)", place.document, 0))
+            let loaded = try load(
+                json, Position(place: "#\(place.fragment.abbreviated)", place.document, 0))
             nodes[index] = nodes[loaded]
         }
     }
@@ -56,7 +69,7 @@ struct JSONSchemaLoader {
         }
 
         func inside(_ name: String) -> Position {
-            Position(place: "\(place)/\(name)", document, depth + 1)
+            Position(place: "\(place)/\(name.abbreviated)", document, depth + 1)
         }
 
         func error(_ reason: String) -> DataError { DataError("at \(place): \(reason)") }
@@ -75,6 +88,8 @@ struct JSONSchemaLoader {
         guard position.depth < SchemaLimits.depth else {
             throw position.error("schemas are nested deeper than \(SchemaLimits.depth) levels")
         }
+        try budget.spend(4 + position.place.utf8.count / 64)
+        try budget.allocate(Self.nodeSize)
         if let boolean = json.boolean { return add(boolean ? .anything : .nothing, json) }
         guard let object = json.object else {
             throw position.error("a schema is an object or a boolean, not \(json.kind)")
@@ -102,14 +117,16 @@ struct JSONSchemaLoader {
         guard let text = reference.string else {
             throw position.error("\"$ref\" is a string, not \(reference.kind)")
         }
+        try budget.spend(text.utf8.count / 8)
         // The schemas of schemas themselves, which no registry has.
         if text.contains("json-schema.org/") { return add(.anything, json) }
-        guard let place = documents.place(of: text, in: position.document) else {
+        guard let place = try documents.place(of: text, in: position.document, budget: budget)
+        else {
             throw position.error(
                 "\"\(text)\" is in none of the schema's references; register that schema, and name "
                     + "it in \"references\"")
         }
-        guard documents[place.document].part(at: place.fragment) != nil else {
+        guard try documents[place.document].part(at: place.fragment, budget: budget) != nil else {
             throw position.error("\"$ref\" leads nowhere: \(text)")
         }
         return add(.reference(node(at: place)), json)
@@ -200,7 +217,9 @@ struct JSONSchemaLoader {
     private mutating func load(
         type: String, _ object: JSONObject, _ json: JSONValue, _ position: Position
     ) throws(DataError) -> Int {
-        let keywords = JSONSchemaKeywords(object, place: position.place)
+        try budget.spend()
+        try budget.allocate(Self.nodeSize)
+        let keywords = JSONSchemaKeywords(object, place: position.place, budget: budget)
         // Equal types in a list of several are told by their names.
         let json = object["type"]?.array == nil ? json : .string(type)
         switch type {
@@ -228,10 +247,11 @@ struct JSONSchemaLoader {
         var rules = JSONSchemaNode.ObjectRules()
         rules.maxProperties = try keywords.count("maxProperties")
         rules.minProperties = try keywords.count("minProperties")
-        rules.required = Set(try keywords.names("required") ?? [])
+        rules.required = UTF8Set(try keywords.names("required") ?? [])
         for member in try keywords.members("properties") {
             let node = try load(member.value, position.inside("properties/\(member.name)"))
             rules.properties.append((member.name, node))
+            rules.propertyNodes[member.name] = node
             // In draft 3, each property said so itself.
             if member.value["required"]?.boolean == true { rules.required.insert(member.name) }
         }
@@ -242,7 +262,8 @@ struct JSONSchemaLoader {
         for key in ["dependencies", "dependentRequired", "dependentSchemas"] {
             for member in try keywords.members(key) {
                 if let names = member.value.array {
-                    rules.requiredWith[member.name] = Set(names.compactMap(\.string))
+                    try budget.allocate(4 * member.value.size)
+                    rules.requiredWith[member.name] = UTF8Set(names.compactMap(\.string))
                 } else {
                     let node = try load(member.value, position.inside("\(key)/\(member.name)"))
                     rules.schemasWith.append((member.name, node))

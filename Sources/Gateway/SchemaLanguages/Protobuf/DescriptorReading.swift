@@ -2,19 +2,23 @@ import KafkaSecurity
 import KafkaText
 
 extension ProtobufFile {
+    /// Returns whether a schema can be a descriptor. Every `.proto` statement has one of `;{ `.
+    static func isSerialized(_ text: String) -> Bool {
+        !text.isEmpty && !text.utf8.contains { ";{ ".utf8.contains($0) }
+    }
+
     /// The file in a serialized `FileDescriptorProto` in base64: what Protobuf's compilers make of
     /// one, and what clients send that have no text. Nil for the text of a `.proto` file.
     ///
     /// - Parameter codec: knows the custom options of imported files.
     static func reading(
-        serialized text: String, _ codec: () throws(DataError) -> ProtobufCodec
+        serialized text: String, budget: SchemaBudget,
+        _ codec: () throws(DataError) -> ProtobufCodec
     ) throws(DataError) -> ProtobufFile? {
-        // Every statement of a file has one of these.
-        guard !text.isEmpty, !text.utf8.contains(where: { ";{ ".utf8.contains($0) }),
-            let bytes = Base64.decode(text.javaTrimmed)
-        else { return nil }
+        guard isSerialized(text), let bytes = Base64.decode(text.javaTrimmed) else { return nil }
         let codec = try codec()
-        let json = try codec.decode(bytes, as: "google.protobuf.FileDescriptorProto")
+        let json = try codec.read(
+            ProtobufReader(bytes), as: "google.protobuf.FileDescriptorProto", budget)
         return DescriptorReader(codec: codec, json).file(json)
     }
 }
@@ -51,16 +55,10 @@ private struct DescriptorReader {
     }
 
     private func extensions(_ json: JSONValue) -> [ProtobufExtension] {
-        var extensions: [ProtobufExtension] = []
-        for field in json.list("extension") {
-            let message = field.text("extendee")
-            if let index = extensions.firstIndex(where: { $0.message == message }) {
-                extensions[index].fields.append(self.field(field))
-            } else {
-                extensions.append(ProtobufExtension(message: message, fields: [self.field(field)]))
-            }
+        json.list("extension").map {
+            ProtobufExtension(message: $0.text("extendee"), fields: [field($0)])
         }
-        return extensions
+        .groupedByMessage
     }
 
     private func message(_ json: JSONValue) -> ProtobufMessage {

@@ -180,7 +180,8 @@ private struct DescriptorWriter {
             case .range(let given): range = given
             }
             return .members([
-                "start": .integer(range.lowerBound), "end": .integer(range.upperBound + endsAfter),
+                "start": .integer(range.lowerBound),
+                "end": .integer(Int128(range.upperBound) + Int128(endsAfter)),
             ])
         }
     }

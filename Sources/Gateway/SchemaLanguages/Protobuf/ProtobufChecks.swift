@@ -3,6 +3,7 @@ import KafkaText
 /// What must hold in a file beyond its grammar, as far as its users would stumble over it.
 struct ProtobufChecks {
     let types: ProtobufTypes
+    let budget: SchemaBudget
 
     func check(_ file: ProtobufFile) throws(DataError) {
         let scope = file.package ?? ""
@@ -19,18 +20,18 @@ struct ProtobufChecks {
     }
 
     private func checkNames(_ names: [String], in place: String) throws(DataError) {
-        var seen: Set<String> = []
+        var seen = UTF8Set()
         for name in names where !seen.insert(name).inserted {
             throw DataError("\(name) is defined twice in \(place)")
         }
     }
 
     private func checkType(
-        _ type: String, in scope: String, _ user: String
+        _ type: String, in scope: String, _ user: @autoclosure () -> String
     ) throws(DataError) {
         guard types.resolve(type, in: scope) == nil else { return }
         throw DataError(
-            "\(user) has the type \(type), which is neither defined in this file nor in one that it "
+            "\(user()) has the type \(type), which is neither defined in this file nor in one that it "
                 + "imports")
     }
 
@@ -40,8 +41,10 @@ struct ProtobufChecks {
         let name = scope.isEmpty ? message.name : "\(scope).\(message.name)"
         try checkNames(message.messages.map(\.name) + message.enums.map(\.name), in: name)
         try checkNames(message.allFields.map(\.name) + message.oneofs.map(\.name), in: name)
+        let reserved = message.reserved.reduce(0) { $0 + $1.items.count }
         var numbers: [Int: String] = [:]
         for field in message.allFields {
+            try budget.spend(reserved * (16 + field.name.utf8.count) / 256)
             try check(field, of: message, name, file)
             if let other = numbers.updateValue(field.name, forKey: field.number) {
                 throw DataError(
@@ -68,7 +71,7 @@ struct ProtobufChecks {
                     + "to \(ProtobufParser.maxNumber), without 19000 to 19999")
         }
         for reservation in message.reserved {
-            guard !reservation.holds(field.number), !reservation.items.contains(.name(field.name))
+            guard !reservation.holds(field.number), !reservation.holds(field.name)
             else {
                 throw DataError(
                     "field \(field.name) = \(field.number) of \(name) is reserved there")

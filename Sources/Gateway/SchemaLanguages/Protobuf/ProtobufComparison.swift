@@ -4,11 +4,13 @@ extension ProtobufSchema {
     /// What keeps this schema from reading messages that were written with another one; empty when
     /// nothing does. Fields are told by their numbers, messages by their names.
     ///
-    /// - Throws: `DataError` for schemas that are too entangled to be compared.
+    /// - Throws: `DataError` if the comparison exceeds the budget.
     package func differences(
-        reading writer: ProtobufSchema, _ roles: SchemaRoles = .backward
+        reading writer: ProtobufSchema, _ roles: SchemaRoles = .backward,
+        budget: SchemaBudget = SchemaBudget()
     ) throws(DataError) -> [SchemaDifference] {
-        var comparison = ProtobufComparison(old: writer, new: self, roles: roles)
+        budget.addInput(bytes: size + writer.size)
+        var comparison = ProtobufComparison(old: writer, new: self, roles: roles, budget: budget)
         return try comparison.compare()
     }
 }
@@ -20,24 +22,27 @@ private struct ProtobufComparison {
     let new: ProtobufSchema
     let roles: SchemaRoles
     /// Pairs of messages that have been compared, or are being compared.
-    private var seen: Set<[String]> = []
-    private var budget = ComparisonBudget()
+    private var seen: Set<[UTF8Key]> = []
+    private let budget: SchemaBudget
 
-    init(old: ProtobufSchema, new: ProtobufSchema, roles: SchemaRoles) {
+    init(old: ProtobufSchema, new: ProtobufSchema, roles: SchemaRoles, budget: SchemaBudget) {
+        self.budget = budget
         self.old = old
         self.new = new
         self.roles = roles
     }
 
-    private func broken(_ rule: String, _ place: String, _ reason: String) -> [SchemaDifference] {
-        [SchemaDifference(rule: rule, place: "#/\(place)", reason: reason)]
+    private func broken(_ rule: String, _ place: String, _ reason: String) throws(DataError)
+        -> [SchemaDifference]
+    {
+        [try budget.difference(rule, "#/\(place)", reason)]
     }
 
     mutating func compare() throws(DataError) -> [SchemaDifference] {
         var found: [SchemaDifference] = []
         let package = (old: old.file.package ?? "", new: new.file.package ?? "")
         if package.old != package.new {
-            found += broken(
+            found += try broken(
                 "PACKAGE_CHANGED", "",
                 "the package is '\(package.new)' in the \(roles.reader) schema, '\(package.old)' in "
                     + "the \(roles.writer) one")
@@ -51,11 +56,16 @@ private struct ProtobufComparison {
         _ old: [ProtobufMessage], _ new: [ProtobufMessage], scopes: (old: String, new: String),
         at place: String
     ) throws(DataError) -> [SchemaDifference] {
+        for message in old + new {
+            try budget.spend(
+                1 + message.options.count / 8 + (place.utf8.count + message.name.utf8.count) / 64)
+        }
+        let byName = UTF8Dictionary(new.reversed().map { ($0.name, $0) })
         var found: [SchemaDifference] = []
         for message in old where !message.isMapEntry {
             let place = place.isEmpty ? message.name : "\(place)/\(message.name)"
-            guard let other = new.first(where: { $0.name == message.name }) else {
-                found += broken(
+            guard let other = byName[message.name] else {
+                found += try broken(
                     "MESSAGE_REMOVED", place,
                     "message \(message.name) is not in the \(roles.reader) schema")
                 continue
@@ -73,20 +83,24 @@ private struct ProtobufComparison {
             old: scopes.old.isEmpty ? old.name : "\(scopes.old).\(old.name)",
             new: scopes.new.isEmpty ? new.name : "\(scopes.new).\(new.name)"
         )
-        guard seen.insert([scopes.old, scopes.new]).inserted else { return [] }
+        try budget.allocate(SchemaBudget.valueSize + scopes.old.utf8.count + scopes.new.utf8.count)
+        guard seen.insert([UTF8Key(scopes.old), UTF8Key(scopes.new)]).inserted else { return [] }
         try budget.enter()
         defer { budget.leave() }
-        let fields = ProtobufFieldComparison(old, new, roles)
-        var found = fields.memberships(at: place)
+        try budget.spend(old.allFields.count + new.allFields.count)
+        for oneof in old.oneofs + new.oneofs { try budget.spend(on: oneof.name) }
+        let fields = ProtobufFieldComparison(old, new, roles, budget)
+        var found = try fields.memberships(at: place)
         for field in old.allFields.sorted(by: { $0.number < $1.number }) {
+            try budget.spend(on: place)
             let place = "\(place)/\(field.number)"
-            if let other = new.allFields.first(where: { $0.number == field.number }) {
+            if let other = fields.newFields[field.number] {
                 found += try compare(field, other, of: old, scopes, at: place)
             } else {
-                found += fields.removed(field, at: place)
+                found += try fields.removed(field, at: place)
             }
         }
-        found += fields.added(at: place)
+        found += try fields.added(at: place)
         return found + (try compare(old.messages, new.messages, scopes: scopes, at: place))
     }
 
@@ -103,15 +117,20 @@ private struct ProtobufComparison {
 
     private func kind(
         _ field: ProtobufField, in scope: String, _ schema: ProtobufSchema
-    ) -> Kind {
+    ) throws(DataError) -> Kind {
+        if let scalar = ProtobufScalar(rawValue: field.type) { return .scalar(scalar.wireKind) }
+        try budget.spend(ProtobufCosts.resolution(of: field.type, in: scope))
         if let types = schema.types.mapTypes(of: field, in: scope) {
             return .map(key: types.key, value: types.value)
         }
-        return kind(field.type, in: scope, schema)
+        return try kind(field.type, in: scope, schema)
     }
 
-    private func kind(_ type: String, in scope: String, _ schema: ProtobufSchema) -> Kind {
+    private func kind(_ type: String, in scope: String, _ schema: ProtobufSchema) throws(DataError)
+        -> Kind
+    {
         if let scalar = ProtobufScalar(rawValue: type) { return .scalar(scalar.wireKind) }
+        try budget.spend(ProtobufCosts.resolution(of: type, in: scope))
         guard let name = schema.types.resolve(type, in: scope), let entry = schema.types[name]
         else {
             return .message(type)
@@ -124,15 +143,16 @@ private struct ProtobufComparison {
         _ old: ProtobufField, _ new: ProtobufField, of message: ProtobufMessage,
         _ scopes: (old: String, new: String), at place: String
     ) throws(DataError) -> [SchemaDifference] {
-        let kinds = (kind(old, in: scopes.old, self.old), kind(new, in: scopes.new, self.new))
+        let kinds = try (kind(old, in: scopes.old, self.old), kind(new, in: scopes.new, self.new))
         let change =
             "field \(new.name) = \(new.number) of \(message.name) is \(new.type) in the "
             + "\(roles.reader) schema, \(old.type) in the \(roles.writer) one"
+        try budget.spend(on: change)
         if case .scalar(let kind) = kinds.0, kinds.0 == kinds.1 {
             guard let before = old.label, let after = new.label, before != after,
                 kind != ProtobufScalar.string.wireKind
             else { return [] }
-            return broken(
+            return try broken(
                 "FIELD_NUMERIC_LABEL_CHANGED", place,
                 "field \(new.name) = \(new.number) of \(message.name) is \(after.rawValue) in the "
                     + "\(roles.reader) schema, \(before.rawValue) in the \(roles.writer) one")
@@ -146,7 +166,7 @@ private struct ProtobufComparison {
     ) throws(DataError) -> [SchemaDifference] {
         switch (old, new) {
         case (.scalar(let old), .scalar(let new)):
-            return old == new ? [] : broken("FIELD_SCALAR_KIND_CHANGED", place, change)
+            return try old == new ? [] : broken("FIELD_SCALAR_KIND_CHANGED", place, change)
         case (.map(let oldKey, let oldValue), .map(let newKey, let newValue)):
             var found: [SchemaDifference] = []
             for (before, after) in [(oldKey, newKey), (oldValue, newValue)] {
@@ -157,7 +177,7 @@ private struct ProtobufComparison {
             return found
         case (.message(let old), .message(let new)):
             return try compareMessages(old, new, change, at: place)
-        default: return broken("FIELD_KIND_CHANGED", place, change)
+        default: return try broken("FIELD_KIND_CHANGED", place, change)
         }
     }
 
@@ -167,15 +187,15 @@ private struct ProtobufComparison {
         guard let old = old.types[oldName], let new = new.types[newName],
             case .message(let oldMessage) = old.kind, case .message(let newMessage) = new.kind
         else {
-            return oldName == newName ? [] : broken("FIELD_NAMED_TYPE_CHANGED", place, change)
+            return try oldName == newName ? [] : broken("FIELD_NAMED_TYPE_CHANGED", place, change)
         }
         guard old.localName(oldName) == new.localName(newName) else {
-            return broken("FIELD_NAMED_TYPE_CHANGED", place, change)
+            return try broken("FIELD_NAMED_TYPE_CHANGED", place, change)
         }
         // Those of the same file are compared where they are defined, too, but once.
         let scopes = (old: Self.scope(of: oldName), new: Self.scope(of: newName))
         let found = try compare(oldMessage, newMessage, in: scopes, at: old.localName(oldName))
-        return found.isEmpty ? [] : found + broken("FIELD_NAMED_TYPE_CHANGED", place, change)
+        return try found.isEmpty ? [] : found + broken("FIELD_NAMED_TYPE_CHANGED", place, change)
     }
 
     private static func scope(of name: String) -> String {

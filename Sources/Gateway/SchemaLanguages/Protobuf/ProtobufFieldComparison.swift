@@ -1,14 +1,30 @@
+import KafkaText
+
 /// Fields that only one of two messages has, and oneofs: of a oneof, only one field can be set, so
 /// fields that could be set together before must not come into one.
 struct ProtobufFieldComparison {
     let old: ProtobufMessage
     let new: ProtobufMessage
     let roles: SchemaRoles
+    /// The fields of the new message, by number.
+    let newFields: [Int: ProtobufField]
+    private let oldNumbers: Set<Int>
+    /// The old oneofs whose name, or one of whose fields, is still in the new message.
+    private let keptOneofs: UTF8Set
+    private let budget: SchemaBudget
     /// The oneof of each old field that is in one.
     private let oldOneofs: [Int: String]
     private let newOneofs: [Int: String]
 
-    init(_ old: ProtobufMessage, _ new: ProtobufMessage, _ roles: SchemaRoles) {
+    init(
+        _ old: ProtobufMessage, _ new: ProtobufMessage, _ roles: SchemaRoles, _ budget: SchemaBudget
+    ) {
+        let newFields = Dictionary(new.allFields.map { ($0.number, $0) }) { first, _ in first }
+        self.newFields = newFields
+        oldNumbers = Set(old.allFields.map(\.number))
+        let kept = old.oneofs.filter { $0.fields.contains { newFields[$0.number] != nil } }
+        keptOneofs = UTF8Set((new.oneofs + kept).map(\.name))
+        self.budget = budget
         self.old = old
         self.new = new
         self.roles = roles
@@ -22,25 +38,29 @@ struct ProtobufFieldComparison {
         ) { first, _ in first }
     }
 
-    private func broken(_ rule: String, _ place: String, _ reason: String) -> [SchemaDifference] {
-        [SchemaDifference(rule: rule, place: "#/\(place)", reason: reason)]
+    private func broken(_ rule: String, _ place: String, _ reason: String) throws(DataError)
+        -> [SchemaDifference]
+    {
+        [try budget.difference(rule, "#/\(place)", reason)]
     }
 
     /// Fields that have come into a oneof with others.
-    func memberships(at place: String) -> [SchemaDifference] {
-        new.oneofs.flatMap { oneof -> [SchemaDifference] in
-            var groups: Set<String> = []
+    func memberships(at place: String) throws(DataError) -> [SchemaDifference] {
+        var found: [SchemaDifference] = []
+        for oneof in new.oneofs {
+            var groups = UTF8Set()
             var moved: [String] = []
             for field in oneof.fields {
                 if let before = oldOneofs[field.number] {
+                    try budget.spend(on: before)
                     groups.insert("oneof \(before)")
-                } else if old.allFields.contains(where: { $0.number == field.number }) {
+                } else if oldNumbers.contains(field.number) {
                     groups.insert("\(field.number)")
                     moved.append(field.name)
                 }
             }
-            guard groups.count > 1 else { return [] }
-            return broken(
+            guard groups.count > 1 else { continue }
+            found += try broken(
                 moved.count > 1
                     ? "MULTIPLE_FIELDS_MOVED_TO_ONEOF" : "FIELD_MOVED_TO_EXISTING_ONEOF",
                 "\(place)/\(oneof.name)",
@@ -48,39 +68,37 @@ struct ProtobufFieldComparison {
                     + "can be set together in the \(roles.writer) one: "
                     + oneof.fields.map(\.name).joined(separator: ", "))
         }
+        return found
     }
 
     /// An old field that the new message does not have.
-    func removed(_ field: ProtobufField, at place: String) -> [SchemaDifference] {
+    func removed(_ field: ProtobufField, at place: String) throws(DataError) -> [SchemaDifference] {
         if let oneof = oldOneofs[field.number] {
             // One that is gone with all its fields does no harm.
-            let isGone =
-                !new.oneofs.contains { $0.name == oneof }
-                && !(old.oneofs.first { $0.name == oneof }?.fields ?? []).contains { member in
-                    new.allFields.contains { $0.number == member.number }
-                }
-            if isGone { return [] }
-            return broken(
+            try budget.spend(on: oneof)
+            guard keptOneofs.contains(oneof) else { return [] }
+            return try broken(
                 "ONEOF_FIELD_REMOVED", place,
                 "field \(field.name) = \(field.number) of oneof \(oneof) of \(old.name) is not in "
                     + "the \(roles.reader) schema")
         }
         guard field.label == .required else { return [] }
-        return broken(
+        return try broken(
             "REQUIRED_FIELD_REMOVED", place,
             "required field \(field.name) = \(field.number) of \(old.name) is not in the "
                 + "\(roles.reader) schema")
     }
 
     /// Fields that only the new message has.
-    func added(at place: String) -> [SchemaDifference] {
-        new.allFields.filter { field in
-            field.label == .required && !old.allFields.contains { $0.number == field.number }
-        }.flatMap { field in
-            broken(
+    func added(at place: String) throws(DataError) -> [SchemaDifference] {
+        var found: [SchemaDifference] = []
+        for field in new.allFields
+        where field.label == .required && !oldNumbers.contains(field.number) {
+            found += try broken(
                 "REQUIRED_FIELD_ADDED", "\(place)/\(field.number)",
                 "field \(field.name) = \(field.number) of \(new.name) is required, and not in the "
                     + "\(roles.writer) schema")
         }
+        return found
     }
 }

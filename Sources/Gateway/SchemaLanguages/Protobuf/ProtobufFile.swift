@@ -1,3 +1,5 @@
+import KafkaText
+
 /// What a `.proto` file says, comments apart.
 package struct ProtobufFile: Sendable {
     /// `proto2` or `proto3`; nil where the file does not say, which is proto2.
@@ -51,7 +53,7 @@ package struct ProtobufField: Sendable {
 
     /// Key and value of a map.
     package var mapTypes: (key: String, value: String)? {
-        guard type.hasPrefix("map<") else { return nil }
+        guard type.hasBytePrefix("map<") else { return nil }
         let parts = type.dropFirst(4).dropLast().split(separator: ",", maxSplits: 1)
         guard parts.count == 2 else { return nil }
         return (String(parts[0]), String(parts[1].drop { $0 == " " }))
@@ -88,6 +90,14 @@ package struct ProtobufReservation: Sendable, Hashable {
     package var items: [Item]
     package var options: [ProtobufOption] = []
 
+    /// Returns whether a field name is reserved.
+    func holds(_ name: String) -> Bool {
+        items.contains { item in
+            if case .name(let reserved) = item { reserved.hasSameBytes(as: name) } else { false }
+        }
+    }
+
+    /// Returns whether a field number is reserved.
     func holds(_ number: Int) -> Bool {
         items.contains { item in
             switch item {
@@ -133,6 +143,23 @@ package struct ProtobufExtension: Sendable {
     /// The name of the message.
     package var message: String
     package var fields: [ProtobufField] = []
+}
+
+extension [ProtobufExtension] {
+    /// One extension for each extended message, in the order of their first appearance.
+    var groupedByMessage: [ProtobufExtension] {
+        var grouped: [ProtobufExtension] = []
+        var indexes: UTF8Dictionary<Int> = [:]
+        for extend in self {
+            if let index = indexes[extend.message] {
+                grouped[index].fields += extend.fields
+            } else {
+                indexes[extend.message] = grouped.count
+                grouped.append(extend)
+            }
+        }
+        return grouped
+    }
 }
 
 package struct ProtobufService: Sendable {

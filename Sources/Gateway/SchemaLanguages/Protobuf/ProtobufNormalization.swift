@@ -1,3 +1,5 @@
+import KafkaText
+
 extension ProtobufSchema {
     /// The same file with all that has no order in order: fields by number, imports and options by
     /// name; and with the full names of all types.
@@ -13,8 +15,8 @@ private struct ProtobufNormalizer {
         var file = file
         // It is what files have that do not say.
         if file.syntax == "proto2" { file.syntax = nil }
-        file.imports = Set(file.imports).sorted()
-        file.publicImports = Set(file.publicImports).sorted()
+        file.imports = UTF8Set(file.imports).sortedByBytes()
+        file.publicImports = UTF8Set(file.publicImports).sortedByBytes()
         file.options = normalized(file.options)
         let scope = file.package ?? ""
         file.messages = file.messages.map { normalized($0, in: scope) }
@@ -79,16 +81,10 @@ private struct ProtobufNormalizer {
     private func normalized(
         _ extensions: [ProtobufExtension], in scope: String
     ) -> [ProtobufExtension] {
-        var grouped: [ProtobufExtension] = []
-        for extend in extensions {
-            let name = fullName(extend.message, in: scope)
-            if let index = grouped.firstIndex(where: { $0.message == name }) {
-                grouped[index].fields += extend.fields
-            } else {
-                grouped.append(ProtobufExtension(message: name, fields: extend.fields))
-            }
+        extensions.map {
+            ProtobufExtension(message: fullName($0.message, in: scope), fields: $0.fields)
         }
-        return grouped.map {
+        .groupedByMessage.map {
             ProtobufExtension(message: $0.message, fields: normalized($0.fields, in: scope))
         }
     }
@@ -156,11 +152,11 @@ private struct ProtobufNormalizer {
 }
 
 extension ProtobufReservation {
-    fileprivate var sortKey: (Int, String) {
+    fileprivate var sortKey: (Int, UTF8Key) {
         switch items.first {
         case .number(let number)?: (number, "")
         case .range(let range)?: (range.lowerBound, "")
-        case .name(let name)?: (.max, name)
+        case .name(let name)?: (.max, UTF8Key(name))
         case nil: (.max, "")
         }
     }

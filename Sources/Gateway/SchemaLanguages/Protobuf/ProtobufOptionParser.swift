@@ -72,7 +72,8 @@ extension ProtobufParser {
     private mutating func fields(
         until end: Unicode.Scalar, depth: Int
     ) throws(DataError) -> [ProtobufOption.Field] {
-        var fields: [ProtobufOption.Field] = []
+        var names: [String] = []
+        var values: UTF8Dictionary<[ProtobufOption.Value]> = [:]
         while try !tokens.take(end) {
             let name: String
             if try tokens.take("[") {
@@ -84,16 +85,16 @@ extension ProtobufParser {
             _ = try tokens.take(":")
             let value = try value(depth: depth + 1)
             if !(try tokens.take(",")) { _ = try tokens.take(";") }
-            guard let index = fields.firstIndex(where: { $0.name == name }) else {
-                fields.append(.init(name: name, value: value))
-                continue
-            }
-            if case .list(let elements) = fields[index].value {
-                fields[index].value = .list(elements + [value])
-            } else {
-                fields[index].value = .list([fields[index].value, value])
-            }
+            if values[name] == nil { names.append(name) }
+            values[name, default: []].append(value)
         }
-        return fields
+        return names.map { name in
+            let given = values[name] ?? []
+            if given.count == 1 { return .init(name: name, value: given[0]) }
+            guard case .list(let first)? = given.first else {
+                return .init(name: name, value: .list(given))
+            }
+            return .init(name: name, value: .list(first + given.dropFirst()))
+        }
     }
 }

@@ -16,8 +16,8 @@ struct ProtobufParser {
         var file = ProtobufFile()
         while tokens.next != .end {
             if try tokens.take(";") { continue }
-            let error = tokens.expected(
-                "syntax, package, import, option, message, enum, service or extend")
+            // Building an error counts lines, so it waits until one is needed.
+            let start = tokens
             switch try tokens.word("syntax, package, import, option, message or enum") {
             case "syntax":
                 try tokens.expect("=")
@@ -40,7 +40,9 @@ struct ProtobufParser {
             case "enum": file.enums.append(try enumeration())
             case "extend": file.extensions.append(try extend())
             case "service": file.services.append(try service())
-            default: throw error
+            default:
+                throw start.expected(
+                    "syntax, package, import, option, message, enum, service or extend")
             }
         }
         return file

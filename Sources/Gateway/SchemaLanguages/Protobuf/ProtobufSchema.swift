@@ -12,6 +12,32 @@ package struct ProtobufSchema: Sendable {
         let package: String
         /// Of the file that defines it.
         package let isProto3: Bool
+        /// The key and value types, for a message that a compiler generated for a map.
+        let mapTypes: (key: String, value: String)?
+        /// The constants of an enum, indexed once for all fields of this type.
+        let constants: (names: [Int: String], numbers: UTF8Dictionary<Int>)?
+
+        fileprivate init(_ kind: Kind, _ file: ProtobufFile) {
+            self.kind = kind
+            package = file.package ?? ""
+            isProto3 = file.isProto3
+            switch kind {
+            case .message(let message):
+                constants = nil
+                let types = [1, 2].compactMap { number in
+                    message.fields.first { $0.number == number }?.type
+                }
+                mapTypes = message.isMapEntry && types.count == 2 ? (types[0], types[1]) : nil
+            case .enumeration(let type):
+                mapTypes = nil
+                constants = (
+                    names: Dictionary(type.constants.map { ($0.number, $0.name) }) { first, _ in
+                        first
+                    },
+                    numbers: UTF8Dictionary(type.constants.map { ($0.name, $0.number) })
+                )
+            }
+        }
     }
 
     package let file: ProtobufFile
@@ -19,6 +45,8 @@ package struct ProtobufSchema: Sendable {
     package let types: ProtobufTypes
     /// What files add to messages of others, with the scope in which it stands.
     let extensions: [(scope: String, extension: ProtobufExtension)]
+    /// The size of its text and of the schemas that it references, in bytes.
+    let size: Int
 
     /// Reads a file: text, or a serialized `FileDescriptorProto` in base64, which some clients
     /// send.
@@ -27,26 +55,40 @@ package struct ProtobufSchema: Sendable {
     ///   with Protobuf need not be among them.
     /// - Throws: `DataError` with line and column, or the field that is wrong.
     package init(
-        _ text: String, imports: [SchemaImport] = [], checks: SchemaChecks = .all
+        _ text: String, imports: [SchemaImport] = [], checks: SchemaChecks = .all,
+        budget: SchemaBudget = SchemaBudget()
     ) throws(DataError) {
-        try self.init(try Self.parse(text, imports: imports), imports: imports, checks: checks)
-    }
-
-    init(
-        _ file: ProtobufFile, imports: [SchemaImport], checks: SchemaChecks
-    ) throws(DataError) {
-        self.file = file
-        var symbols = ProtobufSymbols()
+        size = text.utf8.count + imports.size
+        budget.addInput(bytes: size)
+        file = try Self.parse(text, imports: imports, budget: budget)
+        var symbols = ProtobufSymbols(budget: budget)
         try symbols.add(file, imports: imports, checks: checks)
+        try symbols.payForUse(with: [:])
         types = symbols.types
         extensions = symbols.extensions
-        if checks == .all { try ProtobufChecks(types: types).check(file) }
+        guard checks == .all else { return }
+        try ProtobufChecks(types: types, budget: budget).check(file)
+        if ProtobufFile.isSerialized(text) { try checkText() }
+    }
+
+    /// A descriptor can hold names that no `.proto` file can, but a registry stores the text.
+    private func checkText() throws(DataError) {
+        let text = canonicalText
+        let reason = "the descriptor cannot be written as a .proto file"
+        let again: ProtobufFile
+        do throws(DataError) { again = try ProtobufParser.parse(text) } catch {
+            throw DataError("\(reason): \(error)")
+        }
+        guard again.canonicalText.hasSameBytes(as: text) else {
+            throw DataError("\(reason); use only letters, digits and _ in names")
+        }
     }
 
     private init(types: ProtobufTypes, _ other: ProtobufSchema) {
         self.types = types
         file = other.file
         extensions = other.extensions
+        size = other.size
     }
 
     /// Another text of the same file.
@@ -54,30 +96,36 @@ package struct ProtobufSchema: Sendable {
         self.file = file
         types = other.types
         extensions = other.extensions
+        size = other.size
     }
 
     /// The messages that describe files.
     static let descriptor: ProtobufSchema = {
         do throws(DataError) {
-            return try ProtobufSchema(
-                ProtobufParser.parse(WellKnownProtobuf.meta), imports: [], checks: .structure)
+            return try ProtobufSchema(WellKnownProtobuf.meta, checks: .structure)
         } catch { preconditionFailure("the types of descriptors: \(error)") }
     }()
 
     /// The same with types of another schema that it does not have.
     func merging(_ other: ProtobufSchema) -> ProtobufSchema {
-        ProtobufSchema(types: types.merging(other.types) { own, _ in own }, self)
+        ProtobufSchema(types: types.adding(other.types), self)
     }
 
     /// Reads a file in whatever form it has.
     fileprivate static func parse(
-        _ text: String, imports: [SchemaImport] = []
+        _ text: String, imports: [SchemaImport] = [],
+        budget: SchemaBudget
     ) throws(DataError) -> ProtobufFile {
-        let serialized = try ProtobufFile.reading(serialized: text) { () throws(DataError) in
-            var symbols = ProtobufSymbols()
-            for other in imports { symbols.add(try parse(other.text)) }
+        try budget.spend(text.utf8.count / 4)
+        try budget.allocate(text.utf8.count * 16)
+        let serialized = try ProtobufFile.reading(serialized: text, budget: budget) {
+            () throws(DataError) in
+            try budget.spend(descriptor.size)
+            var symbols = ProtobufSymbols(budget: budget)
+            for other in imports { try symbols.add(try parse(other.text, budget: budget)) }
+            try symbols.payForUse(with: descriptor.types)
             return ProtobufCodec(
-                types: symbols.types.merging(descriptor.types) { own, _ in own },
+                types: symbols.types.adding(descriptor.types),
                 extensions: symbols.extensions + descriptor.extensions, isPlain: true)
         }
         if let serialized { return serialized }
@@ -89,18 +137,34 @@ package struct ProtobufSchema: Sendable {
 
 /// Collects what files define.
 private struct ProtobufSymbols {
+    private let budget: SchemaBudget
+    private var files: [ProtobufFile] = []
     private(set) var types: ProtobufTypes = [:]
     private(set) var extensions: [(scope: String, extension: ProtobufExtension)] = []
+
+    init(budget: SchemaBudget) { self.budget = budget }
+
+    /// Pays for the operations on the added files that cannot throw. See `ProtobufCosts`.
+    func payForUse(with others: ProtobufTypes) throws(DataError) {
+        let costs = ProtobufCosts(types: types.adding(others), budget: budget)
+        for file in files { try costs.pay(for: file) }
+    }
 
     /// Adds the files that a file imports, and then itself.
     mutating func add(
         _ file: ProtobufFile, imports: [SchemaImport], checks: SchemaChecks
     ) throws(DataError) {
-        var seen: Set<String> = []
+        let texts = UTF8Dictionary(imports.reversed().map { ($0.name, $0.text) })
+        var seen = UTF8Set()
         var waiting = file.imports + file.publicImports
         while let name = waiting.popLast() {
             guard seen.insert(name).inserted else { continue }
-            let text = imports.first { $0.name == name }?.text ?? WellKnownProtobuf.files[name]
+            var text = texts[name] ?? WellKnownProtobuf.files[name]
+            if text == nil, checks == .structure {
+                // Earlier releases accepted an import that is only Unicode-equivalent to a name.
+                try budget.spend(imports.count * (1 + name.utf8.count / 8))
+                text = imports.first { $0.name == name }?.text
+            }
             guard let text else {
                 guard checks == .all else { continue }
                 throw DataError(
@@ -108,53 +172,62 @@ private struct ProtobufSymbols {
                         + "and name it in \"references\"")
             }
             do throws(DataError) {
-                let other = try ProtobufSchema.parse(text)
-                add(other)
+                let other = try ProtobufSchema.parse(text, budget: budget)
+                try add(other)
                 waiting += other.imports + other.publicImports
             } catch { throw DataError("in the imported file \(name): \(error)") }
         }
-        add(file)
+        try add(file)
     }
 
-    mutating func add(_ file: ProtobufFile) {
+    mutating func add(_ file: ProtobufFile) throws(DataError) {
+        files.append(file)
         let scope = file.package ?? ""
-        for message in file.messages { add(message, in: scope, file) }
-        for type in file.enums { add(type, in: scope, file) }
+        try add(file.messages, file.enums, in: scope, file)
         extensions += file.extensions.map { (scope, $0) }
     }
 
     private mutating func add(
-        _ message: ProtobufMessage, in scope: String, _ file: ProtobufFile
-    ) {
-        let name = scope.isEmpty ? message.name : "\(scope).\(message.name)"
-        types[name] = .init(
-            kind: .message(message), package: file.package ?? "", isProto3: file.isProto3)
-        for inner in message.messages { add(inner, in: name, file) }
-        for inner in message.enums { add(inner, in: name, file) }
-        extensions += message.extensions.map { (name, $0) }
+        _ messages: [ProtobufMessage], _ enums: [ProtobufEnum], in scope: String,
+        _ file: ProtobufFile
+    ) throws(DataError) {
+        for message in messages {
+            let name = try add(.message(message), named: message.name, in: scope, file)
+            try add(message.messages, message.enums, in: name, file)
+            extensions += message.extensions.map { (name, $0) }
+        }
+        for type in enums { _ = try add(.enumeration(type), named: type.name, in: scope, file) }
     }
 
-    private mutating func add(_ type: ProtobufEnum, in scope: String, _ file: ProtobufFile) {
-        types[scope.isEmpty ? type.name : "\(scope).\(type.name)"] = .init(
-            kind: .enumeration(type), package: file.package ?? "", isProto3: file.isProto3)
+    /// Returns the full name.
+    private mutating func add(
+        _ kind: ProtobufSchema.TypeEntry.Kind, named name: String, in scope: String,
+        _ file: ProtobufFile
+    ) throws(DataError) -> String {
+        try budget.allocate(4 * (SchemaBudget.valueSize + scope.utf8.count + name.utf8.count))
+        let name = scope.isEmpty ? name : "\(scope).\(name)"
+        types[name] = .init(kind, file)
+        return name
     }
 }
 
 /// By full name, without a dot before it.
-package typealias ProtobufTypes = [String: ProtobufSchema.TypeEntry]
+package typealias ProtobufTypes = UTF8Dictionary<ProtobufSchema.TypeEntry>
 
 extension ProtobufTypes {
+    /// Returns these types and those of `others` whose names are new.
+    func adding(_ others: ProtobufTypes) -> ProtobufTypes {
+        var all = self
+        for (name, entry) in others where all[name] == nil { all[name] = entry }
+        return all
+    }
+
     /// Key and value of a field that is a map: written as one, or, by compilers, as a list of
     /// messages that have both.
     func mapTypes(of field: ProtobufField, in scope: String) -> (key: String, value: String)? {
         if let types = field.mapTypes { return types }
-        guard field.label == .repeated, let name = resolve(field.type, in: scope),
-            case .message(let message)? = self[name]?.kind,
-            message.options.contains(.init(name: "map_entry", value: .identifier("true"))),
-            let key = message.fields.first(where: { $0.number == 1 })?.type,
-            let value = message.fields.first(where: { $0.number == 2 })?.type
-        else { return nil }
-        return (key, value)
+        guard field.label == .repeated else { return nil }
+        return resolve(field.type, in: scope).flatMap { self[$0]?.mapTypes }
     }
 
     /// The full name of a type that `scope` mentions: the innermost scope that has it counts.

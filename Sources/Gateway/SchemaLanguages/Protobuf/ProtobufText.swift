@@ -5,11 +5,11 @@ extension ProtobufFile {
         var sections: [String] = []
         var head = ""
         if let syntax { head += "syntax = \"\(syntax)\";\n" }
-        if let edition { head += "edition = \"\(edition)\";\n" }
+        if let edition { head += "edition = \(edition.plainlyQuoted);\n" }
         if let package { head += "package \(package);\n" }
         sections.append(
-            imports.map { "import \"\($0)\";\n" }.joined()
-                + publicImports.map { "import public \"\($0)\";\n" }.joined())
+            imports.map { "import \($0.plainlyQuoted);\n" }.joined()
+                + publicImports.map { "import public \($0.plainlyQuoted);\n" }.joined())
         sections.append(options.statements)
         sections.append(messages.map(\.text).joined() + enums.map(\.text).joined())
         sections.append(extensions.map(\.text).joined())
@@ -21,9 +21,18 @@ extension ProtobufFile {
 extension String {
     /// Each line two blanks further to the right.
     fileprivate var indented: String {
-        var lines = split(separator: "\n", omittingEmptySubsequences: false)
-        if lines.count > 1, lines.last?.isEmpty == true { lines.removeLast() }
-        return lines.map { "  \($0)\n" }.joined()
+        var bytes: [UInt8] = []
+        for byte in utf8 {
+            if bytes.isEmpty || bytes.last == 0x0a { bytes += [0x20, 0x20] }
+            bytes.append(byte)
+        }
+        if bytes.last != 0x0a { bytes.append(0x0a) }
+        return String(decoding: bytes, as: UTF8.self)
+    }
+
+    /// In quotes, and escaped only if it could not be read back otherwise.
+    fileprivate var plainlyQuoted: String {
+        utf8.contains { "\"\\\n".utf8.contains($0) } ? quoted : "\"\(self)\""
     }
 
     /// In quotes, as in C.
@@ -112,10 +121,11 @@ extension ProtobufReservation {
     fileprivate func text(_ keyword: String) -> String {
         let items = items.map { item in
             switch item {
-            case .name(let name): "\"\(name)\""
+            case .name(let name): name.plainlyQuoted
             case .number(let number): "\(number)"
             case .range(let range):
                 range.upperBound < ProtobufParser.maxNumber
+                    || range.lowerBound > ProtobufParser.maxNumber
                     ? "\(range.lowerBound) to \(range.upperBound)" : "\(range.lowerBound) to max"
             }
         }

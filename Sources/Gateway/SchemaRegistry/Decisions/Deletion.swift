@@ -67,8 +67,8 @@ extension RegistryState {
     }
 
     private func settingsRecords(deleting subject: SubjectName) -> [RegistryRecord] {
-        (modes[subject.text] == nil ? [] : records(.mode(subject.text), nil))
-            + (configs[subject.text] == nil ? [] : records(.config(subject.text), nil))
+        (modes[subject.key] == nil ? [] : records(.mode(subject.text), nil))
+            + (configs[subject.key] == nil ? [] : records(.config(subject.text), nil))
     }
 
     func checkWritable(_ subject: SubjectName) throws(RegistryError) {
@@ -88,7 +88,7 @@ extension RegistryState {
 
     /// Forgets a context that has no subjects any more.
     func delete(context: String) throws(RegistryError) -> RegistryDecision {
-        if let subject = subjects.keys.filter({ $0.context == context }).min() {
+        if let subject = subjects.keys.filter({ $0.context.hasSameBytes(as: context) }).min() {
             throw RegistryError(
                 42211, "The context \(context) still has the subject \(subject); delete it first")
         }

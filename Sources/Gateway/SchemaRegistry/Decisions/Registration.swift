@@ -21,12 +21,17 @@ extension RegistryState {
             checks: isImport ? .structure : settings.checks)
         let known = id(of: content, in: subject.context)
         if request.version == nil, request.id == nil || request.id == known,
-            let existing = registered(content, schema, under: subject)
+            let existing = registered(content, under: subject)
         {
             return RegistryDecision(Self.answer(existing))
         }
         if !isImport, !force { try checkCompatibility(content, schema, subject, settings) }
-        let next = (versions.last?.version ?? 0) + 1
+        let last = versions.last?.version ?? 0
+        guard last < Int32.max || isImport && request.version != nil else {
+            throw .notPermitted(
+                "Subject \(subject) has reached version \(last); use another subject")
+        }
+        let next = min(last, Int(Int32.max)) + 1
         if let version = request.version, version != next, !isImport {
             throw .invalidSchema(
                 "version \(version) of subject \(subject) is not one more than the last; it would be "
@@ -63,17 +68,17 @@ extension RegistryState {
 
     private func freeID(in context: String) throws(RegistryError) -> Int {
         // Clients have four bytes for it.
-        let id = highestID(in: context) + 1
-        guard Int32(exactly: id) != nil else {
+        let highest = highestID(in: context)
+        guard highest < Int32.max else {
             throw RegistryError(50001, "All ids of context \(context) have been given away")
         }
-        return id
+        return highest + 1
     }
 
     /// An id has one schema for ever.
     private func checkID(of new: RegisteredSchema) throws(RegistryError) {
-        let other = schema(ContextID(context: new.subject.context, id: new.id))
-        guard let other, other.content != new.content else { return }
+        let id = ContextID(context: new.subject.context, id: new.id)
+        guard let other = schema(id), !has(new.content, as: id) else { return }
         throw .notPermitted(
             "The id \(new.id) is that of another schema, \(other.subject) version \(other.version)")
     }
@@ -132,12 +137,19 @@ extension RegistryState {
             let value = content.metadata?["properties"]?[group]
             versions.removeAll { $0.content.metadata?["properties"]?[group] != value }
         }
+        // One budget for all versions, so that their number does not multiply the allowance.
+        let budget = SchemaBudget()
         for version in versions.reversed().prefix(level.isTransitive ? .max : 1) {
-            let old = try parse(version.content, of: version.subject)
+            let old = try parse(version.content, of: version.subject, budget: budget)
             let found: [SchemaDifference]
             do throws(DataError) {
-                found = try level.differences(of: schema, after: old, isLenient: settings.isLenient)
-            } catch { throw .invalidSchema(error.description) }
+                found = try level.differences(
+                    of: schema, after: old, isLenient: settings.isLenient, budget: budget)
+            } catch {
+                throw .invalidSchema(
+                    "cannot compare it with version \(version.version): \(error), or set the subject's "
+                        + "compatibility to NONE")
+            }
             if !found.isEmpty {
                 return found.map(\.description) + [
                     "{oldSchemaVersion: \(version.version)}",
@@ -152,20 +164,26 @@ extension RegistryState {
 
     /// The version of a subject that is this schema.
     private func registered(
-        _ content: SchemaContent, _ schema: ParsedSchema, under subject: SubjectName,
+        _ content: SchemaContent, under subject: SubjectName,
         includesDeleted: Bool = false
     ) -> RegisteredSchema? {
         let versions = (subjects[subject] ?? []).filter { includesDeleted || !$0.isDeleted }
         if let same = versions.last(where: { $0.content == content }) { return same }
         // A writer may have put the schemas that the registered one refers to into its own.
-        guard case .avro(let schema) = schema, content.references.isEmpty else { return nil }
+        guard content.language == .avro, content.references.isEmpty else { return nil }
+        let budget = SchemaBudget()
         return versions.last { version in
             guard version.content.language == .avro, !version.content.references.isEmpty,
                 version.content.metadata == content.metadata,
-                version.content.ruleSet == content.ruleSet,
-                case .avro(let other)? = try? parse(version.content, of: subject)
+                version.content.ruleSet == content.ruleSet
             else { return false }
-            return other.resolvedText == schema.resolvedText
+            do {
+                let other = try parse(version.content, of: subject, budget: budget)
+                return try other.text(format: "resolved").hasSameBytes(as: content.text)
+            } catch {
+                // A version that exceeds a limit differs from this schema, which is within them.
+                return false
+            }
         }
     }
 
@@ -180,10 +198,10 @@ extension RegistryState {
         var found: RegisteredSchema?
         for given in [request.content, settings.completed(request.content, after: last)]
         where found == nil {
-            let (content, schema) = try canonical(
+            let (content, _) = try canonical(
                 given, of: subject, normalizes: normalizes || settings.normalizes,
                 checks: .structure)
-            found = registered(content, schema, under: subject, includesDeleted: includesDeleted)
+            found = registered(content, under: subject, includesDeleted: includesDeleted)
         }
         if let found { return found }
         let versions = subjects[subject] ?? []
@@ -216,10 +234,9 @@ extension SubjectSettings {
                 merged[member.name] = .object(
                     JSONObject((old.members + new.members).map { ($0.name, $0.value) }))
             case (.array(let old)?, .array(let new)):
+                let (elements, names) = (Set(new), Set(new.map { $0["name"].filled }))
                 merged[member.name] = .array(
-                    old.filter { element in
-                        !new.contains { $0 == element || $0["name"].filled == element["name"] }
-                    } + new)
+                    old.filter { !elements.contains($0) && !names.contains($0["name"]) } + new)
             default: merged[member.name] = member.value
             }
         }

@@ -27,6 +27,10 @@ struct SchemaRequest: Sendable {
         }
         id = json["id"]?.integer.flatMap { $0 < 0 ? nil : $0 }
         version = json["version"]?.integer.flatMap { $0 <= 0 ? nil : $0 }
+        for case (let name, let number?) in [("id", id), ("version", version)]
+        where number > Int32.max {
+            throw .invalidSchema("the \(name) \(number) is too large; use at most \(Int32.max)")
+        }
     }
 }
 
@@ -34,23 +38,27 @@ extension RegistryState {
     /// A schema by its id, to write and read data with.
     ///
     /// - Throws: `RegistryError` 40403 for an id that no schema has.
-    package func schema(id: Int) throws(RegistryError) -> ParsedSchema {
+    package func schema(id: Int, budget: SchemaBudget = SchemaBudget()) throws(RegistryError)
+        -> ParsedSchema
+    {
         let place = ContextID(context: SubjectName.defaultContext, id: id)
         guard let found = schema(place) else { throw .noSchema("\(id)") }
-        return try parse(found.content, of: found.subject)
+        return try parse(found.content, of: found.subject, budget: budget)
     }
 
     /// Reads a schema that is registered, or will be, under a subject.
     ///
     /// - Throws: `RegistryError` 42201 with what is wrong.
     func parse(
-        _ content: SchemaContent, of subject: SubjectName, checks: SchemaChecks = .structure
+        _ content: SchemaContent, of subject: SubjectName, checks: SchemaChecks = .structure,
+        budget: SchemaBudget = SchemaBudget()
     ) throws(RegistryError) -> ParsedSchema {
-        var resolver = ReferenceResolver(state: self)
+        var resolver = ReferenceResolver(state: self, budget: budget)
         try resolver.add(content.references, of: subject, depth: 0)
         do throws(DataError) {
             return try ParsedSchema(
-                content.language, content.text, imports: resolver.imports, checks: checks)
+                content.language, content.text, imports: resolver.imports, checks: checks,
+                budget: budget)
         } catch { throw .invalidSchema(error.description) }
     }
 
@@ -62,20 +70,33 @@ extension RegistryState {
         guard !content.text.allSatisfy(\.isWhitespace) else {
             throw .invalidSchema("the schema is empty")
         }
+        guard content.references.count <= ReferenceResolver.limit else {
+            throw ReferenceResolver.tooMany
+        }
         content.references = content.references.map { reference in
             guard reference.version < 0 else { return reference }
-            let latest = live(subject.reference(reference.subject)).last?.version
+            let latest = subjects[subject.reference(reference.subject)]?.last { !$0.isDeleted }?
+                .version
             return SchemaReference(
                 name: reference.name, subject: reference.subject, version: latest ?? -1)
+        }
+        for reference in content.references
+        where self.schema(Self.place(of: reference, in: subject)) == nil {
+            throw ReferenceResolver.missing(reference)
         }
         var schema = try parse(content, of: subject, checks: checks)
         if normalizes {
             schema = schema.normalized
-            content.references = Set(content.references).sorted {
-                ($0.name, $0.subject, $0.version) < ($1.name, $1.subject, $1.version)
-            }
+            content.references = Set(content.references).sorted { $0.key < $1.key }
         }
         content.text = schema.canonicalText
+        if normalizes, checks == .all {
+            do throws(RegistryError) { _ = try parse(content, of: subject) } catch {
+                throw .invalidSchema(
+                    "its normalized form cannot be read (\(error.message)); register it without normalize"
+                )
+            }
+        }
         return (content, schema)
     }
 }
@@ -83,28 +104,40 @@ extension RegistryState {
 /// Collects the schemas that a schema uses, each after those that it uses itself.
 private struct ReferenceResolver {
     /// Most schemas that one may use, all together.
-    private static let limit = 1000
+    static let limit = 1000
+    static let tooMany = RegistryError.invalidSchema(
+        "the references exceed the limit of \(limit) schemas in \(SchemaLimits.depth) levels; "
+            + "combine some of them")
 
-    let state: RegistryState
+    private let state: RegistryState
+    private let budget: SchemaBudget
     private(set) var imports: [SchemaImport] = []
-    private var seen: Set<String> = []
+    private var seen = UTF8Set()
 
-    init(state: RegistryState) { self.state = state }
+    init(state: RegistryState, budget: SchemaBudget) {
+        self.state = state
+        self.budget = budget
+    }
+
+    static func missing(_ reference: SchemaReference) -> RegistryError {
+        .invalidSchema(
+            "there is no version \(reference.version) of subject \(reference.subject), to "
+                + "which the reference \(reference.name) leads; register it first")
+    }
 
     mutating func add(
         _ references: [SchemaReference], of subject: SubjectName, depth: Int
     ) throws(RegistryError) {
-        guard depth < SchemaLimits.depth, imports.count < Self.limit else {
-            throw .invalidSchema("the schema uses too many others")
-        }
-        for reference in references where seen.insert(reference.name).inserted {
-            let place = RegistryState.place(of: reference, in: subject)
-            guard let other = state.schema(place) else {
-                throw .invalidSchema(
-                    "there is no version \(reference.version) of subject \(reference.subject), to "
-                        + "which the reference \(reference.name) leads; register it first")
+        guard depth < SchemaLimits.depth, imports.count < Self.limit else { throw Self.tooMany }
+        for reference in references {
+            do throws(DataError) { try budget.spend(on: reference.name) } catch {
+                throw .invalidSchema(error.description)
             }
-            try add(other.content.references, of: place.subject, depth: depth + 1)
+            guard seen.insert(reference.name).inserted else { continue }
+            guard let other = state.referenced(by: reference, in: subject) else {
+                throw Self.missing(reference)
+            }
+            try add(other.content.references, of: other.subject, depth: depth + 1)
             imports.append(SchemaImport(name: reference.name, text: other.content.text))
         }
     }

@@ -14,7 +14,7 @@ extension RegistryState {
             throw RegistryError(
                 400, "The settings are an object, such as {\"compatibility\": \"FULL\"}")
         }
-        var settings = configs[subject?.text] ?? JSONObject()
+        var settings = configs[subject?.key] ?? JSONObject()
         for member in request.members {
             // The request has another name for it than the answer.
             let name = member.name == "compatibility" ? "compatibilityLevel" : member.name
@@ -42,7 +42,7 @@ extension RegistryState {
 
     func deleteConfig(of subject: SubjectName?) throws(RegistryError) -> RegistryDecision {
         try checkWritable(name(subject))
-        guard let old = configs[subject?.text] else {
+        guard let old = configs[subject?.key] else {
             if let subject { throw .noSubject(subject) }
             return RegistryDecision(SubjectSettings(object: JSONObject()).json)
         }
@@ -98,11 +98,11 @@ extension RegistryState {
     func deleteMode(
         of subject: SubjectName?, isRecursive: Bool
     ) throws(RegistryError) -> RegistryDecision {
-        let old = modes[subject?.text]
+        let old = modes[subject?.key]
         if let subject, old == nil, !isRecursive { throw .noSubject(subject) }
         var records = old == nil ? [] : records(.mode(subject?.text), nil)
         if isRecursive, name(subject).isContext {
-            for other in modes.keys.compactMap({ $0 }).sorted()
+            for other in modes.keys.compactMap({ $0?.string }).sortedByBytes()
             where !SubjectName(other).isContext && name(subject).covers(SubjectName(other)) {
                 records += self.records(.mode(other), nil)
             }

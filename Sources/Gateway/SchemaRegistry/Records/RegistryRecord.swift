@@ -55,6 +55,15 @@ enum RecordKey: Sendable, Hashable {
         }
     }
 
+    static func == (a: RecordKey, b: RecordKey) -> Bool {
+        a.isUnknown == b.isUnknown && a.bytes == b.bytes
+    }
+
+    func hash(into hasher: inout Hasher) { hasher.combine(bytes) }
+
+    /// Unknown keys have the bytes of `noop`, but are not the same key.
+    private var isUnknown: Bool { if case .unknown = self { true } else { false } }
+
     private static func text(_ type: String, _ subject: String?) -> [UInt8] {
         text(type, ["subject": subject.map(JSONValue.string), "magic": .integer(0)])
     }

@@ -79,8 +79,8 @@ package struct RegistryRoutes: Sendable {
         switch (request.method, request.path.count) {
         case ("GET", 1):
             let prefix = request.text("contextPrefix") ?? ""
-            let names = [SubjectName.defaultContext] + state.contexts.sorted()
-            let page = request.page(names.filter { $0.hasPrefix(prefix) })
+            let names = [SubjectName.defaultContext] + state.contexts.sortedByBytes()
+            let page = request.page(names.filter { $0.hasBytePrefix(prefix) })
             return RegistryDecision(.array(page.map(JSONValue.string)))
         case ("DELETE", 2):
             return try state.delete(
@@ -103,7 +103,7 @@ package struct RegistryRoutes: Sendable {
             if request.flag("defaultToGlobal") {
                 return RegistryDecision(state.settings(of: scope ?? SubjectName("")).json)
             }
-            let own = state.configs[scope?.text]
+            let own = state.configs[scope?.key]
             if let scope, own == nil {
                 throw RegistryError(
                     40408,
@@ -126,7 +126,7 @@ package struct RegistryRoutes: Sendable {
         case "DELETE":
             return try state.deleteMode(of: scope, isRecursive: request.flag("recursive"))
         case "GET":
-            let own = state.modes[scope?.text]
+            let own = state.modes[scope?.key]
             guard scope == nil || own != nil || request.flag("defaultToGlobal") else {
                 throw RegistryError(
                     40409,

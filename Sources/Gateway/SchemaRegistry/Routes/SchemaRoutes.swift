@@ -45,7 +45,10 @@ extension RegistryRoutes {
             return request.flag("latestOnly") ? versions.suffix(1) : versions[...]
         }
         var elements: [JSONValue] = []
-        for schema in request.page(schemas) { elements.append(try state.json(schema, request)) }
+        let budget = SchemaBudget()
+        for schema in request.page(schemas) {
+            elements.append(try state.json(schema, request, budget: budget))
+        }
         return RegistryDecision(.array(elements))
     }
 
@@ -79,7 +82,8 @@ extension RegistryRoutes {
             return decision
         case "subjects":
             var names: [String] = []
-            for version in versions where names.last != version.subject.text {
+            for version in versions where names.last?.hasSameBytes(as: version.subject.text) != true
+            {
                 names.append(version.subject.text)
             }
             return RegistryDecision(.array(request.page(names).map(JSONValue.string)))
@@ -150,13 +154,13 @@ extension RegistryState {
         let subject = request.subject(request.text("subject") ?? "")
         var contexts = [subject.context]
         if subject.context == SubjectName.defaultContext, !subject.name.isEmpty {
-            contexts += self.contexts.sorted()
+            contexts += self.contexts.sortedByBytes()
         }
         for context in contexts {
             let places = places[ContextID(context: context, id: id)] ?? []
             // In other contexts it counts only under its subject.
-            let own = places.first { $0.subject.name == subject.name }
-            if let place = own ?? (context == subject.context ? places.first : nil),
+            let own = places.first { $0.subject.name.hasSameBytes(as: subject.name) }
+            if let place = own ?? (context.hasSameBytes(as: subject.context) ? places.first : nil),
                 let schema = schema(place)
             {
                 return schema

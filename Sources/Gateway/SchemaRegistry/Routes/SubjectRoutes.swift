@@ -50,7 +50,7 @@ extension RegistryRoutes {
         let found = versions.last { version in
             guard request.flag("deleted") || !version.isDeleted else { return false }
             let properties = version.content.metadata?["properties"]
-            return zip(names, values).allSatisfy { properties?[$0]?.string == $1 }
+            return zip(names, values).allSatisfy { properties?[$0] == .string($1) }
         }
         guard let found else { throw .noSchema() }
         return RegistryDecision(try state.json(found, request))
@@ -126,7 +126,7 @@ extension RegistryRoutes {
 extension RegistryState {
     /// The subject that another name stands for.
     func alias(of subject: SubjectName) -> SubjectName {
-        guard let alias = configs[subject.text]?["alias"]?.string, !alias.isEmpty else {
+        guard let alias = configs[subject.key]?["alias"]?.string, !alias.isEmpty else {
             return subject
         }
         return subject.reference(alias)
@@ -137,11 +137,11 @@ extension RegistryState {
         let prefix = request.text("subjectPrefix") ?? (request.context == nil ? ":*:" : "")
         guard !prefix.hasPrefix(":*:") else {
             let name = prefix.dropFirst(3)
-            return subjects.keys.filter { $0.name.hasPrefix(name) }.sorted()
+            return subjects.keys.filter { $0.name.hasBytePrefix(name) }.sorted()
         }
         let wanted = request.subject(prefix)
         return subjects.keys.filter {
-            $0.context == wanted.context && $0.name.hasPrefix(wanted.name)
+            $0.context.hasSameBytes(as: wanted.context) && $0.name.hasBytePrefix(wanted.name)
         }.sorted()
     }
 
@@ -167,12 +167,13 @@ extension RegistryState {
 
     /// The text, in the form that `format` asks for.
     func text(
-        _ schema: RegisteredSchema, _ request: RegistryRequest
+        _ schema: RegisteredSchema, _ request: RegistryRequest,
+        budget: SchemaBudget = SchemaBudget()
     ) throws(RegistryError) -> String {
         guard let format = request.text("format"), !format.isEmpty else {
             return schema.content.text
         }
-        let parsed = try parse(schema.content, of: schema.subject)
+        let parsed = try parse(schema.content, of: schema.subject, budget: budget)
         do throws(DataError) { return try parsed.text(format: format) } catch {
             throw .invalidSchema(error.description)
         }
@@ -180,20 +181,22 @@ extension RegistryState {
 
     /// A version as the API shows it.
     func json(
-        _ schema: RegisteredSchema, _ request: RegistryRequest
+        _ schema: RegisteredSchema, _ request: RegistryRequest,
+        budget: SchemaBudget = SchemaBudget()
     ) throws(RegistryError) -> JSONValue {
         var json = JSONObject([
             ("subject", .string(schema.subject.text)), ("version", .integer(schema.version)),
             ("id", .integer(schema.id)),
         ])
-        for member in try contentJSON(schema, request) { json[member.0] = member.1 }
+        for member in try contentJSON(schema, request, budget: budget) { json[member.0] = member.1 }
         if schema.isDeleted { json["deleted"] = .boolean(true) }
         return .object(json)
     }
 
     /// What does not depend on where a schema is registered.
     func contentJSON(
-        _ schema: RegisteredSchema, _ request: RegistryRequest
+        _ schema: RegisteredSchema, _ request: RegistryRequest,
+        budget: SchemaBudget = SchemaBudget()
     ) throws(RegistryError) -> [(String, JSONValue)] {
         let content = schema.content
         var members: [(String, JSONValue)] = [("guid", .string(schema.guid))]
@@ -217,6 +220,6 @@ extension RegistryState {
         }
         if let metadata = content.metadata { members.append(("metadata", metadata)) }
         if let ruleSet = content.ruleSet { members.append(("ruleSet", ruleSet)) }
-        return members + [("schema", .string(try text(schema, request)))]
+        return members + [("schema", .string(try text(schema, request, budget: budget)))]
     }
 }

@@ -13,6 +13,17 @@ package struct SchemaReference: Sendable, Hashable {
             "name": .string(name), "subject": .string(subject), "version": .integer(version),
         ])
     }
+
+    /// The parts by which references are compared and sorted.
+    var key: (UTF8Key, UTF8Key, Int) { (UTF8Key(name), UTF8Key(subject), version) }
+
+    package static func == (a: SchemaReference, b: SchemaReference) -> Bool { a.key == b.key }
+
+    package func hash(into hasher: inout Hasher) {
+        hasher.combine(UTF8Key(name))
+        hasher.combine(UTF8Key(subject))
+        hasher.combine(version)
+    }
 }
 
 /// What makes a schema the same as another one, which then has the same id.
@@ -24,6 +35,18 @@ struct SchemaContent: Sendable, Hashable {
     var metadata: JSONValue?
     /// Rules that clients apply; kept as they are.
     var ruleSet: JSONValue?
+
+    static func == (a: SchemaContent, b: SchemaContent) -> Bool {
+        a.language == b.language && a.text.hasSameBytes(as: b.text) && a.references == b.references
+            && a.metadata == b.metadata && a.ruleSet == b.ruleSet
+    }
+
+    func hash(into hasher: inout Hasher) {
+        hasher.combine(UTF8Key(text))
+        hasher.combine(references)
+        hasher.combine(metadata)
+        hasher.combine(ruleSet)
+    }
 
     /// As the usual registry computes it.
     fileprivate var guid: String {
@@ -63,7 +86,11 @@ struct SchemaContent: Sendable, Hashable {
         case .object(let object) where object["kind"] != nil || object["expr"] != nil:
             for key in ofRules { object[key].map { add($0, to: &hash) } }
         case .object(let object):
-            for member in object.members.sorted(by: { $0.name < $1.name }) {
+            // Clients store guids, so the order of names stays that of `String`; bytes break ties.
+            let members = object.members.sorted {
+                ($0.name, UTF8Key($0.name)) < ($1.name, UTF8Key($1.name))
+            }
+            for member in members {
                 hash.update(data: Array(member.name.utf8))
                 add(member.value, to: &hash)
             }

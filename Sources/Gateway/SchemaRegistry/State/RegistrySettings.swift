@@ -20,11 +20,11 @@ extension RegistryState {
     }
 
     /// Where settings of a subject may be, the nearest first.
-    private func scopes(of subject: SubjectName) -> [String?] {
-        let context: String? =
-            subject.context == SubjectName.defaultContext ? nil : subject.contextText
-        let global = ":\(SubjectName.globalContext):"
-        return (subject.isContext ? [] : [subject.text]) + [context, global]
+    private func scopes(of subject: SubjectName) -> [UTF8Key?] {
+        let context =
+            subject.context == SubjectName.defaultContext ? nil : UTF8Key(subject.contextText)
+        let global = UTF8Key(":\(SubjectName.globalContext):")
+        return (subject.isContext ? [] : [subject.key]) + [context, global]
     }
 }
 

@@ -8,14 +8,16 @@ package struct RegistryState: Sendable {
     private(set) var places: [ContextID: [SchemaPlace]] = [:]
     private var ids: [ContentKey: Int] = [:]
     private var guids: [String: [ContextID]] = [:]
-    /// Who refers to a schema.
-    private var referrers: [SchemaPlace: Set<SchemaPlace>] = [:]
-    private var highestIDs: [String: Int] = [:]
+    /// The schemas that may refer to a schema; `referenced(by:in:)` decides.
+    private var referrers: [MergedPlace: Set<SchemaPlace>] = [:]
+    /// The registered places, for references that earlier releases stored in another spelling.
+    private var mergedPlaces: [MergedPlace: [SchemaPlace]] = [:]
+    private var highestIDs: UTF8Dictionary<Int> = [:]
     /// Without the default one.
-    private(set) var contexts: Set<String> = []
+    private(set) var contexts = UTF8Set()
     /// Of a subject or context, or of all (nil).
-    private(set) var configs: [String?: JSONObject] = [:]
-    private(set) var modes: [String?: RegistryMode] = [:]
+    private(set) var configs: [UTF8Key?: JSONObject] = [:]
+    private(set) var modes: [UTF8Key?: RegistryMode] = [:]
     /// Keys that other versions wrote with other bytes: compaction would keep their records, so
     /// that they have to be deleted when the key is written anew.
     private var otherKeys: [RecordKey: Set<[UInt8]>] = [:]
@@ -24,10 +26,30 @@ package struct RegistryState: Sendable {
     struct ContextID: Hashable {
         let context: String
         let id: Int
+
+        static func == (a: ContextID, b: ContextID) -> Bool {
+            a.id == b.id && a.context.hasSameBytes(as: b.context)
+        }
+
+        func hash(into hasher: inout Hasher) {
+            hasher.combine(UTF8Key(context))
+            hasher.combine(id)
+        }
+    }
+
+    /// A place as earlier releases compared it: Unicode-equivalent subjects are the same.
+    private struct MergedPlace: Hashable {
+        let subject: String
+        let version: Int
+
+        init(_ place: SchemaPlace) {
+            subject = place.subject.text
+            version = place.version
+        }
     }
 
     private struct ContentKey: Hashable {
-        let context: String
+        let context: UTF8Key
         let content: SchemaContent
     }
 
@@ -54,9 +76,10 @@ package struct RegistryState: Sendable {
         case .schema(let place):
             guard let json else { return remove(place) }
             try add(try RegisteredSchema(place, json))
-        case .config(let subject): configs[subject] = json?.object.map(Self.settings)
+        case .config(let subject):
+            configs[subject.map { UTF8Key($0) }] = json?.object.map(Self.settings)
         case .mode(let subject):
-            modes[subject] = json?["mode"]?.string.flatMap(RegistryMode.init)
+            modes[subject.map { UTF8Key($0) }] = json?["mode"]?.string.flatMap(RegistryMode.init)
         case .deleteSubject(let subject):
             guard let last = json?["version"]?.integer else { return }
             let subject = SubjectName(subject)
@@ -84,6 +107,7 @@ package struct RegistryState: Sendable {
 
     private mutating func add(_ schema: RegisteredSchema) throws(DataError) {
         let id = ContextID(context: schema.subject.context, id: schema.id)
+        // Not by bytes: earlier releases gave Unicode-equivalent schemas one id.
         if let other = self.schema(id), other.content.text != schema.content.text {
             throw DataError(
                 "\(schema.subject) version \(schema.version) has the id \(schema.id) of another "
@@ -94,12 +118,17 @@ package struct RegistryState: Sendable {
         let index = versions.firstIndex { $0.version > schema.version } ?? versions.endIndex
         versions.insert(schema, at: index)
         subjects[schema.subject] = versions
+        mergedPlaces[MergedPlace(schema.place), default: []].append(schema.place)
+        // Earlier releases wrote one record for all Unicode-equivalent spellings of a context.
+        if !contexts.contains(id.context), contexts.contains(where: { $0 == id.context }) {
+            contexts.insert(id.context)
+        }
         if places[id] == nil { guids[schema.guid, default: []].append(id) }
         places[id, default: []].append(schema.place)
-        ids[ContentKey(context: id.context, content: schema.content)] = schema.id
+        ids[ContentKey(context: UTF8Key(id.context), content: schema.content)] = schema.id
         highestIDs[id.context] = max(highestIDs[id.context] ?? 0, schema.id)
         for reference in schema.content.references {
-            referrers[Self.place(of: reference, in: schema.subject), default: []]
+            referrers[MergedPlace(Self.place(of: reference, in: schema.subject)), default: []]
                 .insert(schema.place)
         }
     }
@@ -112,15 +141,21 @@ package struct RegistryState: Sendable {
         if subjects[place.subject]?.isEmpty == true { subjects[place.subject] = nil }
         let id = ContextID(context: place.subject.context, id: schema.id)
         places[id]?.removeAll { $0 == place }
+        mergedPlaces[MergedPlace(place)]?.removeAll { $0 == place }
+        if mergedPlaces[MergedPlace(place)]?.isEmpty == true {
+            mergedPlaces[MergedPlace(place)] = nil
+        }
+        if !has(schema.content, as: id) {
+            ids[ContentKey(context: UTF8Key(id.context), content: schema.content)] = nil
+        }
         if places[id]?.isEmpty == true {
             places[id] = nil
-            ids[ContentKey(context: id.context, content: schema.content)] = nil
             let guid = schema.guid
             guids[guid]?.removeAll { $0 == id }
             if guids[guid]?.isEmpty == true { guids[guid] = nil }
         }
         for reference in schema.content.references {
-            referrers[Self.place(of: reference, in: place.subject)]?.remove(place)
+            referrers[MergedPlace(Self.place(of: reference, in: place.subject))]?.remove(place)
         }
     }
 
@@ -134,6 +169,18 @@ package struct RegistryState: Sendable {
         subjects[place.subject]?.first { $0.version == place.version }
     }
 
+    /// Returns the schema that a reference of a stored schema leads to. Without an exact match,
+    /// that is a Unicode-equivalent subject, which earlier releases accepted.
+    func referenced(by reference: SchemaReference, in subject: SubjectName) -> RegisteredSchema? {
+        let place = Self.place(of: reference, in: subject)
+        return schema(place) ?? mergedPlaces[MergedPlace(place)]?.first.flatMap(schema)
+    }
+
+    /// Returns whether a version with this id has exactly this content.
+    func has(_ content: SchemaContent, as id: ContextID) -> Bool {
+        places[id]?.contains { schema($0)?.content == content } ?? false
+    }
+
     /// Any of the versions with that id, which are all the same schema.
     func schema(_ id: ContextID) -> RegisteredSchema? { places[id]?.first.flatMap(schema) }
 
@@ -144,7 +191,7 @@ package struct RegistryState: Sendable {
 
     /// The id that a schema has in a context.
     func id(of content: SchemaContent, in context: String) -> Int? {
-        ids[ContentKey(context: context, content: content)]
+        ids[ContentKey(context: UTF8Key(context), content: content)]
     }
 
     func ids(guid: String) -> [ContextID] { guids[guid] ?? [] }
@@ -155,7 +202,12 @@ package struct RegistryState: Sendable {
     ///
     /// - Parameter includesDeleted: whether those count that are deleted, but could come back.
     func referrers(of place: SchemaPlace, includesDeleted: Bool) -> [RegisteredSchema] {
-        (referrers[place] ?? []).compactMap(schema)
+        (referrers[MergedPlace(place)] ?? []).compactMap(schema)
+            .filter { user in
+                user.content.references.contains {
+                    referenced(by: $0, in: user.subject)?.place == place
+                }
+            }
             .filter { includesDeleted || !$0.isDeleted }
             .sorted { ($0.id, $0.subject, $0.version) < ($1.id, $1.subject, $1.version) }
     }

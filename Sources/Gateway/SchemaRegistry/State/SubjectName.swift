@@ -1,3 +1,5 @@
+import KafkaText
+
 /// What schemas are registered under: a name in a context, of which each has its own ids.
 ///
 /// `orders-value` is in the default context, `:.staging:orders-value` in the context `.staging`,
@@ -44,7 +46,7 @@ package struct SubjectName: Sendable, Hashable {
     /// Whether `subject` is this one, or in the context that this one is.
     func covers(_ subject: SubjectName) -> Bool {
         guard isContext else { return self == subject }
-        return context == Self.globalContext || context == subject.context
+        return context == Self.globalContext || context.hasSameBytes(as: subject.context)
     }
 
     /// - Parameter isSetting: whether it is for a setting, which contexts have too.
@@ -60,5 +62,20 @@ package struct SubjectName: Sendable, Hashable {
 extension SubjectName: CustomStringConvertible, Comparable {
     package var text: String { contextText + name }
     package var description: String { text }
-    package static func < (a: SubjectName, b: SubjectName) -> Bool { a.text < b.text }
+
+    package static func < (a: SubjectName, b: SubjectName) -> Bool {
+        UTF8Key(a.text) < UTF8Key(b.text)
+    }
+
+    package static func == (a: SubjectName, b: SubjectName) -> Bool {
+        a.name.hasSameBytes(as: b.name) && a.context.hasSameBytes(as: b.context)
+    }
+
+    package func hash(into hasher: inout Hasher) {
+        hasher.combine(UTF8Key(context))
+        hasher.combine(UTF8Key(name))
+    }
+
+    /// The key of its settings and mode.
+    var key: UTF8Key { UTF8Key(text) }
 }

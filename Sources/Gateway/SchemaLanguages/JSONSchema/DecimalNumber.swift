@@ -1,0 +1,57 @@
+/// The magnitude of a JSON number as `digits × 10^exponent`, so that 0.3 is a multiple of 0.1.
+struct DecimalNumber {
+    /// Without leading or trailing zeros; empty for zero.
+    private var digits: [UInt8] = []
+    private var exponent = 0
+
+    /// Returns the steps that parsing two numbers and dividing one by the other takes at most.
+    static func cost(_ dividend: String, _ divisor: String) -> Int {
+        let length = divisor.utf8.count
+        return 1 + (dividend.utf8.count + 5 * length) * (length + 8) / 32
+    }
+
+    /// Parses the text of a valid JSON number.
+    init(_ text: String) {
+        let parts = text.utf8.split { $0 | 0x20 == UInt8(ascii: "e") }
+        var isFraction = false
+        for byte in parts.first.map(Array.init) ?? [] where byte != UInt8(ascii: "-") {
+            if byte == UInt8(ascii: ".") {
+                isFraction = true
+                continue
+            }
+            if isFraction { exponent -= 1 }
+            if byte != 0x30 || !digits.isEmpty { digits.append(byte &- 0x30) }
+        }
+        while digits.last == 0 {
+            digits.removeLast()
+            exponent += 1
+        }
+        guard parts.count > 1 else { return }
+        let written = parts[1].filter { (0x30...0x39).contains($0) }
+            .reduce(0) { min($0 * 10 + Int($1 - 0x30), 1 << 56) }
+        exponent += parts[1].first == UInt8(ascii: "-") ? -written : written
+    }
+
+    /// Returns whether this is a whole multiple of `divisor`. No number is a multiple of zero.
+    func isMultiple(of divisor: DecimalNumber) -> Bool {
+        guard !divisor.digits.isEmpty else { return false }
+        guard !digits.isEmpty else { return true }
+        guard exponent >= divisor.exponent else { return false }
+        // Zeros only add factors of 2 and 5, and the divisor has fewer than four for each digit.
+        let zeros = min(exponent - divisor.exponent, 4 * divisor.digits.count)
+        let modulus = [0] + divisor.digits
+        var remainder = [UInt8](repeating: 0, count: modulus.count)
+        for digit in digits + repeatElement(0, count: zeros) {
+            remainder.removeFirst()
+            remainder.append(digit)
+            while !remainder.lexicographicallyPrecedes(modulus) {
+                var borrow: UInt8 = 0
+                for index in modulus.indices.reversed() {
+                    let difference = remainder[index] + 10 - modulus[index] - borrow
+                    (remainder[index], borrow) = (difference % 10, difference < 10 ? 1 : 0)
+                }
+            }
+        }
+        return remainder.allSatisfy { $0 == 0 }
+    }
+}
