@@ -99,6 +99,7 @@ extension Seeds {
             #"{"oneOf":[{"multipleOf":0.1},{"items":[{"enum":[1]}],"not":{}}],"#
                 + #""patternProperties":{"^a":{"maxLength":2}}}"# + "\u{0}[1]",
         ],
+        "schema-pattern": ["^(a|b{2,3})*\\d$\u{0}abb1", "(?<!x)(a+)\\1(?=b)\u{0}aaaab"],
         "schema-protobuf": [
             "syntax = \"proto3\"; package a; message M { optional int32 x = 1 [deprecated = true]; "
                 + "map<string, M> m = 2; oneof o { E e = 3; bytes b = 4; } reserved 5 to max; "

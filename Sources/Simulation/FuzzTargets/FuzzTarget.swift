@@ -14,12 +14,18 @@ public struct FuzzTarget: Sendable {
         self.run = run
     }
 
-    /// All of them, in the order of the layers that they test.
-    public static let all =
-        messageTargets + recordTargets + codecTargets + fileTargets + logTargets + followerTargets
-        + quorumTargets + quorumMemberTargets + peerTargets + coordinatorTargets + textTargets
-        + securityTargets + clientTargets + metricsTargets + connectTargets
-        + restTargets + schemaTargets + amqpTargets
+    #if SCHEMA_TARGETS_ONLY
+        /// The targets that `scripts/fuzz --schemas` builds without the rest of the library.
+        public static let all = schemaTargets
+    #else
+        /// All of them, in the order of the layers that they test.
+        public static let all =
+            messageTargets + recordTargets + codecTargets + fileTargets + logTargets
+            + followerTargets
+            + quorumTargets + quorumMemberTargets + peerTargets + coordinatorTargets + textTargets
+            + securityTargets + clientTargets + metricsTargets + connectTargets
+            + restTargets + schemaTargets + amqpTargets
+    #endif
 
     /// The target of that name.
     public static func named(_ name: String) -> FuzzTarget? { all.first { $0.name == name } }

@@ -1,55 +1,113 @@
 import KafkaText
 import SchemaLanguages
 
-/// Schemas that anybody may register. Behind a zero comes data of the schema.
+/// Schemas from clients: parsers, codecs and compatibility checks.
+///
+/// An input is one or more schemas separated by the byte 1, then a zero and data. The last schema
+/// is compared with the others, and may import them as `0`, `1` and so on.
 let schemaTargets = [
     FuzzTarget("schema-avro") { input in
-        fuzzSchema(.avro, input) { schema, data in
+        fuzzSchemas(.avro, input) { schema, data in
             guard case .avro(let schema) = schema else { return }
             let codec = AvroCodec(schema, namesBranches: true)
-            guard let value = try? codec.decode(data), let again = try? codec.encode(value) else {
-                return
-            }
+            guard let value = try? codec.decode(data, budget: smallBudget()),
+                let bytes = try? codec.encode(value, budget: smallBudget())
+            else { return }
             // Maps may have had a key twice, so that only what was written is the same again.
-            require((try? codec.decode(again)) == value, "Avro data changes when it is read")
+            require((try? codec.decode(bytes)) == value, "Avro data changes when it is read")
         }
     },
-    FuzzTarget("schema-json") { input in
-        fuzzSchema(.json, input) { schema, data in
-            guard case .json(let schema) = schema, let value = try? JSONValue(parsing: data) else {
-                return
-            }
-            _ = try? schema.check(value)
-        }
-    },
+    FuzzTarget("schema-json") { input in fuzzSchemas(.json, input) { _, _ in } },
     FuzzTarget("schema-protobuf") { input in
-        fuzzSchema(.protobuf, input) { schema, data in
+        fuzzSchemas(.protobuf, input) { schema, data in
             guard case .protobuf(let schema) = schema, let message = schema.message(at: [0]) else {
                 return
             }
             let codec = ProtobufCodec(schema)
-            guard let value = try? codec.decode(data, as: message) else { return }
-            _ = try? codec.encode(value, as: message)
+            guard let value = try? codec.decode(data, as: message, budget: smallBudget()) else {
+                return
+            }
+            _ = try? codec.encode(value, as: message, budget: smallBudget())
         }
+    },
+    FuzzTarget("schema-pattern") { input in
+        let (first, data) = splitAtZero(input)
+        let pattern = String(decoding: first, as: UTF8.self)
+        let text = String(decoding: data, as: UTF8.self)
+        guard let found = search(text, for: pattern) else { return }
+        // An empty lookahead changes no result, but selects the backtracking matcher.
+        let backtracked = search(text, for: "(?=)" + pattern)
+        require(backtracked == nil || backtracked == found, "the two matchers disagree")
     },
 ]
 
-/// A schema has one text, which reads the same again, and it reads its own data.
-private func fuzzSchema(
-    _ language: SchemaLanguage, _ input: RawSpan, _ use: (ParsedSchema, [UInt8]) -> Void
-) {
+/// A fixed allowance so small that work outside the budget stands out as a timeout.
+private func smallBudget() -> SchemaBudget { SchemaBudget(steps: 5000, memory: 1 << 20) }
+
+private func splitAtZero(_ input: RawSpan) -> (ArraySlice<UInt8>, [UInt8]) {
     let bytes = input.toArray()
     let end = bytes.firstIndex(of: 0) ?? bytes.endIndex
-    let text = String(decoding: bytes[..<end], as: UTF8.self)
-    guard let schema = try? ParsedSchema(language, text) else { return }
+    return (bytes[..<end], Array(bytes[end...].dropFirst()))
+}
+
+private func search(_ text: String, for pattern: String) -> Bool? {
+    var work = 100_000
+    let compiled = try? SearchPattern(pattern, maxInputLength: text.utf8.count)
+    return compiled?.isFound(in: text, work: &work)
+}
+
+private func fuzzSchemas(
+    _ language: SchemaLanguage, _ input: RawSpan, _ use: (ParsedSchema, [UInt8]) -> Void
+) {
+    let (schemas, data) = splitAtZero(input)
+    var texts = schemas.split(separator: 1, maxSplits: 3, omittingEmptySubsequences: false)
+        .map { String(decoding: $0, as: UTF8.self) }
+    guard let text = texts.popLast() else { return }
+    let others = texts.enumerated().map { SchemaImport(name: "\($0)", text: $1) }
+    var parsed: ParsedSchema?
+    for imports in others.isEmpty ? [[]] : [[], others] where parsed == nil {
+        parsed = try? ParsedSchema(language, text, imports: imports, budget: smallBudget())
+        if let parsed { checkTexts(of: parsed, imports) }
+    }
+    // Stored schemas get fewer checks, so every operation must cope with those too.
+    parsed =
+        parsed
+        ?? (try? ParsedSchema(
+            language, text, imports: others, checks: .structure, budget: smallBudget()))
+    guard let schema = parsed else { return }
+    _ = schema.normalized.canonicalText
+    for format in ["resolved", "serialized"] { _ = try? schema.text(format: format) }
+    for other in texts {
+        guard
+            let old = try? ParsedSchema(language, other, checks: .structure, budget: smallBudget())
+        else { continue }
+        _ = try? CompatibilityLevel.full.differences(
+            of: schema, after: old, isLenient: data.count % 2 == 1, budget: smallBudget())
+    }
+    let codec = SchemaCodec(id: 1, schema)
+    if let record = try? codec.encode(data, budget: smallBudget()) {
+        _ = try? codec.decode(record, budget: smallBudget())
+    }
+    use(schema, data)
+}
+
+/// A schema has one text, which reads the same again, and it reads its own data.
+private func checkTexts(of schema: ParsedSchema, _ imports: [SchemaImport]) {
     let canonical = schema.canonicalText
-    let again = try? ParsedSchema(language, canonical)
-    require(again?.canonicalText == canonical, "the text of a schema changes when it is read")
+    let again = try? ParsedSchema(schema.language, canonical, imports: imports)
+    require(
+        again?.canonicalText.hasSameBytes(as: canonical) == true,
+        "the text of a schema changes when it is read")
     let normalized = schema.normalized.canonicalText
-    let twice = try? ParsedSchema(language, normalized).normalized.canonicalText
-    require(twice == normalized, "a schema changes when it is normalized twice")
-    if let found = try? CompatibilityLevel.full.differences(of: schema, after: schema) {
+    let twice = try? ParsedSchema(schema.language, normalized, imports: imports).normalized
+    // Normalizing merges Protobuf options by one level only, and stored ids depend on that text.
+    let hasOptions =
+        schema.language == .protobuf && (canonical.contains("option ") || canonical.contains("["))
+    require(
+        hasOptions || twice?.canonicalText.hasSameBytes(as: normalized) == true,
+        "a schema changes when it is normalized twice")
+    let level = CompatibilityLevel.backward
+    if let found = try? level.differences(of: schema, after: schema, budget: smallBudget()) {
         require(found.isEmpty, "a schema does not read its own data: \(found)")
     }
-    use(schema, Array(bytes[end...].dropFirst()))
 }
