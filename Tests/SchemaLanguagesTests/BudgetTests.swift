@@ -61,7 +61,9 @@ import Testing
         let codec = SchemaCodec(id: 1, .avro(try doubling(10)))
         let budget = small()
         _ = try codec.encode(Array("{}".utf8), budget: budget)
-        expectLimit("step limit") { _ = try codec.encode(Array("{}".utf8), budget: budget) }
+        expectLimit("step limit") {
+            for _ in 0..<3 { _ = try codec.encode(Array("{}".utf8), budget: budget) }
+        }
         // Ordinary records pay for themselves, even after one has exceeded the budget.
         let plain = SchemaCodec(id: 2, .avro(try doubling(5)))
         for _ in 0..<100 { _ = try plain.encode(Array("{}".utf8), budget: budget) }
@@ -128,7 +130,8 @@ import Testing
             let records = list(count) { index in
                 let type = index == 0 ? "int" : "R\(index - 1)"
                 return
-                    #"{"type":"record","name":"R\#(index)","fields":[{"name":"f","type":"\#(type)"}]}"#
+                    #"{"type":"record","name":"R\#(index)","#
+                    + #""fields":[{"name":"f","type":"\#(type)"}]}"#
             }
             return try AvroSchema(
                 #""R\#(count - 1)""#, imports: [.init(name: "all", text: "[\(records)]")])

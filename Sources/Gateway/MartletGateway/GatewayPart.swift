@@ -82,8 +82,11 @@ final class GatewayPart: Sendable {
                     "records are shown as bytes: the registry has not read its topic yet")
                 return nil
             }
+            let session = DecodingSession()
             return { data in
-                registry.json(of: data).map { SchemaText(schemaID: $0.schemaID, json: $0.json) }
+                registry.json(of: data, in: session).map {
+                    SchemaText(schemaID: $0.schemaID, json: $0.json)
+                }
             }
         }
     }

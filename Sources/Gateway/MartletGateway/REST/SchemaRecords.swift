@@ -53,9 +53,10 @@ struct SchemaRecords: Sendable {
             }
             let codec = try await codec(choice, format.language, "\(topic)-\(name)")
             ids.append(codec.id)
+            let budget = SchemaBudget()
             for index in records.indices {
                 records[index][keyPath: path] = try Self.encode(
-                    records[index][keyPath: path], codec, "records[\(index)].\(name)")
+                    records[index][keyPath: path], codec, "records[\(index)].\(name)", budget)
             }
         }
         return (records, ids[0], ids[1])
@@ -95,10 +96,11 @@ struct SchemaRecords: Sendable {
     }
 
     private static func encode(
-        _ json: [UInt8]?, _ codec: SchemaCodec, _ place: String
+        _ json: [UInt8]?, _ codec: SchemaCodec, _ place: String,
+        _ budget: SchemaBudget = SchemaBudget()
     ) throws(RESTError) -> [UInt8]? {
         guard let json else { return nil }
-        do throws(DataError) { return try codec.encode(json) } catch {
+        do throws(DataError) { return try codec.encode(json, budget: budget) } catch {
             throw .unfit(place, error.description)
         }
     }
