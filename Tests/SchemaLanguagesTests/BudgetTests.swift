@@ -162,7 +162,16 @@ import Testing
     func rejectsReferenceCycleInComparison(_ text: String) throws {
         let schema = try JSONSchema(text)
         let other = try JSONSchema(text.contains("not") ? text : #"{"type":"string"}"#)
-        expectLimit("depth limit of 400") { _ = try schema.differences(reading: other) }
+        expectLimit("depth limit of 200") { _ = try schema.differences(reading: other) }
+    }
+
+    @Test func limitsReferenceChains() throws {
+        func chain(_ count: Int) throws -> JSONSchema {
+            let links = list(count - 1) { ##"{"properties":{"a":{"$ref":"#/d/\##($0 + 1)"}}}"## }
+            return try JSONSchema(##"{"$ref":"#/d/0","d":[\##(links),true]}"##)
+        }
+        #expect(try chain(200).differences(reading: chain(200)).isEmpty)
+        expectLimit("depth limit of 200") { _ = try chain(201).differences(reading: chain(201)) }
     }
 
     @Test(arguments: ["allOf", "anyOf", "oneOf"])

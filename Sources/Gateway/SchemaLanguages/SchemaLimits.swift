@@ -4,7 +4,8 @@ package enum SchemaLimits {
     package static let length = 2 << 20
     /// Maximum nesting of types in a schema's text, and of Protobuf messages in a record.
     package static let depth = 100
-    /// Maximum recursion of an operation that follows references between types.
+    /// Maximum recursion of an operation that follows references between types. A comparison of
+    /// JSON Schemas gets half of it. In a release build, each needs about 1 MiB of stack.
     package static let recursion = 400
     /// Maximum number of differences that a compatibility check reports.
     package static let differences = 100

@@ -1,3 +1,4 @@
+import KafkaSecurity
 import KafkaText
 import SchemaLanguages
 
@@ -62,7 +63,9 @@ private func fuzzSchemas(
     let (schemas, data) = splitAtZero(input)
     var texts = schemas.split(separator: 1, maxSplits: 3, omittingEmptySubsequences: false)
         .map { String(decoding: $0, as: UTF8.self) }
-    guard let text = texts.popLast() else { return }
+    guard var text = texts.popLast() else { return }
+    // Mutations reach further into a descriptor as bytes than in base64.
+    if language == .protobuf, text.isEmpty { text = Base64.encode(data) }
     let others = texts.enumerated().map { SchemaImport(name: "\($0)", text: $1) }
     var parsed: ParsedSchema?
     for imports in others.isEmpty ? [[]] : [[], others] where parsed == nil {

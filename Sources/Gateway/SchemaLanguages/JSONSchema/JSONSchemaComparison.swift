@@ -129,7 +129,8 @@ struct JSONSchemaComparison {
     private mutating func compareShapes(
         _ old: JSONSchemaNode, _ new: JSONSchemaNode
     ) throws(DataError) -> [SchemaDifference] {
-        try budget.enter()
+        // A level of this comparison needs several times the stack of other operations.
+        try budget.enter(maxDepth: SchemaLimits.recursion / 2)
         defer { budget.leave() }
         if try isCovered(old, new) { return [] }
         switch (old.shape, new.shape) {
