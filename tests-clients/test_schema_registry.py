@@ -218,3 +218,26 @@ def test_all_calls_of_the_client(registry, new_topic):
     with pytest.raises(SchemaRegistryError) as refusal:
         registry.get_latest_version(subject)
     assert refusal.value.error_code == 40401
+
+
+def exchange(url, path, body=None, embedded=None):
+    """Returns the status and the body of a response. `embedded` is a format of the REST proxy."""
+    content_type = f"application/vnd.kafka.{embedded}.v2+json" if embedded else "application/json"
+    data = None if body is None else json.dumps(body).encode()
+    request = urllib.request.Request(url + path, data, {"Content-Type": content_type})
+    try:
+        with urllib.request.urlopen(request, timeout=60) as response:
+            return response.status, response.read().decode()
+    except urllib.error.HTTPError as error:
+        return error.code, error.read().decode()
+
+
+@pytest.mark.parametrize("embedded, schema, value, message", [
+    ("avro", record({"name": "next", "type": "Bird", "default": {}}), {}, "depth limit"),
+    ("jsonschema", json.dumps({"pattern": r"^([a-z]+\s?)*$"}), "a" * 50 + "!", "does not match"),
+])
+def test_rejects_records_that_would_take_unbounded_work(
+        registry_url, embedded, schema, value, message):
+    body = {"value_schema": schema, "records": [{"value": value}]}
+    status, text = exchange(registry_url, f"/topics/unbounded-{embedded}", body, embedded)
+    assert status == 422 and message in text, text
