@@ -1,3 +1,4 @@
+import KafkaSecurity
 import Testing
 
 @testable import RESTCore
@@ -12,6 +13,22 @@ import Testing
             let error = #expect(throws: RESTError.self) { try Login(header: header) }
             #expect(error?.code == 40101)
         }
+    }
+
+    private func login(_ text: String) throws -> Login {
+        try Login(header: "Basic \(Base64.encode(Array(text.utf8)))")
+    }
+
+    @Test func canonicallyEquivalentCredentialsAreDistinct() throws {
+        let texts = ["\u{e9}:\u{e9}", "e\u{301}:\u{e9}", "\u{e9}:e\u{301}"]
+        let logins = try texts.map(login)
+        #expect(logins[0] != logins[1] && logins[0] != logins[2])
+        #expect(Set(logins + logins).count == 3)
+    }
+
+    @Test func passwordMayStartWithCombiningMark() throws {
+        let login = try login("alice:\u{301}a:b")
+        #expect(login.user == "alice" && login.password.text == "\u{301}a:b")
     }
 
     @Test(arguments: [

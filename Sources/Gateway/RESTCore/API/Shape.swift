@@ -95,8 +95,16 @@ extension Shape {
         }
     }
 
+    /// The number of Unicode scalars of a member's name that error messages quote.
+    private static let maxQuotedName = 256
+
+    /// Returns the path of a member, for error messages. A long name is truncated, because the
+    /// path is copied for every value nested in the member.
     static func join(_ place: String, _ name: String) -> String {
-        place.isEmpty ? name : "\(place).\(name)"
+        let name =
+            name.utf8.count <= maxQuotedName
+            ? name : String(Substring(name.unicodeScalars.prefix(maxQuotedName))) + "…"
+        return place.isEmpty ? name : "\(place).\(name)"
     }
 
     private func mismatch(_ value: ConnectValue, _ place: String) -> RESTError {

@@ -1,6 +1,9 @@
 public import KafkaSecurity
+import KafkaText
 
 /// Who a request is made for: HTTP's Basic credentials, which become the login at the cluster.
+///
+/// User names and passwords are compared by their UTF-8 bytes, as Kafka compares them.
 public struct Login: Sendable, Hashable {
     public let user: String
     public let password: Secret
@@ -11,24 +14,25 @@ public struct Login: Sendable, Hashable {
         let parts = header.split(separator: " ", maxSplits: 1)
         guard parts.count == 2, parts[0].lowercased() == "basic",
             let bytes = Base64.decode(parts[1].filter { $0 != " " }),
-            let text = String(validating: bytes, as: UTF8.self),
-            let colon = text.firstIndex(of: ":")
+            let colon = bytes.firstIndex(of: .colon),
+            let user = String(validating: bytes[..<colon], as: UTF8.self),
+            let password = String(validating: bytes[(colon + 1)...], as: UTF8.self)
         else {
             throw RESTError(
                 401, 40101,
                 "Authentication failed: Authorization has to be Basic, with user:password in base64"
             )
         }
-        user = String(text[..<colon])
-        password = Secret(String(text[text.index(after: colon)...]))
+        self.user = user
+        self.password = Secret(password)
     }
 
     public static func == (a: Login, b: Login) -> Bool {
-        a.user == b.user && a.password.text == b.password.text
+        a.user.hasSameBytes(as: b.user) && a.password.text.hasSameBytes(as: b.password.text)
     }
 
     public func hash(into hasher: inout Hasher) {
-        hasher.combine(user)
-        hasher.combine(password.text)
+        hasher.combine(UTF8Key(user))
+        hasher.combine(UTF8Key(password.text))
     }
 }

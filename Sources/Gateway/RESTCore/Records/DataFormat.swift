@@ -22,7 +22,7 @@ public enum DataFormat: String, Sendable, CaseIterable {
             if reader.null() { return nil }
             guard self != .json, !hasSchema else { return try EmbeddedJSON.take(&reader) }
             guard reader.peek() == UInt8(ascii: "\"") else {
-                let found = try reader.value().excerpt
+                let found = try reader.scalar().excerpt
                 throw DataError(
                     self == .binary
                         ? "data=\(found) is not a base64 string" : "data=\(found) is not a string")

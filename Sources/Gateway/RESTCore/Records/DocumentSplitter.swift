@@ -11,6 +11,9 @@ public struct DocumentSplitter: Sendable {
 
     public init(limit: Int) { self.limit = limit }
 
+    /// The size in bytes of the incomplete document that is buffered.
+    package var bufferedBytes: Int { document.count }
+
     /// Takes the next piece; gives the documents that end in it.
     ///
     /// - Throws: 413 for a document over the limit, 400 for one that is no object.

@@ -4,6 +4,9 @@ import KafkaText
 
 /// Reads the records of a request of v2: `{"records":[{"key":…,"value":…,"partition":…}]}`.
 public struct ProduceBody: Sendable {
+    /// The maximum number of records in one request.
+    package static let maxRecords = 250_000
+
     /// Keys and values are JSON as it was written, where the format has schemas.
     public private(set) var records: [ProducerRecord] = []
     public private(set) var keySchema: SchemaChoice?
@@ -11,7 +14,8 @@ public struct ProduceBody: Sendable {
 
     /// - Parameters:
     ///   - partition: of the path; records name none of their own then.
-    /// - Throws: 400 for what is no JSON, 422 for what does not fit.
+    /// - Throws: 400 for what is no JSON, 422 for what does not fit, 413 for more than
+    ///   `maxRecords` records.
     public init(
         _ bytes: [UInt8], _ format: EmbeddedFormat, to topic: String, partition: Int32?
     ) throws(RESTError) {
@@ -23,6 +27,12 @@ public struct ProduceBody: Sendable {
             switch name {
             case "records":
                 try reader.elements { reader, index throws(RESTError) in
+                    guard found.count < Self.maxRecords else {
+                        throw RESTError(
+                            413,
+                            "The body has more than \(Self.maxRecords) records. Split them into "
+                                + "several requests")
+                    }
                     found.append(
                         try Self.record(
                             &reader, format,
@@ -106,10 +116,31 @@ extension JSONReader {
         do throws(DataError) { try end() } catch { throw Self.noJSON(error) }
     }
 
+    /// The size in bytes of the largest array or object that `scalar` parses.
+    private static var maxQuotedBytes: Int { 4096 }
+
+    /// Reads a value where a string, number, boolean or null is expected. A small array or object
+    /// is returned too, so that the caller can quote it in its error message.
+    ///
+    /// - Throws: `DataError` for a larger array or object, which is never built in memory.
+    mutating func scalar() throws(DataError) -> ConnectValue {
+        let first = peek()
+        guard first == .bracket || first == .brace else { return try value() }
+        let start = position
+        try skip()
+        let size = position - start
+        position = start
+        guard size <= Self.maxQuotedBytes else {
+            let kind = first == .bracket ? "an array" : "an object"
+            throw failure("expected a string or a number, found \(kind) of \(size) bytes")
+        }
+        return try value()
+    }
+
     /// A value that is a small part of the body.
     mutating func plain(_ shape: Shape, _ place: String) throws(RESTError) -> ConnectValue {
         let found: ConnectValue
-        do throws(DataError) { found = try value() } catch { throw Self.noJSON(error) }
+        do throws(DataError) { found = try scalar() } catch { throw Self.noJSON(error) }
         try shape.check(found, at: place)
         return found
     }

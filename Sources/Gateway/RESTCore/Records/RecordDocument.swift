@@ -33,11 +33,14 @@ public struct RecordDocument: Sendable, Equatable {
     ) throws(RESTError) -> [(id: String, document: Result<RecordDocument, RESTError>)] {
         var reader = JSONReader(bytes.span)
         var entries: [(id: String, document: Result<RecordDocument, RESTError>)] = []
+        var count = 0
         try reader.members { reader, name throws(RESTError) in
             guard name == "entries" else {
                 throw RESTError(422, "Unrecognized field \(name): give entries")
             }
             try reader.elements { reader, index throws(RESTError) in
+                count += 1
+                guard count <= batchLimit else { return try reader.ignore() }
                 entries.append(try entry(&reader, to: topic, "entries[\(index)]"))
             }
         }
@@ -45,9 +48,9 @@ public struct RecordDocument: Sendable, Equatable {
         let problem: String? =
             if entries.isEmpty {
                 "Empty batch: give entries"
-            } else if entries.count > batchLimit {
-                "Too many entries in batch: \(entries.count) where \(batchLimit) are allowed"
-            } else if Set(entries.map(\.id)).count < entries.count {
+            } else if count > batchLimit {
+                "Too many entries in batch: \(count) where \(batchLimit) are allowed"
+            } else if UTF8Set(entries.map(\.id)).count < entries.count {
                 "Batch entry IDs are not distinct: give each entry an id of its own"
             } else {
                 nil

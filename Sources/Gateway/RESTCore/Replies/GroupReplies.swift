@@ -1,4 +1,5 @@
 public import ConnectCore
+import KafkaWire
 
 /// A member of a consumer group.
 public struct ConsumerMember: Sendable {
@@ -33,7 +34,7 @@ public struct GroupLag: Sendable {
         self.member = member
     }
 
-    var lag: Int64 { max(0, endOffset - currentOffset) }
+    var lag: Int64 { max(0, endOffset.saturatingDifference(currentOffset)) }
 }
 
 /// Consumer groups of v3.
@@ -137,7 +138,7 @@ extension Resources {
                 "max_lag_client_id": .string(most.member?.clientID ?? ""),
                 "max_lag_topic_name": .string(most.topic),
                 "max_lag_partition_id": .number(most.partition), "max_lag": .number(most.lag),
-                "total_lag": .number(lags.reduce(0) { $0 + $1.lag }),
+                "total_lag": .int64(lags.reduce(0) { $0.saturatingSum($1.lag) }),
                 "max_lag_consumer": most.member.map {
                     related("consumer-groups", group, "consumers", $0.id)
                 } ?? .null,
