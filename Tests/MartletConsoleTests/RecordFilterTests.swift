@@ -34,6 +34,33 @@ import Testing
         }
     }
 
+    @Test func filterSizeIsLimited() {
+        let longest = String(repeating: "a", count: RecordFilter.maxBytes)
+        #expect(throws: Never.self) { try RecordFilter(longest) }
+        #expect(throws: ConsoleError.self) { try RecordFilter(longest + "a") }
+    }
+
+    /// A search that restarts at each byte would make 6 * 10^10 comparisons.
+    @Test(.timeLimit(.minutes(2))) func repetitiveInputIsSearchedInLinearTime() {
+        let search = term(.value, String(repeating: "a", count: 60_000) + "b")
+        var bytes = [UInt8](repeating: UInt8(ascii: "A"), count: 1 << 20)
+        let before = search.matches(bytes.span)
+        bytes.append(UInt8(ascii: "b"))
+        let after = search.matches(bytes.span)
+        #expect(!before && after)
+    }
+
+    @Test(arguments: [
+        (#"{"a":{"é":7}}"#, true), (#"[{"a":[{"é":1},{"é":[2,"7"]}]}]"#, true),
+        (#"{"a":{"é":7},"a":1}"#, false), (#"{"a":{"é":{"c":7}}}"#, false), (#"{"a":7}"#, false),
+        (#"{"a":{"é":7}} x"#, false), (#"{"a":{"e\u0301":7}}"#, false), ("", false),
+    ])
+    func fieldsAreFoundByPath(_ json: String, _ isMatch: Bool) {
+        let bytes = Array(json.utf8)
+        let found = term(.value, "7", isWhole: true).matches(["a", "\u{e9}"], in: bytes.span)
+        #expect(found == isMatch)
+    }
+
     @Test func textsAreFoundAtBothEnds() {
         let bytes = Array("The Dodo".utf8)
         func finds(_ text: String, isWhole: Bool = false) -> Bool {

@@ -29,6 +29,53 @@ import Testing
         try await producer.close()
     }
 
+    @Test func extremeRangesDoNotOverflow() async throws {
+        try await ConsolePage.with { page in
+            try await fill(page, partitions: 2, count: 200)
+            func search(from start: Int64) async throws -> ConsolePage.Answer {
+                let rest = (0..<2).map {
+                    ConnectValue.map([
+                        "partition": .number($0), "from": .int64(start), "to": .int64(.max),
+                    ])
+                }
+                return try await page.send(
+                    "POST", "/console/api/topics/birds/search",
+                    ["from": "oldest", "rest": .array(rest)])
+            }
+            #expect(try await search(from: .min).status == 400)
+            #expect(try await search(from: 0).json["left"]?.integer == .max)
+        }
+    }
+
+    @Test func matchesBeyondTheMemoryLimitAreReadAgain() async throws {
+        try await ConsolePage.with { page in
+            try await page.post("topics", ["name": "birds", "partitions": .number(1)])
+            let producer = try Producer(bootstrap: try #require(Martlet.current).bootstrap)
+            // Each is estimated at over 8 KiB, so the newest 200 are not kept.
+            for number in 0..<1200 {
+                var record = ProducerRecord(topic: "birds", key: "k\(number)", value: "dodo")
+                record.headers = Array(repeating: RecordHeader(key: "h", value: nil), count: 30)
+                try await producer.enqueue(record)
+            }
+            try await producer.close()
+            let answer = try await page.post(
+                "topics/birds/search", ["filter": "dodo", "limit": .number(400)])
+            #expect(texts(rows(answer), "key") == (800..<1200).reversed().map { "k\($0)" })
+        }
+    }
+
+    @Test func listsOmitHeadersBeyondTheLimit() async throws {
+        try await ConsolePage.with { page in
+            try await page.post("topics", ["name": "birds", "partitions": .number(1)])
+            let headers = [ConnectValue](repeating: .map(["key": ""]), count: 129)
+            try await page.post("topics/birds/records", ["headers": .array(headers)])
+            let row = rows(try await page.post("topics/birds/search", [:])).first
+            #expect(row?["headers"]?.array?.count == 128 && row?["omittedHeaders"]?.integer == 1)
+            let whole = try await page.get("topics/birds/records/0/0").json
+            #expect(whole["headers"]?.array?.count == 129 && whole["omittedHeaders"]?.integer == 0)
+        }
+    }
+
     @Test func theNewestOfAllPartitionsComeFirstAndNoneTwice() async throws {
         try await ConsolePage.with { page in
             try await fill(page, partitions: 3, count: 100)

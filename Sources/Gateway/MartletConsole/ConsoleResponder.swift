@@ -10,6 +10,12 @@ import NIOCore
 /// Whoever listens sends it the requests whose paths it `owns`. What is asked and done here is done
 /// as the user of the settings, and the cluster decides what that user may.
 package final class ConsoleResponder: HTTPResponder {
+    /// The maximum size of a request body in bytes.
+    package static let maxBodyBytes = ConsoleCall.bodyLimit
+    /// The maximum number of JSON values in a request body, which the server has to enforce. It
+    /// allows a rebalance plan of 140,000 partitions with three replicas.
+    package static let maxBodyValues = 1_000_000
+
     private let clients: ClusterClients
     private let rebalance: RebalanceRun
     private let guardian: RequestGuard
@@ -24,10 +30,12 @@ package final class ConsoleResponder: HTTPResponder {
     ///   - hosts: names under which the page may be opened, beside `localhost` and addresses; nil
     ///     for any. A listener that only this machine reaches wants them: another site can have
     ///     its own name lead here (DNS rebinding), and its page be taken for the console's.
+    ///   - isAuthenticated: returns false once Kafka rejects the credentials of `settings`.
     /// - Throws: `invalidSetting`. A cluster that cannot be reached is told on the page.
     package init(
         _ settings: NetworkSettings, connect: String? = nil, schemas: SchemaSource? = nil,
-        hosts: Set<String>? = nil, logger: Logger
+        hosts: Set<String>? = nil, isAuthenticated: @escaping @Sendable () async -> Bool = { true },
+        logger: Logger
     ) throws(ClientError) {
         var worker: ConnectClient?
         if let connect { worker = try ConnectClient(connect) }
@@ -35,7 +43,8 @@ package final class ConsoleResponder: HTTPResponder {
         guardian = RequestGuard(hosts: hosts)
         pages = PageFiles(token: guardian.token)
         log = logger
-        let api = ConsoleAPI(clients, connect: worker, schemas: schemas)
+        let api = ConsoleAPI(
+            clients, connect: worker, schemas: schemas, isAuthenticated: isAuthenticated)
         rebalance = api.rebalance
         let router = Router()
         api.addRoutes(to: router.group("console/api"))
@@ -51,6 +60,28 @@ package final class ConsoleResponder: HTTPResponder {
     package static func isForConnectors(_ path: String) -> Bool {
         path.split(separator: "/").dropFirst(2).first?.hasPrefix("connector") == true
             && path.hasPrefix("/console/api/")
+    }
+
+    /// Returns the bytes that serving `path` needs in addition to those of the request body: the
+    /// fetch buffer of a search or of a record's lookup.
+    package func workingMemory(for path: String) -> Int {
+        let parts = path.split(separator: "/").dropFirst(2)
+        guard parts.first == "topics", let action = parts.dropFirst(2).first else { return 0 }
+        let readsRecords = action == "search" || action == "records" && parts.count > 3
+        return readsRecords ? ConsoleAPI.readerBytes : 0
+    }
+
+    /// Returns an error response in the console's format.
+    package static func errorResponse(status: Int, _ message: String) -> Response {
+        var response = Response(ConsoleError(status, message).body, status: status)
+        for (name, value) in RequestGuard.headers { response.headers[name] = value }
+        return response
+    }
+
+    /// Returns the event that ends one of the console's event streams with an error.
+    package static func failureEvent(status: Int, _ message: String) -> [UInt8] {
+        let event = EventSource.lines(ConsoleError(status, message).body, named: "failed")
+        return Array(event.readableBytesView)
     }
 
     /// Ends the connections to the cluster.

@@ -160,7 +160,11 @@ function preview(content, form, most) {
 function details(topic, record, form) {
     const holder = h('div', { class: 'record' });
     const contents = [record.key, record.value, ...record.headers.map(({ value }) => value)];
-    const isCut = contents.some((content) => content && raw(content).length < content.size);
+    const isCut =
+        record.omittedHeaders > 0 ||
+        contents.some(
+            (content) => content && (content.isDataCut || raw(content).length < content.size),
+        );
     /** Does something with the whole record. */
     const whole = (action) => async () => {
         try {
@@ -221,6 +225,8 @@ function parts(topic, record, form, actions) {
                     ]),
                 ),
             ),
+        record.omittedHeaders > 0 &&
+            h('p', { class: 'hint' }, `Headers not shown: ${record.omittedHeaders}`),
     ];
 }
 

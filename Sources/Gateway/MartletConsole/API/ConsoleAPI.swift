@@ -14,12 +14,15 @@ struct ConsoleAPI: Sendable {
 
     var admin: Admin { clients.admin }
 
-    init(_ clients: ClusterClients, connect: ConnectClient?, schemas: SchemaSource?) {
+    init(
+        _ clients: ClusterClients, connect: ConnectClient?, schemas: SchemaSource?,
+        isAuthenticated: @escaping @Sendable () async -> Bool
+    ) {
         self.clients = clients
         self.connect = connect
         self.schemas = schemas
-        looks = ClusterLooks(clients.admin)
-        rebalance = RebalanceRun(clients.admin)
+        looks = ClusterLooks(clients.admin, isSecured: clients.isSecured)
+        rebalance = RebalanceRun(clients.admin, isAuthenticated: isAuthenticated)
     }
 
     func addRoutes(to api: RouterGroup<BasicRequestContext>) {
@@ -41,7 +44,7 @@ struct ConsoleAPI: Sendable {
         return .map([
             "clusterID": .string(look.cluster.clusterID),
             "bootstrap": .string(settings.bootstrap.map(\.description).joined(separator: ",")),
-            "isSecured": .boolean(settings.tls != nil || settings.sasl != nil),
+            "isSecured": .boolean(clients.isSecured),
             "connect": .text(connect?.url),
             "brokers": .number(look.cluster.nodes.count { !$0.isFenced }),
             "brokersAway": .number(look.cluster.nodes.count(where: \.isFenced)),

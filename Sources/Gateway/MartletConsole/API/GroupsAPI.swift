@@ -1,5 +1,6 @@
 import ConnectCore
 import Hummingbird
+import KafkaText
 import MartletClient
 
 /// Groups of all types: members, lag, offsets.
@@ -24,7 +25,8 @@ extension ConsoleAPI {
     }
 
     private func listing(_ id: String) async throws -> GroupListing {
-        guard let group = try await admin.listGroups().first(where: { $0.id == id }) else {
+        let groups = try await admin.listGroups()
+        guard let group = groups.first(where: { $0.id.hasSameBytes(as: id) }) else {
             throw ConsoleError(
                 404, "there is no group '\(id)' that you may see",
                 remedy: "Groups without members are gone once their offsets have expired.")
@@ -41,7 +43,7 @@ extension ConsoleAPI {
             page.finds($0.id) && (type.isEmpty || $0.type.lowercased() == type)
         }
         let lag = GroupLag(clients: clients)
-        var summaries: [String: GroupLag.Summary] = [:]
+        var summaries = UTF8Dictionary<GroupLag.Summary>()
         if ["lag", "members"].contains(page.sort) {
             guard found.count <= Self.mostSummaries else {
                 throw ConsoleError(
@@ -53,7 +55,7 @@ extension ConsoleAPI {
         let rows = try page.cut(
             found,
             [
-                "id": { $0.id < $1.id }, "type": { $0.type < $1.type },
+                "id": { UTF8Key($0.id) < UTF8Key($1.id) }, "type": { $0.type < $1.type },
                 "state": { $0.state < $1.state },
                 "lag": { (summaries[$0.id]?.lag ?? -1) < (summaries[$1.id]?.lag ?? -1) },
                 "members": {

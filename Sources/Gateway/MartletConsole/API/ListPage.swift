@@ -8,6 +8,7 @@ struct ListPage: Sendable {
 
     /// Lower case; empty for all.
     let search: String
+    private let finder: ByteSearch
     let sort: String
     let isDescending: Bool
     private let from: Int
@@ -16,6 +17,7 @@ struct ListPage: Sendable {
     /// - Throws: `ConsoleError` 400 for numbers that are none.
     init(_ query: [String: String], sort: String) throws(ConsoleError) {
         search = (query["search"] ?? "").lowercased()
+        finder = ByteSearch(for: search.utf8)
         self.sort = query["sort"] ?? sort
         isDescending = query["order"] == "desc"
         from = try query.number("from", in: 0...Int(Int32.max)) ?? 0
@@ -23,7 +25,11 @@ struct ListPage: Sendable {
     }
 
     func finds(_ texts: String...) -> Bool {
-        search.isEmpty || texts.contains { $0.lowercased().contains(search) }
+        search.isEmpty
+            || texts.contains { text in
+                let bytes = Array(text.lowercased().utf8)
+                return finder.isFound(in: bytes.span)
+            }
     }
 
     /// The rows that are asked for, in order.

@@ -1,12 +1,14 @@
 import ConnectCore
 import Hummingbird
+import KafkaWire
 import MartletClient
 
 /// Records: searched, followed, produced.
 extension ConsoleAPI {
     /// Bytes of a record that is shown by itself.
     private static let wholeBytes = 4 << 20
-    private static let readerBytes = 32 << 20
+    /// The size in bytes of the fetch buffer of one search or lookup.
+    static let readerBytes = 32 << 20
     /// How far before the end of each partition following begins, so that nothing is missed between
     /// a search and it.
     private static let overlap: Int64 = 5
@@ -33,6 +35,9 @@ extension ConsoleAPI {
         var ranges: [Int32: Range<Int64>] = [:]
         for part in rest {
             let from: Int64 = try part.number("from")
+            guard from >= 0 else {
+                throw ConsoleError(400, "from=\(from) in 'rest': give an offset of 0 or more")
+            }
             ranges[try part.number("partition")] = from..<max(from, try part.number("to"))
         }
         if rest.isEmpty { ranges = try await self.ranges(topic, start) }
@@ -47,7 +52,7 @@ extension ConsoleAPI {
         await consumer.close()
         return .map([
             "rows": .array(found.map(\.json)), "searched": .number(scan.count),
-            "left": .number(scan.rest.values.reduce(0) { $0 + $1.count }),
+            "left": .number(scan.rest.values.reduce(0) { $1.count.saturatingSum($0) }),
             "rest": .array(
                 scan.rest.sorted { $0.key < $1.key }.map { number, range in
                     .map([
@@ -122,8 +127,8 @@ extension ConsoleAPI {
         let topic = call.name("topic")
         guard let partition = Int32(call.name("partition")), let offset = Int64(call.name("offset"))
         else { throw ConsoleError(400, "partition and offset have to be whole numbers") }
-        let consumer = try clients.consumer(bufferBytes: Self.readerBytes)
         let schemas = try await schemaReader()
+        let consumer = try clients.consumer(bufferBytes: Self.readerBytes)
         var found: ShownRecord?
         let id = TopicPartition(topic: topic, partition: partition)
         do {

@@ -32,6 +32,9 @@ final class ClusterClients: Sendable {
         admin = try Admin(administration, logger: log)
     }
 
+    /// Whether the clients connect with TLS or SASL.
+    var isSecured: Bool { settings.tls != nil || settings.sasl != nil }
+
     /// A consumer without a group; whoever asks for it closes it.
     ///
     /// - Parameter bufferBytes: the most that it holds before it is read.

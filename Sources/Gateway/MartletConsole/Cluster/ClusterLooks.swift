@@ -8,17 +8,25 @@ actor ClusterLooks {
     private static let least = Duration.seconds(1)
     /// Older looks are not shown while a new one is under way.
     private static let mostAge = Duration.seconds(60)
+    /// The same on a cluster with authentication, where a look shows what the user's ACLs allowed
+    /// when it began.
+    private static let maxAuthorizedAge = Duration.seconds(5)
     /// Rates are counted over at least this time.
     private static let rateSpan = Duration.seconds(4)
 
     private let admin: Admin
+    private let isSecured: Bool
     private var latest: (look: ClusterLook, time: ContinuousClock.Instant, took: Duration)?
     private var running: (task: Task<ClusterLook, any Error>, number: Int)?
     private var number = 0
     /// The latest ends, and those before by at least `rateSpan`.
     private var marks: (older: EndsMark?, newer: EndsMark?)
 
-    init(_ admin: Admin) { self.admin = admin }
+    /// - Parameter isSecured: whether the clients authenticate, so that ACLs may hide topics.
+    init(_ admin: Admin, isSecured: Bool) {
+        self.admin = admin
+        self.isSecured = isSecured
+    }
 
     /// A look that is as fresh as the cluster's size allows.
     ///
@@ -26,6 +34,7 @@ actor ClusterLooks {
     func current() async throws -> ClusterLook {
         guard let latest else { return try await next().value }
         let age = ContinuousClock.now - latest.time
+        if isSecured, age + latest.took >= Self.maxAuthorizedAge { return try await next().value }
         if age < max(Self.least, latest.took * 10) { return latest.look }
         let task = next()
         return age < Self.mostAge ? latest.look : try await task.value

@@ -16,11 +16,17 @@ actor RebalanceRun {
     private static let interval = Duration.milliseconds(500)
 
     private let admin: Admin
+    private let isAuthenticated: @Sendable () async -> Bool
     private var work: Task<Void, Never>?
     /// Nil before the first plan.
     private(set) var progress: Progress?
 
-    init(_ admin: Admin) { self.admin = admin }
+    /// - Parameter isAuthenticated: returns false once the user's credentials are rejected, which
+    ///   ends the run.
+    init(_ admin: Admin, isAuthenticated: @escaping @Sendable () async -> Bool) {
+        self.admin = admin
+        self.isAuthenticated = isAuthenticated
+    }
 
     /// Starts the first moves; the others follow as those end.
     ///
@@ -64,6 +70,10 @@ actor RebalanceRun {
         var begun = min(moves.count, Self.concurrency)
         while progress?.done != moves.count {
             try await Task.sleep(for: Self.interval)
+            guard await isAuthenticated() else {
+                throw ConsoleError(
+                    401, "the password of the user who started it is no longer valid")
+            }
             do {
                 let ongoing = try await admin.listPartitionReassignments()
                 let underWay = moves.prefix(begun).count { ongoing[$0.0] != nil }

@@ -1,4 +1,6 @@
 import Foundation
+import KafkaText
+import KafkaWire
 import MartletClient
 
 /// How far groups are behind.
@@ -31,7 +33,7 @@ struct GroupLag: Sendable {
     private var admin: Admin { clients.admin }
 
     /// Summaries of groups, each asked about at the same time.
-    func summaries(_ groups: [GroupListing]) async -> [String: Summary] {
+    func summaries(_ groups: [GroupListing]) async -> UTF8Dictionary<Summary> {
         let found = await withTaskGroup(
             of: (String, Summary, [TopicPartition: Int64]).self
         ) { tasks in
@@ -47,11 +49,13 @@ struct GroupLag: Sendable {
             return await tasks.reduce(into: []) { $0.append($1) }
         }
         let ends = await ends(Set(found.flatMap { Array($0.2.keys) }))
-        var summaries: [String: Summary] = [:]
+        var summaries = UTF8Dictionary<Summary>()
         for (id, summary, offsets) in found {
             var summary = summary
             if summary.problem == nil {
-                summary.lag = offsets.reduce(0) { $0 + max(0, (ends[$1.key] ?? 0) - $1.value) }
+                summary.lag = offsets.reduce(Int64(0)) { sum, committed in
+                    sum + max(0, (ends[committed.key] ?? 0) - max(0, committed.value))
+                }
             }
             summaries[id] = summary
         }
@@ -106,7 +110,7 @@ struct GroupLag: Sendable {
         do throws(ClientError) {
             try await RangeReader(consumer: consumer).read(ranges, until: .now + .seconds(3)) {
                 ages[TopicPartition(topic: $0.topic, partition: $0.partition)] = max(
-                    0, now - $0.timestamp)
+                    0, now.saturatingDifference($0.timestamp))
                 return false
             }
         } catch {

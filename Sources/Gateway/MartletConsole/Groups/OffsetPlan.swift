@@ -1,4 +1,5 @@
 import ConnectCore
+import KafkaWire
 import MartletClient
 
 /// Where a group is to go on reading.
@@ -73,7 +74,7 @@ struct OffsetPlan: Sendable {
                 case .latest: end
                 case .time: times[id] ?? end
                 case .offset(let offset): offset
-                case .shift(let count): committed[id].map { $0.addingReportingOverflow(count).0 }
+                case .shift(let count): committed[id].map { $0.saturatingSum(count) }
                 }
             // There is nothing to shift.
             guard let wanted else { return nil }

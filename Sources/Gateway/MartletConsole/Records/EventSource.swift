@@ -31,7 +31,8 @@ struct EventSource: Sendable {
             })
     }
 
-    private static func lines(_ event: ConnectValue?, named name: String?) -> ByteBuffer {
+    /// Encodes one event; a comment for nil.
+    static func lines(_ event: ConnectValue?, named name: String?) -> ByteBuffer {
         guard let event else { return ByteBuffer(string: ":\n\n") }
         var lines = ByteBuffer(string: name.map { "event: \($0)\n" } ?? "")
         lines.writeString("data: ")

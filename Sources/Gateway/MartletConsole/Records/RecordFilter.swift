@@ -1,5 +1,5 @@
 import ConnectCore
-import ConnectWorker
+import KafkaText
 import MartletClient
 
 /// Which records are looked for: terms between blanks, all of which a record has to meet.
@@ -15,6 +15,8 @@ import MartletClient
 struct RecordFilter: Sendable {
     /// Terms of one filter.
     static let mostTerms = 20
+    /// The maximum size of a filter in bytes.
+    static let maxBytes = 64 << 10
 
     enum Part: Sendable, Equatable {
         case anywhere
@@ -26,10 +28,17 @@ struct RecordFilter: Sendable {
         case field([String])
     }
     struct Term: Sendable, Equatable {
-        var part: Part
+        let part: Part
         /// Lower case unless `isWhole`.
-        var text: [UInt8]
-        var isWhole: Bool
+        let text: [UInt8]
+        /// Nil for a term that has to equal the whole.
+        private let search: ByteSearch?
+
+        init(part: Part, text: [UInt8], isWhole: Bool) {
+            self.part = part
+            self.text = text
+            search = isWhole ? nil : ByteSearch(for: text)
+        }
     }
     let terms: [Term]
 
@@ -37,6 +46,11 @@ struct RecordFilter: Sendable {
 
     /// - Throws: `ConsoleError` 400 with the term that says nothing.
     init(_ text: String) throws(ConsoleError) {
+        guard text.utf8.count <= Self.maxBytes else {
+            throw ConsoleError(
+                400, "the filter has \(text.utf8.count) bytes; the limit is \(Self.maxBytes)",
+                remedy: "Search for a part of the text.")
+        }
         let words = Self.words(text)
         guard words.count <= Self.mostTerms else {
             throw ConsoleError(400, "the filter has more than \(Self.mostTerms) terms")
@@ -121,20 +135,18 @@ struct RecordFilter: Sendable {
             if let value { return term.matches(value.span) }
             return record.withValue { term.matches($0) } ?? false
         }
-        var json: ConnectValue??
         return terms.allSatisfy { term in
             switch term.part {
             case .key: return isKey(term)
             case .value: return isValue(term)
             case .header(let name):
                 return record.headers.contains { header in
-                    (name == nil || header.key == name) && term.matches(header, byName: name == nil)
+                    (name?.hasSameBytes(as: header.key) ?? true)
+                        && term.matches(header, byName: name == nil)
                 }
             case .field(let path):
-                let fields = json ?? (value ?? record.value).flatMap { PlainJSON.value($0) }
-                json = .some(fields)
-                return fields?.texts(at: path[...]).contains { term.matches(Array($0.utf8).span) }
-                    ?? false
+                if let value { return term.matches(path, in: value.span) }
+                return record.withValue { term.matches(path, in: $0) } ?? false
             case .anywhere:
                 return isValue(term) || isKey(term)
                     || record.headers.contains { term.matches($0, byName: true) }
@@ -145,17 +157,49 @@ struct RecordFilter: Sendable {
 
 extension RecordFilter.Term {
     func matches(_ bytes: Span<UInt8>) -> Bool {
-        guard !isWhole else {
-            return bytes.count == text.count && text.indices.allSatisfy { bytes[$0] == text[$0] }
+        if let search { return search.isFound(in: bytes) }
+        return bytes.count == text.count && text.indices.allSatisfy { bytes[$0] == text[$0] }
+    }
+
+    /// Returns whether `json` is valid JSON with a matching value at `path`. No tree is built.
+    func matches(_ path: [String], in json: Span<UInt8>) -> Bool {
+        var reader = JSONReader(json)
+        do {
+            let isFound = try matches(path[...], &reader)
+            try reader.end()
+            return isFound
+        } catch { return false }
+    }
+
+    /// Consumes one value. Every element of an array on the path is searched.
+    private func matches(
+        _ path: ArraySlice<String>, _ reader: inout JSONReader
+    ) throws(DataError) -> Bool {
+        var isFound = false
+        var isFirst = true
+        switch reader.peek() {
+        case .bracket:
+            try reader.open(.bracket)
+            while try reader.next(until: .closingBracket, isFirst: &isFirst) {
+                if try matches(path, &reader) { isFound = true }
+            }
+        case .brace:
+            try reader.open(.brace)
+            while try reader.next(until: .closingBrace, isFirst: &isFirst) {
+                let name = try reader.name()
+                if path.first?.hasSameBytes(as: name) == true {
+                    isFound = try matches(path.dropFirst(), &reader)
+                } else {
+                    try reader.skip()
+                }
+            }
+        default:
+            if let text = try reader.value().plainText, path.isEmpty {
+                let bytes = Array(text.utf8)
+                isFound = matches(bytes.span)
+            }
         }
-        guard let first = text.first else { return true }
-        guard bytes.count >= text.count else { return false }
-        for start in 0...(bytes.count - text.count) where bytes[start].lowered == first {
-            var index = 1
-            while index < text.count, bytes[start + index].lowered == text[index] { index += 1 }
-            if index == text.count { return true }
-        }
-        return false
+        return isFound
     }
 
     fileprivate func matches(_ header: RecordHeader, byName: Bool) -> Bool {
@@ -165,21 +209,9 @@ extension RecordFilter.Term {
     }
 }
 
-extension UInt8 {
-    /// Lower case of an ASCII letter, all else as it is.
-    fileprivate var lowered: UInt8 { self >= 65 && self <= 90 ? self + 32 : self }
-}
-
 extension ConnectValue {
-    /// The texts of what stands at a path; lists on the way are looked through.
-    fileprivate func texts(at path: ArraySlice<String>) -> [String] {
-        if let list = array { return list.flatMap { $0.texts(at: path) } }
-        guard let name = path.first else { return [plainText].compactMap(\.self) }
-        return map?[name]?.texts(at: path.dropFirst()) ?? []
-    }
-
     /// Nil for what has parts.
-    private var plainText: String? {
+    fileprivate var plainText: String? {
         switch self {
         case .null: "null"
         case .boolean(let value): "\(value)"

@@ -54,9 +54,11 @@ struct RecordFollower: Sendable {
             let pause = waiting.isEmpty ? Self.heartbeat : Self.pace
             let left = lastSent + pause - .now
             if left > .zero, let batch = try await consumer.poll(timeout: left) {
-                for record in batch.records where filter.matches(record, schemas) {
-                    waiting.append(ShownRecord(record, limit: RecordScan.shownBytes, schemas))
+                let found = batch.records.filter { filter.matches($0, schemas) }
+                waiting += found.suffix(Self.shown).map {
+                    ShownRecord($0, limit: RecordScan.shownBytes, schemas)
                 }
+                skipped += max(0, found.count - Self.shown)
                 let surplus = max(0, waiting.count - Self.shown)
                 waiting.removeFirst(surplus)
                 skipped += surplus

@@ -16,6 +16,18 @@ struct RecordScan {
     /// After this no further stretch is begun.
     private static let patience = Duration.seconds(1)
 
+    /// A record that meets the filter.
+    private struct Match {
+        let partition: Int32
+        let offset: Int64
+        let timestamp: Int64
+        /// Nil once `maxKeptBytes` is reached; the record is read again if it is returned.
+        var shown: ShownRecord?
+    }
+
+    /// The bytes of matching records that are kept while a stretch is read.
+    private static let maxKeptBytes = 8 << 20
+
     let topic: String
     let filter: RecordFilter
     let schemas: SchemaReader?
@@ -68,29 +80,60 @@ struct RecordScan {
                 ? range.upperBound - width..<range.upperBound
                 : range.lowerBound..<range.lowerBound + width
         }
-        var found: [Int32: [ShownRecord]] = [:]
+        var found: [Int32: [Match]] = [:]
         var seen = 0
+        var keptBytes = 0
         try await reader.read(parts, until: .now + ClusterClients.patience) { record in
             seen += 1
-            if filter.matches(record, schemas) {
-                found[record.partition, default: []].append(
-                    ShownRecord(record, limit: Self.shownBytes, schemas))
-            }
+            guard filter.matches(record, schemas) else { return true }
+            let shown = keptBytes < Self.maxKeptBytes ? show(record) : nil
+            keptBytes += shown?.size ?? 0
+            found[record.partition, default: []].append(
+                Match(
+                    partition: record.partition, offset: record.offset.rawValue,
+                    timestamp: record.timestamp, shown: shown))
             return true
         }
         count += seen
         let given = merge(&found, limit)
         for (id, part) in parts { shrink(id.partition, part, found[id.partition] ?? []) }
-        return given
+        return try await load(given, reader)
+    }
+
+    private func show(_ record: ConsumerRecord) -> ShownRecord {
+        ShownRecord(record, limit: Self.shownBytes, schemas)
+    }
+
+    /// Returns the records of `matches`, reading those again that were not kept. A record that
+    /// has been deleted since is omitted.
+    private func load(
+        _ matches: [Match], _ reader: RangeReader
+    ) async throws(ClientError) -> [ShownRecord] {
+        var shown = matches.map(\.shown)
+        var indexes: [Int32: [Int64: Int]] = [:]
+        var ranges: [TopicPartition: Range<Int64>] = [:]
+        for (index, match) in matches.enumerated() where match.shown == nil {
+            indexes[match.partition, default: [:]][match.offset] = index
+            let id = TopicPartition(topic: topic, partition: match.partition)
+            let start = min(match.offset, ranges[id]?.lowerBound ?? .max)
+            ranges[id] = start..<max(match.offset + 1, ranges[id]?.upperBound ?? 0)
+        }
+        try await reader.read(ranges, until: .now + ClusterClients.patience) { record in
+            if let index = indexes[record.partition]?[record.offset.rawValue] {
+                shown[index] = show(record)
+            }
+            return true
+        }
+        return shown.compactMap(\.self)
     }
 
     /// Takes the first records by time out of the partitions, those of one in their order.
     private func merge(
-        _ found: inout [Int32: [ShownRecord]], _ limit: Int
-    ) -> [ShownRecord] {
+        _ found: inout [Int32: [Match]], _ limit: Int
+    ) -> [Match] {
         if !isBackward { for number in found.keys { found[number]?.reverse() } }
         defer { if !isBackward { for number in found.keys { found[number]?.reverse() } } }
-        var given: [ShownRecord] = []
+        var given: [Match] = []
         while given.count < limit {
             let heads = found.values.compactMap(\.last)
             let next =
@@ -106,7 +149,7 @@ struct RecordScan {
 
     /// - Parameter left: what was found in the part and not given.
     private mutating func shrink(
-        _ number: Int32, _ part: Range<Int64>, _ left: [ShownRecord]
+        _ number: Int32, _ part: Range<Int64>, _ left: [Match]
     ) {
         guard let range = rest[number] else { return }
         let new =

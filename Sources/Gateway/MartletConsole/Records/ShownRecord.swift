@@ -5,27 +5,41 @@ import MartletClient
 /// A record as the page gets it: text where it is text, base64 where it is not, and what data with
 /// a schema say.
 struct ShownRecord: Sendable {
-    let partition: Int32
-    let offset: Int64
-    let timestamp: Int64
-    let json: ConnectValue
+    /// The estimated memory in bytes of a header, not counting its key and value.
+    private static let headerOverhead = 128
+    /// All headers together may take this multiple of the limit for one value.
+    private static let headersFactor = 4
+    /// The JSON of a key or value with a schema may take this multiple of the limit.
+    private static let decodedFactor = 8
 
-    /// - Parameter limit: bytes of key, value and each header that are given; how many there are is
-    ///   told too.
+    let json: ConnectValue
+    /// An estimate of the memory that `json` takes, in bytes.
+    let size: Int
+
+    /// - Parameter limit: the bytes of key, value and each header value that are included; their
+    ///   full sizes are reported too. Headers that do not fit are counted in `omittedHeaders`.
     init(_ record: ConsumerRecord, limit: Int, _ schemas: SchemaReader?) {
-        partition = record.partition
-        offset = record.offset.rawValue
-        timestamp = record.timestamp
+        let all = record.headers
+        var headers: [ConnectValue] = []
+        var headerBytes = 0
+        for header in all {
+            let bytes =
+                Self.headerOverhead + header.key.utf8.count + min(header.value?.count ?? 0, limit)
+            guard headerBytes + bytes <= limit * Self.headersFactor else { break }
+            headerBytes += bytes
+            headers.append(
+                .map(["key": .string(header.key), "value": Self.show(header.value, limit, nil)]))
+        }
+        let key = Self.show(record.key, limit, schemas)
+        let value = Self.show(record.value, limit, schemas)
+        let texts = [key, value].flatMap { $0.map?.entries ?? [] }.compactMap(\.value.string)
+        size = texts.reduce(1024 + 2 * headerBytes) { $0 + $1.utf8.count }
         json = .map([
             "partition": .number(record.partition), "offset": .number(record.offset.rawValue),
             "timestamp": .number(record.timestamp),
             "leaderEpoch": .number(record.leaderEpoch),
-            "key": Self.show(record.key, limit, schemas),
-            "value": Self.show(record.value, limit, schemas),
-            "headers": .array(
-                record.headers.map {
-                    .map(["key": .string($0.key), "value": Self.show($0.value, limit, nil)])
-                }),
+            "key": key, "value": value, "headers": .array(headers),
+            "omittedHeaders": .number(all.count - headers.count),
         ])
     }
 
@@ -35,9 +49,10 @@ struct ShownRecord: Sendable {
         guard let bytes else { return .null }
         var content: ConnectMap = ["size": .number(bytes.count)]
         if let data = schemas?(bytes) {
-            // Of what is given whole, all is told, though it be longer.
-            let most = bytes.count <= limit ? data.json.count : limit
+            // The JSON of data within the limit is longer than the data, but still shown whole.
+            let most = bytes.count <= limit ? limit * Self.decodedFactor : limit
             content["data"] = .string(String(decoding: cut(data.json, most), as: UTF8.self))
+            if data.json.count > most { content["isDataCut"] = .boolean(true) }
             content["schema"] = .number(data.schemaID)
         }
         if let text = String(validating: cut(bytes, limit), as: UTF8.self),
