@@ -149,6 +149,44 @@ import Testing
         #expect(answer["failures"]?.array?.first?.map?["id"]?.string == "y")
     }
 
+    @Test func canonicallyEquivalentGroupsAndInstancesAreDistinct() async throws {
+        for group in ["%C3%A9", "e%CC%81"] {
+            for name in [#"\u00e9"#, #"e\u0301"#] {
+                let created = try await ask(.post, "/consumers/\(group)", #"{"name":"\#(name)"}"#)
+                #expect(created.status == 200, "\(created)")
+            }
+        }
+        #expect(service.instances.count == 4)
+    }
+
+    @Test func instanceNamesAreLimited() async throws {
+        let name = String(repeating: "n", count: RESTService.maxNameBytes)
+        #expect(try await ask(.post, "/consumers/n", #"{"name":"\#(name)"}"#).status == 200)
+        #expect(try await ask(.post, "/consumers/n", #"{"name":"\#(name)n"}"#).status == 422)
+    }
+
+    @Test func dataWithSchemaIsLimited() async throws {
+        func produce(_ topic: String, _ schema: String, _ values: [String]) async throws -> Reply {
+            let text = String(decoding: PlainJSON.bytes(.string(schema)), as: UTF8.self)
+            let records = values.map { #"{"value":\#($0)}"# }.joined(separator: ",")
+            return try await ask(
+                .post, "/topics/\(topic)", #"{"value_schema":\#(text),"records":[\#(records)]}"#,
+                [.contentType: "application/vnd.kafka.avro.v2+json"])
+        }
+        let zeros = "[\(String(repeating: "0,", count: SchemaRecords.maxValues - 1))0]"
+        let many = try await produce("zeros", #"{"type":"array","items":"int"}"#, [zeros])
+        #expect(many.status == 413 && many.text.contains("1000001 JSON values"), "\(many)")
+        let padding = String(repeating: "x", count: 256 << 10)
+        let schema = """
+            {"type":"record","name":"R",
+             "fields":[{"name":"f","type":"string","default":"\(padding)"}]}
+            """
+        let count = SchemaRecords.maxEncodedBytes / padding.utf8.count
+        let large = try await produce("padded", schema, Array(repeating: "{}", count: count))
+        #expect(large.status == 413 && large.text.contains("encoded records"), "\(large.status)")
+        await service.stop()
+    }
+
     @Test(.timeLimit(.minutes(2))) func unusedClientsAreClosed() async throws {
         let closed = AsyncStream<Int>.makeStream()
         let table = IdleTable<String, Int>(timeout: .milliseconds(20)) {

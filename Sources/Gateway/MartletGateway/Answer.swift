@@ -71,15 +71,4 @@ extension Request {
         }
         return parts
     }
-
-    /// The whole body.
-    ///
-    /// - Throws: 413 for one that is larger than the limit.
-    func bytes(upTo limit: Int) async throws(RESTError) -> [UInt8] {
-        let buffer: ByteBuffer
-        do { buffer = try await body.collect(upTo: limit) } catch {
-            throw RESTError(413, "The body has more than \(limit) bytes, or ended too early")
-        }
-        return Array(buffer.readableBytesView)
-    }
 }

@@ -1,5 +1,7 @@
 import Hummingbird
 import Logging
+import MartletConsole
+import NIOCore
 import RESTCore
 
 /// The first that sees a request: keeps web pages of other sites out, and finds the part that
@@ -18,6 +20,8 @@ final class GatewayResponder: HTTPResponder {
     }
 
     func respond(to request: Request, context: BasicRequestContext) async throws -> Response {
+        var request = request
+        let unread = UnreadBody(of: &request)
         let origin = request.headers[.origin]
         var response: Response
         do throws(RESTError) {
@@ -36,29 +40,63 @@ final class GatewayResponder: HTTPResponder {
             response.headers[.accessControlAllowOrigin] = origin
             response.headers[.vary] = "Origin"
         }
+        if let unread { response.body = unread.discard(after: response.body) }
         return response
     }
 
+    /// Authenticates and authorizes a request to the registry or the console, then serves it.
     private func ask(
         _ part: GatewayPart, _ request: Request, _ context: BasicRequestContext
     ) async throws(RESTError) -> Response {
+        let login = part.isShared ? nil : try request.login()
         do {
-            let login = part.isShared ? nil : try request.login()
-            if let login {
-                try await api.users.acting(for: login) {
-                    try await part.admit($0, request.uri.path)
-                }
-            } else {
-                try api.access.check(nil)
+            if part.isShared {
+                return try await serve(request, context, part.responder(for: nil), nil)
             }
-            return try await part.responder(for: login).respond(to: request, context: context)
+            return try await api.users.acting(for: login) { user in
+                try await part.admit(user, request.uri.path)
+                let responder = try part.responder(for: login)
+                return try await serve(request, context, responder, user.authentication)
+            }
         } catch {
             let refusal = RESTService.refusal(error)
+            if refusal.status == 401, let login {
+                for part in parts { part.closeResponder(for: login) }
+            }
             if refusal.status >= 500 {
                 log.error("\(request.method) \(request.uri.path) failed: \(error)")
             }
             throw refusal
         }
+    }
+
+    /// Reads the body within the memory budget, and passes the request to the part's responder.
+    ///
+    /// - Parameter authentication: nil for a part that is open to all.
+    private func serve(
+        _ request: Request, _ context: BasicRequestContext, _ responder: any PartResponder,
+        _ authentication: Authentication?
+    ) async throws -> Response {
+        var request = request
+        let memory = api.budget.reservation()
+        do throws(RESTError) {
+            if request.method != .get, request.method != .head {
+                let bytes = try await request.readBody(responder.bodyLimits, reserving: memory)
+                request.body = RequestBody(buffer: ByteBuffer(bytes: bytes))
+            }
+            let working = responder.workingMemory(for: request.uri.path)
+            try await memory.grow(to: memory.bytes + working)
+        } catch { return responder.response(rejecting: error) }
+        // The client decides how long its body takes to arrive.
+        try await authentication?.verify()
+        var response = try await responder.respond(to: request, context: context)
+        response.retain(memory)
+        if let authentication, response.headers[.contentType] == "text/event-stream" {
+            response.body = response.body.ending(whenRejected: authentication) {
+                ConsoleResponder.failureEvent(status: $0.status, $0.message)
+            }
+        }
+        return response
     }
 
     /// What a browser asks before it lets a page of another site send a request.

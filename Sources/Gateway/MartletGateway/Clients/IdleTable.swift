@@ -44,9 +44,23 @@ final class IdleTable<Key: Hashable & Sendable, Value: Sendable>: Sendable {
         }
     }
 
+    /// Like `enter`, but adds a value if the key has none; nil once the table is closed.
+    func enter(_ key: Key, orAdd create: () -> Value) -> Value? {
+        state.withLock { state in
+            guard !state.isClosed else { return nil }
+            var entry = state.entries[key] ?? Entry(value: create())
+            entry.uses += 1
+            state.entries[key] = entry
+            watch(&state)
+            return entry.value
+        }
+    }
+
     func leave(_ key: Key) {
         state.withLock { state in
-            state.entries[key]?.uses -= 1
+            // The value that was entered may have been removed and replaced since.
+            guard let uses = state.entries[key]?.uses else { return }
+            state.entries[key]?.uses = max(0, uses - 1)
             state.entries[key]?.idleSince = .now
         }
     }
@@ -58,6 +72,16 @@ final class IdleTable<Key: Hashable & Sendable, Value: Sendable>: Sendable {
         }
         await close(entry.value)
         return true
+    }
+
+    /// Removes the value under a key if `isStale` holds for it, and closes it in the background.
+    func evict(_ key: Key, if isStale: (Value) -> Bool) {
+        let value = state.withLock { state -> Value? in
+            guard let entry = state.entries[key], isStale(entry.value) else { return nil }
+            state.entries[key] = nil
+            return entry.value
+        }
+        if let value { Task { await close(value) } }
     }
 
     /// Closes all values; there will be no others.

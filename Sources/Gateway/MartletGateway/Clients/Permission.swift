@@ -1,12 +1,12 @@
 import ClientCore
 import KafkaProtocol
 import KafkaSecurity
+import KafkaText
 import MartletClient
 
 /// What a user has to be allowed where no request of theirs to Kafka would show it in time.
 enum Permission: Hashable {
-    case logIn
-    case read(String)
+    case read(UTF8Key)
     case alterCluster
 }
 
@@ -22,8 +22,7 @@ extension UserClients {
         let now = ContinuousClock.now
         if let end = granted.withLock({ $0[permission] }), now < end { return }
         switch permission {
-        case .logIn: _ = try await admin().describeCluster()
-        case .read(let topic): try await checkMayRead(topic)
+        case .read(let topic): try await checkMayRead(topic.string)
         case .alterCluster: try await checkMayAlterCluster()
         }
         granted.withLock { granted in

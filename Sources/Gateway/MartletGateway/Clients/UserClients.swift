@@ -9,14 +9,16 @@ final class UserClients: Sendable {
     let access: ClientAccess
     /// Nil for the gateway's own.
     let login: Login?
+    let authentication: Authentication
     let fetch: SharedFetch
     private let made = Mutex<(admin: Admin?, producer: Producer?)>((nil, nil))
     /// What the user was allowed, and until when that counts.
     let granted = Mutex<[Permission: ContinuousClock.Instant]>([:])
 
-    init(_ access: ClientAccess, _ login: Login?) {
+    init(_ access: ClientAccess, _ login: Login?, _ authentication: Authentication) {
         self.access = access
         self.login = login
+        self.authentication = authentication
         fetch = SharedFetch(log: access.log) { () throws(ClientError) in
             try access.settings(for: login)
         }

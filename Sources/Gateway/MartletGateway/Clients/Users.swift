@@ -1,35 +1,49 @@
 import RESTCore
 
-/// The clients of those who have asked lately.
+/// Authenticates users, and keeps the clients of those who have sent a request recently.
 struct Users: Sendable {
     private let access: ClientAccess
+    private let credentials: CredentialCheck
+    /// By credentials; nil for the gateway's own.
     private let table: IdleTable<Login?, UserClients>
 
     init(_ access: ClientAccess, idleTimeout: Duration) {
         self.access = access
+        credentials = CredentialCheck(access)
         table = IdleTable(timeout: idleTimeout) { await $0.close() }
     }
 
-    /// Lends the clients of a user, which stay at least as long.
+    /// Verifies a user's credentials, then lends the user's clients to `body`.
+    ///
+    /// - Throws: 401 for missing or rejected credentials; otherwise the error of `body`.
     func acting<Value: Sendable>(
         for login: Login?, _ body: (UserClients) async throws -> Value
     ) async throws -> Value {
         try access.check(login)
-        var clients = table.enter(login)
-        while clients == nil {
-            // Another request may have been faster.
-            guard table.add(login, UserClients(access, login)) || table.count > 0 else {
-                throw RESTError(503, "The gateway is stopping")
-            }
-            clients = table.enter(login)
+        // A background check may have rejected a password that has been set again since.
+        if access.hasLogins { table.evict(login) { $0.authentication.isRejected } }
+        guard let clients = table.enter(login, orAdd: { newClients(login) }) else {
+            throw RESTError(503, "The gateway is stopping")
         }
-        guard let clients else { throw RESTError(503, "The gateway is stopping") }
         defer { table.leave(login) }
-        do { return try await body(clients) } catch {
-            // Nobody comes back to clients that cannot log in.
-            if RESTService.refusal(error).status == 401 { _ = await table.remove(login) }
+        do {
+            try await clients.authentication.verify()
+            return try await body(clients)
+        } catch {
+            let wasNeverValid = access.hasLogins && !clients.authentication.wasAccepted
+            if wasNeverValid || RESTService.refusal(error).status == 401 {
+                table.evict(login) { $0 === clients }
+            }
             throw error
         }
+    }
+
+    private func newClients(_ login: Login?) -> UserClients {
+        guard access.hasLogins else { return UserClients(access, login, .init(check: nil)) }
+        let authentication = Authentication { [credentials] () async throws(RESTError) in
+            try await credentials.run(login)
+        }
+        return UserClients(access, login, authentication)
     }
 
     func closeAll() async { await table.closeAll() }

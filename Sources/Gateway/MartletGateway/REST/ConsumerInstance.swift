@@ -1,4 +1,5 @@
 import ClientCore
+import KafkaText
 import KafkaWire
 import Logging
 import MartletClient
@@ -7,8 +8,13 @@ import SharedFetching
 
 /// What a consumer instance is called.
 struct ConsumerName: Hashable, Sendable {
-    let group: String
-    let instance: String
+    let group: UTF8Key
+    let instance: UTF8Key
+
+    init(group: String, instance: String) {
+        self.group = UTF8Key(group)
+        self.instance = UTF8Key(instance)
+    }
 }
 
 /// A consumer that is used by one request after the other.
@@ -34,6 +40,7 @@ actor ConsumerInstance {
     private var reader: SharingConsumer?
     private var consumer: Consumer? { reader?.consumer }
     private let fetch: SharedFetch
+    private let authentication: Authentication
     private let commits: JointCommits
     private(set) var topics: [String] = []
     /// Records that were fetched and did not fit into the last reply.
@@ -47,6 +54,9 @@ actor ConsumerInstance {
     /// It is no member, and takes part in the next joint commit.
     private var awaitsJointCommit = false
     private var isReading = false
+    private var isClosed = false
+    /// Ends the observation of the owner's credentials.
+    private var stopObserving: (@Sendable () -> Void)?
 
     init(
         _ settings: ConsumerSettings, _ options: Options, _ user: UserClients,
@@ -54,15 +64,23 @@ actor ConsumerInstance {
     ) {
         self.settings = settings
         self.options = options
-        group = .init(id: settings.group?.id ?? "", login: user.login)
+        group = .init(id: UTF8Key(settings.group?.id ?? ""), login: user.login)
         fetch = user.fetch
+        authentication = user.authentication
         self.commits = commits
         self.log = log
+    }
+
+    /// Calls `onRejection` if Kafka rejects the owner's credentials before the instance is closed.
+    func observeCredentials(onRejection: @escaping @Sendable () -> Void) {
+        guard !isClosed else { return }
+        stopObserving = authentication.observe { _ in onRejection() }
     }
 
     // MARK: What to read
 
     private func made() throws(ClientError) -> SharingConsumer {
+        guard !isClosed else { throw .invalidState("the consumer instance was deleted") }
         if let reader { return reader }
         let new = SharingConsumer(try Consumer(settings, logger: log), fetch)
         reader = new
@@ -222,7 +240,10 @@ actor ConsumerInstance {
     }
 
     private func commitAutomatically(_ offsets: [TopicPartition: CommittedOffset]) async {
-        guard options.commitsAutomatically, consumer != nil else { return }
+        // After a rejection, the last read may have ended in a 401 instead of its records.
+        guard options.commitsAutomatically, consumer != nil, !authentication.isRejected else {
+            return
+        }
         do { try await commit(offsets) } catch {
             // Another member gets the records again.
             log.info("a consumer instance of \(group.id) did not commit: \(error)")
@@ -233,8 +254,11 @@ actor ConsumerInstance {
 
     /// Reads records, as a list in JSON. Waits for some, and returns once no more are at hand.
     ///
+    /// - Parameter memory: grows with the response, which ends early if the budget is exhausted.
     /// - Throws: 409, 40903 while another request reads.
-    func records(timeout: Duration?, maxBytes: Int) async throws -> [UInt8] {
+    func records(
+        timeout: Duration?, maxBytes: Int, reserving memory: MemoryBudget.Reservation
+    ) async throws -> [UInt8] {
         let reader = try reading()
         guard !isReading else {
             throw RESTError(
@@ -264,7 +288,8 @@ actor ConsumerInstance {
                 if records.isEmpty { throw failure }
                 break
             }
-            if rest != nil { break }
+            let size = records.bytes.count * MemoryCost.perProcessedByte
+            guard rest == nil, memory.growIfAvailable(to: size) else { break }
         }
         records.end()
         return records.bytes
@@ -305,5 +330,9 @@ actor ConsumerInstance {
     }
 
     /// Leaves the group and ends the connections.
-    func close() async { await unsubscribe() }
+    func close() async {
+        isClosed = true
+        stopObserving?()
+        await unsubscribe()
+    }
 }

@@ -8,20 +8,22 @@ import RESTCore
 extension RESTService {
     /// The most instances at a time.
     private static let instanceLimit = 10_000
+    /// The maximum size in bytes of an instance's name, which is kept as long as the instance.
+    static let maxNameBytes = 4096
     /// Bytes of a reply with records, where the request does not say.
     private static let replySize: Int64 = 4 << 20
 
     func consumer(_ operation: ConsumerOperation, _ call: Call) async throws -> Answer {
         if operation == .create { return try await create(call) }
-        let name = ConsumerName(
-            group: call.request.name("group"), instance: call.request.name("instance"))
+        let (group, id) = (call.request.name("group"), call.request.name("instance"))
+        let name = ConsumerName(group: group, instance: id)
         guard let instance = instances.enter(name) else {
-            throw RESTError.noConsumer(name.instance, in: name.group)
+            throw RESTError.noConsumer(id, in: group)
         }
         defer { instances.leave(name) }
         // Somebody else's is none of the user's business.
         guard instance.group.login == call.clients.login else {
-            throw RESTError.noConsumer(name.instance, in: name.group)
+            throw RESTError.noConsumer(id, in: group)
         }
         switch operation {
         case .delete:
@@ -38,6 +40,12 @@ extension RESTService {
         let body = call.request.body
         let group = call.request.name("group")
         let name = body.text("name") ?? body.text("id") ?? "rest-consumer-\(UUID().uuidString)"
+        guard name.utf8.count <= Self.maxNameBytes else {
+            throw RESTError(
+                422,
+                "name has \(name.utf8.count) bytes; the limit is \(Self.maxNameBytes). Choose a "
+                    + "shorter one")
+        }
         var options = ConsumerInstance.Options()
         if let format = body.text("format")?.lowercased() {
             options.format = EmbeddedFormat(rawValue: format) ?? .binary
@@ -70,8 +78,11 @@ extension RESTService {
                     + "keeps: delete those that are not needed")
         }
         let instance = ConsumerInstance(settings, options, call.clients, commits, log: log)
-        guard instances.add(ConsumerName(group: group, instance: name), instance) else {
-            throw RESTError.consumerExists(name, in: group)
+        let key = ConsumerName(group: group, instance: name)
+        guard instances.add(key, instance) else { throw RESTError.consumerExists(name, in: group) }
+        // Otherwise it would keep its name and its partitions until the idle timeout.
+        await instance.observeCredentials { [instances, weak instance] in
+            instances.evict(key) { $0 === instance }
         }
         let path = ["consumers", group, "instances", name].map(\.percentEncoded)
         return Answer(
@@ -184,9 +195,13 @@ extension RESTService {
         func option(_ name: String) -> Int64? {
             call.request.option(name).flatMap { Int64($0) }.flatMap { $0 > 0 ? $0 : nil }
         }
-        let bytes = try await instance.records(
-            timeout: option("timeout").map { .milliseconds($0) },
-            maxBytes: Int(min(option("max_bytes") ?? Self.replySize, 64 << 20)))
+        // The user may have lost the right to read schemas since the instance was created.
+        if format.needsRegistry { _ = try await schemas(call.clients) }
+        let timeout = option("timeout").map { Duration.milliseconds($0) }
+        let maxBytes = Int(min(option("max_bytes") ?? Self.replySize, 64 << 20))
+        let bytes = try await call.clients.authentication.whileValid {
+            try await instance.records(timeout: timeout, maxBytes: maxBytes, reserving: call.memory)
+        }
         return Answer(body: .bytes(bytes), contentType: format.contentType)
     }
 }

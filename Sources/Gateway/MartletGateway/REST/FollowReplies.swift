@@ -1,5 +1,6 @@
 import ClientCore
 import Hummingbird
+import KafkaText
 import KafkaWire
 import MartletClient
 import NIOCore
@@ -27,7 +28,7 @@ extension RESTService {
         let name = call.request.name("topic")
         let admin = try call.admin()
         let topic = try await known(name, admin)
-        try await call.clients.check(.read(name))
+        try await call.clients.check(.read(UTF8Key(name)))
         var partitions = topic.partitions.map(\.partition)
         if let only {
             guard partitions.contains(only) else { throw RESTError.noPartition(only, of: name) }
@@ -55,7 +56,12 @@ extension RESTService {
             await consumer.close()
             try await writer.finish(nil)
         }
-        return Answer(body: .stream(body), contentType: "text/event-stream")
+        let events = body.ending(whenRejected: call.clients.authentication) { error in
+            var bytes: [UInt8] = []
+            RecordEvent.append(error, to: &bytes)
+            return bytes
+        }
+        return Answer(body: .stream(events), contentType: "text/event-stream")
     }
 
     private static func follow(

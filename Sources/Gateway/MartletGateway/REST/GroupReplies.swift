@@ -1,5 +1,6 @@
 import ClientCore
 import ConnectCore
+import KafkaText
 import KafkaWire
 import MartletClient
 import RESTCore
@@ -11,11 +12,8 @@ extension RESTService {
         let admin = try call.admin()
         guard operation != .list else {
             let ids = try await admin.listGroups().filter(\.isOfConsumers).map(\.id)
-            let groups = await admin.describeGroups(ids)
-            let replies = ids.compactMap { id -> ConnectValue? in
-                guard case .success(let group)? = groups[id] else { return nil }
-                return group.reply(resources)
-            }
+            let groups = await describe(groups: ids, admin)
+            let replies = ids.compactMap { groups[$0]?.reply(resources) }
             return Answer(resources.list("KafkaConsumerGroup", ["consumer-groups"], replies))
         }
         let id = call.request.name("consumer_group_id")
@@ -37,6 +35,19 @@ extension RESTService {
             return try assignments(operation, try group.member(call), call, resources)
         case .lagSummary, .lags, .lag:
             return try await lags(operation, group, call, resources, admin)
+        }
+    }
+
+    /// Describes the groups that still exist and that the user may see. Each gets a call of its
+    /// own, because the result of one call is keyed by `String`, which merges equivalent IDs.
+    private func describe(
+        groups ids: [String], _ admin: Admin
+    ) async -> UTF8Dictionary<GroupDescription> {
+        await withTaskGroup(of: (String, Result<GroupDescription, ClientError>?).self) { tasks in
+            for id in ids { tasks.addTask { (id, await admin.describeGroups([id])[id]) } }
+            var groups = UTF8Dictionary<GroupDescription>()
+            for await case (let id, .success(let group)?) in tasks { groups[id] = group }
+            return groups
         }
     }
 
@@ -127,7 +138,7 @@ extension GroupDescription {
     /// - Throws: 404.
     fileprivate func member(_ call: RESTService.Call) throws(RESTError) -> Member {
         let name = call.request.name("consumer_id")
-        guard let member = members.first(where: { $0.id == name }) else {
+        guard let member = members.first(where: { $0.id.hasSameBytes(as: name) }) else {
             throw RESTError(404, "Consumer \(name) not found in group \(id): list its consumers")
         }
         return member

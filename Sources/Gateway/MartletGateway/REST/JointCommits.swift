@@ -1,4 +1,5 @@
 import ClientCore
+import KafkaText
 import KafkaWire
 import Logging
 import MartletClient
@@ -9,7 +10,7 @@ import RESTCore
 actor JointCommits {
     /// A group, as one user reads for it.
     struct Group: Hashable, Sendable {
-        let id: String
+        let id: UTF8Key
         let login: Login?
     }
 
@@ -69,7 +70,7 @@ actor JointCommits {
             rest = rest.dropFirst(part.count)
             do {
                 let results = try await users.acting(for: group.login) { @Sendable in
-                    try await $0.admin().alterGroupOffsets(group.id, part)
+                    try await $0.admin().alterGroupOffsets(group.id.string, part)
                 }
                 for (id, result) in results {
                     switch result {

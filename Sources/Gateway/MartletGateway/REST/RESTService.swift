@@ -13,6 +13,8 @@ final class RESTService: Sendable {
     let access: ClientAccess
     let log: Logger
     let users: Users
+    /// Shared with the registry and the console.
+    let budget = MemoryBudget()
     let commits: JointCommits
     let instances: IdleTable<ConsumerName, ConsumerInstance>
     private let registry: GatewayPart
@@ -49,19 +51,29 @@ final class RESTService: Sendable {
         let clients: UserClients
         /// Where the sender reaches the gateway.
         let base: String
+        let memory: MemoryBudget.Reservation
 
         func admin() throws(ClientError) -> Admin { try clients.admin() }
+
+        /// Reads the body, then verifies the credentials again: the client decides how long the
+        /// body takes to arrive.
+        func body(_ limits: BodyLimits) async throws(RESTError) -> [UInt8] {
+            let bytes = try await http.readBody(limits, reserving: memory)
+            try await clients.authentication.verify()
+            return bytes
+        }
     }
 
     func respond(to http: Request) async -> Response {
         var isProxy = false
         var answer: Answer
+        let memory = budget.reservation()
         do {
             let query = http.uri.queryParameters.map { (String($0.key), String($0.value)) }
             let request = try RESTRequest(
                 http.method.rawValue, try http.pathParts(), query.map { (name: $0.0, value: $0.1) })
             isProxy = request.route.isProxy
-            answer = try await self.answer(request, http)
+            answer = try await self.answer(request, http, memory)
         } catch {
             let refusal = Self.refusal(error)
             if refusal.status >= 500 {
@@ -73,7 +85,9 @@ final class RESTService: Sendable {
             answer.contentType = "application/vnd.kafka.v2+json"
         }
         if http.method == .head { answer.body = .none }
-        return answer.response
+        var response = answer.response
+        response.retain(memory)
+        return response
     }
 
     static func refusal(_ error: any Error) -> RESTError {
@@ -82,20 +96,30 @@ final class RESTService: Sendable {
         return RESTError(500, "\(error)")
     }
 
-    private func answer(_ request: RESTRequest, _ http: Request) async throws -> Answer {
-        var request = request
-        if let body = request.route.body, !body.isStreamed {
-            try Self.checkType(http)
-            try request.read(try await http.bytes(upTo: settings.bodyLimit))
+    /// Authenticates the request before any of its body is read.
+    private func answer(
+        _ request: RESTRequest, _ http: Request, _ memory: MemoryBudget.Reservation
+    ) async throws -> Answer {
+        let base = "\(settings.address.scheme)://\(http.head.authority ?? "localhost")"
+        let operation = request.route.operation
+        if operation == .page || operation == .proxy(.root) {
+            // These need no credentials, but wrong ones are rejected as on every other route.
+            if access.hasLogins, let login = try http.login() {
+                try await users.acting(for: login) { _ in }
+            }
+            return Answer(
+                operation == .page ? OpenAPI.page(base: base, version: settings.version) : .map([:])
+            )
         }
-        let scheme = settings.address.scheme
-        let base = "\(scheme)://\(http.head.authority ?? "localhost")"
-        if request.route.operation == .page {
-            return Answer(OpenAPI.page(base: base, version: settings.version))
-        }
-        if request.route.operation == .proxy(.root) { return Answer(.map([:])) }
         return try await users.acting(for: try http.login()) { clients in
-            try await self.answer(Call(request: request, http: http, clients: clients, base: base))
+            var call = Call(
+                request: request, http: http, clients: clients, base: base, memory: memory)
+            if let body = request.route.body, !body.isStreamed {
+                try Self.checkType(http)
+                let bytes = try await call.body(BodyLimits(maxBytes: settings.bodyLimit))
+                try call.request.read(bytes)
+            }
+            return try await self.answer(call)
         }
     }
 

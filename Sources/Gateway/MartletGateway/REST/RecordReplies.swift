@@ -9,6 +9,10 @@ extension RESTService {
     /// The most records of one request that are on their way at a time.
     private static let openRecords = 10_000
 
+    private var recordLimits: BodyLimits {
+        BodyLimits(maxBytes: settings.bodyLimit, maxValues: nil)
+    }
+
     func records(_ operation: RecordOperation, _ call: Call) async throws -> Answer {
         switch operation {
         case .produce: try await produce(call)
@@ -52,14 +56,14 @@ extension RESTService {
         let topic = call.request.name("topic")
         let partition = call.request.has("partition") ? call.request.id("partition") : nil
         let body = try ProduceBody(
-            try await call.http.bytes(upTo: settings.bodyLimit), format, to: topic,
+            try await call.body(recordLimits), format, to: topic,
             partition: partition)
         let producer = try call.clients.producer()
         let count = try await partitionCount(topic, producer, call)
         if let partition, partition >= count { throw RESTError.noPartition(partition, of: topic) }
         let (records, keySchema, valueSchema) =
             format.needsRegistry
-            ? try await schemas(call.clients).encode(body, format, topic)
+            ? try await schemas(call.clients).encode(body, format, topic, call.memory)
             : (body.records, nil, nil)
         let results = AnswerQueue<Result<RecordMetadata, ClientError>>(limit: .max)
         for record in records {
@@ -83,29 +87,51 @@ extension RESTService {
 
     // MARK: v3
 
-    private typealias Reply = Result<(RecordDocument, RecordMetadata), RESTError>
+    /// The response to one record. It is encoded at once, so that it does not retain the record.
+    private struct Reply: Sendable {
+        var bytes: [UInt8] = []
+        let isSuccess: Bool
+        /// Of a streamed record: released once the response has been written.
+        var memory: MemoryBudget.Reservation?
 
+        init(_ document: RecordDocument, _ place: RecordMetadata, cluster: String, id: String?) {
+            isSuccess = true
+            ProduceReply.append(document, at: place, cluster: cluster, id: id, to: &bytes)
+        }
+
+        init(_ error: RESTError, id: String? = nil) {
+            isSuccess = false
+            ProduceReply.append(error, id: id, to: &bytes)
+        }
+    }
+
+    /// Encodes and sends a record, and passes its response to `done`.
+    ///
+    /// - Parameter id: of an entry of a batch.
     private func send(
-        _ document: RecordDocument, _ user: UserClients, _ producer: Producer,
-        _ queue: AnswerQueue<Reply>, _ number: Int
+        _ document: RecordDocument, id: String?, _ call: Call, _ producer: Producer,
+        _ done: @escaping @Sendable (Reply) -> Void
     ) async {
         var document = document
         if document.keySchema != nil || document.valueSchema != nil {
-            do { document = try await schemas(user).encode(document) } catch {
-                return queue.answer(number, .failure(Self.refusal(error)))
+            do { document = try await schemas(call.clients).encode(document) } catch {
+                return done(Reply(Self.refusal(error), id: id))
             }
         }
-        let sent = document
+        let (sent, cluster) = (document, call.request.name("cluster_id"))
         await Self.send(sent.record, producer) { result in
-            queue.answer(number, result.map { (sent, $0) }.mapError { RESTError($0) })
+            switch result {
+            case .success(let place): done(Reply(sent, place, cluster: cluster, id: id))
+            case .failure(let error): done(Reply(RESTError(error), id: id))
+            }
         }
     }
 
     private func batch(_ call: Call) async throws -> Answer {
-        let cluster = try await clusterName(call)
+        _ = try await resources(call)
         let topic = call.request.name("topic_name")
         let entries = try RecordDocument.batch(
-            try await call.http.bytes(upTo: settings.bodyLimit), to: topic)
+            try await call.body(recordLimits), to: topic)
         let producer = try call.clients.producer()
         _ = try await partitionCount(topic, producer, call)
         let queue = AnswerQueue<Reply>(limit: .max)
@@ -113,34 +139,19 @@ extension RESTService {
             let number = await queue.ask()
             switch entry.document {
             case .success(let document):
-                await send(document, call.clients, producer, queue, number)
-            case .failure(let error): queue.answer(number, .failure(error))
+                await send(document, id: entry.id, call, producer) { queue.answer(number, $0) }
+            case .failure(let error): queue.answer(number, Reply(error, id: entry.id))
             }
         }
         queue.close()
-        var successes: [UInt8] = []
-        var failures: [UInt8] = []
-        for (entry, reply) in zip(entries, await queue.next(entries.count)) {
-            switch reply {
-            case .success(let (document, place)):
-                if !successes.isEmpty { successes.append(UInt8(ascii: ",")) }
-                ProduceReply.append(
-                    document, at: place, cluster: cluster, id: entry.id, to: &successes)
-            case .failure(let error):
-                if !failures.isEmpty { failures.append(UInt8(ascii: ",")) }
-                ProduceReply.append(error, id: entry.id, to: &failures)
-            }
-        }
-        let bytes =
-            Array("{\"successes\":[".utf8) + successes + Array("],\"failures\":[".utf8) + failures
-            + Array("]}".utf8)
+        let replies = await queue.next(entries.count)
+        let comma = [UInt8(ascii: ",")]
+        var bytes = Array("{\"successes\":[".utf8)
+        bytes += replies.filter(\.isSuccess).map(\.bytes).joined(separator: comma)
+        bytes += "],\"failures\":[".utf8
+        bytes += replies.filter { !$0.isSuccess }.map(\.bytes).joined(separator: comma)
+        bytes += "]}".utf8
         return Answer(status: 207, body: .bytes(bytes))
-    }
-
-    /// The id of the cluster, which records of v3 name.
-    private func clusterName(_ call: Call) async throws -> String {
-        _ = try await resources(call)
-        return call.request.name("cluster_id")
     }
 
     /// Reads records while the body comes, and answers each once it is written.
@@ -153,66 +164,81 @@ extension RESTService {
             throw RESTError(
                 422, "Payload error. Request body is empty. Data is required: {\"value\":{…}}")
         }
-        let cluster = try await clusterName(call)
+        _ = try await resources(call)
         let topic = call.request.name("topic_name")
         _ = try await partitionCount(topic, try call.clients.producer(), call)
         let body = ResponseBody { writer in
             var output = writer
-            // The clients must stay for as long as records come.
-            try await self.users.acting(for: call.clients.login) { clients in
-                let producer = try clients.producer()
-                let queue = AnswerQueue<Reply>(limit: Self.openRecords)
-                async let reading: Void = self.read(
-                    call.http.body, to: topic, call.clients, producer, queue)
-                do {
-                    while case let replies = await queue.next(), !replies.isEmpty {
-                        try await output.write(Self.lines(replies, cluster))
-                    }
-                } catch {
-                    queue.close()
-                    throw error
+            let queue = AnswerQueue<Reply>(limit: Self.openRecords)
+            async let reading: Void = self.readRecords(of: call, into: queue)
+            do {
+                while case let replies = await queue.next(), !replies.isEmpty {
+                    try await output.write(Self.lines(replies))
+                    // Their memory stays reserved while the write waits for the client.
+                    withExtendedLifetime(replies) {}
                 }
-                await reading
+            } catch {
+                queue.close()
+                throw error
             }
+            await reading
             try await output.finish(nil)
         }
         return Answer(body: .stream(body))
     }
 
-    private static func lines(_ replies: [Reply], _ cluster: String) -> ByteBuffer {
-        var bytes: [UInt8] = []
-        bytes.reserveCapacity(replies.count * 200)
+    private static func lines(_ replies: [Reply]) -> ByteBuffer {
+        var buffer = ByteBuffer()
+        buffer.reserveCapacity(replies.reduce(0) { $0 + $1.bytes.count + 2 })
         for reply in replies {
-            switch reply {
-            case .success(let (document, place)):
-                ProduceReply.append(document, at: place, cluster: cluster, to: &bytes)
-            case .failure(let error): ProduceReply.append(error, to: &bytes)
-            }
-            bytes += "\r\n".utf8
+            buffer.writeBytes(reply.bytes)
+            buffer.writeStaticString("\r\n")
         }
-        return ByteBuffer(bytes: bytes)
+        return buffer
     }
 
-    private func read(
-        _ body: RequestBody, to topic: String, _ user: UserClients, _ producer: Producer,
-        _ queue: AnswerQueue<Reply>
-    ) async {
-        var splitter = DocumentSplitter(limit: settings.bodyLimit)
+    /// Sends the records of a streamed body until it ends or the credentials are rejected, then
+    /// closes `queue`. An error that ends the stream is its last response.
+    private func readRecords(of call: Call, into queue: AnswerQueue<Reply>) async {
         do {
-            for try await piece in body {
-                for bytes in try splitter.take(piece.readableBytesView) {
-                    let number = await queue.ask()
-                    do throws(RESTError) {
-                        let document = try RecordDocument(bytes, to: topic)
-                        await send(document, user, producer, queue, number)
-                    } catch { queue.answer(number, .failure(error)) }
+            // The clients must stay for as long as records come.
+            try await users.acting(for: call.clients.login) { clients in
+                let producer = try clients.producer()
+                try await clients.authentication.whileValid {
+                    try await self.read(call, producer, queue)
                 }
             }
-            try splitter.end()
-        } catch {
-            // Where the next record would begin is not known.
-            queue.answer(await queue.ask(), .failure(Self.refusal(error)))
-        }
+        } catch { queue.answer(await queue.ask(), Reply(Self.refusal(error))) }
         queue.close()
+    }
+
+    private func read(_ call: Call, _ producer: Producer, _ queue: AnswerQueue<Reply>) async throws
+    {
+        let topic = call.request.name("topic_name")
+        var splitter = DocumentSplitter(limit: settings.bodyLimit)
+        // No record is exempt from waiting: one stream has thousands of them in flight.
+        var next = budget.reservation(exemptBytes: 0)
+        let pieces = BodyPieces(call.http.body)
+        while let piece = try await pieces.next(holding: next) {
+            for bytes in try splitter.take(piece.readableBytesView) {
+                let memory = next
+                next = budget.reservation(exemptBytes: 0)
+                try await memory.grow(
+                    to: bytes.count * MemoryCost.perProcessedByte + MemoryCost.perRecord)
+                try Task.checkCancellation()
+                let number = await queue.ask()
+                let done: @Sendable (Reply) -> Void = { reply in
+                    var reply = reply
+                    memory.resize(to: reply.bytes.count * MemoryCost.perBufferedByte)
+                    reply.memory = memory
+                    queue.answer(number, reply)
+                }
+                do throws(RESTError) {
+                    await send(try RecordDocument(bytes, to: topic), id: nil, call, producer, done)
+                } catch { done(Reply(error)) }
+            }
+            try await next.grow(to: splitter.bufferedBytes * MemoryCost.perBufferedByte)
+        }
+        try splitter.end()
     }
 }

@@ -7,6 +7,12 @@ import SchemaRegistry
 
 /// Records whose keys and values have schemas, by the gateway's registry.
 struct SchemaRecords: Sendable {
+    /// The maximum number of JSON values in a key or value that has a schema.
+    static let maxValues = 1_000_000
+    /// The bytes of encoded keys and values beyond which a v2 request is not encoded any further.
+    /// Default values can make a record much larger than its JSON.
+    static let maxEncodedBytes = 64 << 20
+
     let registry: RegistryResponder
 
     /// What a request names, registered where it is new.
@@ -34,12 +40,15 @@ struct SchemaRecords: Sendable {
 
     /// The records of a body of v2, and the ids of the schemas that they have.
     func encode(
-        _ body: ProduceBody, _ format: EmbeddedFormat, _ topic: String
+        _ body: ProduceBody, _ format: EmbeddedFormat, _ topic: String,
+        _ memory: MemoryBudget.Reservation
     ) async throws(RESTError) -> (records: [ProducerRecord], key: Int32?, value: Int32?) {
         var records = body.records
         let parts: [(path: WritableKeyPath<ProducerRecord, [UInt8]?>, name: String, SchemaChoice?)]
         parts = [(\.key, "key", body.keySchema), (\.value, "value", body.valueSchema)]
         var ids: [Int32?] = []
+        let reserved = memory.bytes
+        var encodedBytes = 0
         for (path, name, choice) in parts {
             guard records.contains(where: { $0[keyPath: path] != nil }) else {
                 ids.append(nil)
@@ -55,6 +64,14 @@ struct SchemaRecords: Sendable {
             ids.append(codec.id)
             let budget = SchemaBudget()
             for index in records.indices {
+                guard encodedBytes <= Self.maxEncodedBytes else {
+                    throw RESTError(
+                        413,
+                        "The encoded records have more than \(Self.maxEncodedBytes) bytes. Split "
+                            + "them into several requests")
+                }
+                try await memory.grow(to: reserved + encodedBytes)
+                defer { encodedBytes += records[index][keyPath: path]?.count ?? 0 }
                 records[index][keyPath: path] = try Self.encode(
                     records[index][keyPath: path], codec, "records[\(index)].\(name)", budget)
             }
@@ -99,6 +116,12 @@ struct SchemaRecords: Sendable {
         _ json: [UInt8]?, _ codec: SchemaCodec, _ place: String,
         _ budget: SchemaBudget = SchemaBudget()
     ) throws(RESTError) -> [UInt8]? {
+        // Every value takes at least one byte.
+        if let json, json.count > maxValues, case let count = JSONValueCount.count(in: json),
+            count > maxValues
+        {
+            throw .tooManyValues(place, count: count, limit: maxValues)
+        }
         guard let json else { return nil }
         do throws(DataError) { return try codec.encode(json, budget: budget) } catch {
             throw .unfit(place, error.description)

@@ -1,0 +1,28 @@
+import Hummingbird
+import NIOCore
+import RESTCore
+
+/// Reads a request body piece by piece, and does not let a stalled client hold reserved memory.
+///
+/// The unchecked conformance holds because each `next` waits for the child task that it starts.
+final class BodyPieces: @unchecked Sendable {
+    private var pieces: RequestBody.AsyncIterator
+    private let timeout: Duration
+
+    /// - Parameter timeout: how long a client may pause in the middle of a large body or record.
+    init(_ body: RequestBody, timeout: Duration = .seconds(30)) {
+        pieces = body.makeAsyncIterator()
+        self.timeout = timeout
+    }
+
+    /// Returns the next piece; nil at the end of the body.
+    ///
+    /// - Parameter memory: holds the part that has been read. The timeout applies once it is
+    ///   larger than a small request.
+    /// - Throws: 408 after the timeout; the connection's error.
+    func next(holding memory: MemoryBudget.Reservation) async throws -> ByteBuffer? {
+        guard memory.bytes > MemoryBudget.smallRequestBytes else { return try await pieces.next() }
+        let error = RESTError(408, "The client stopped sending the body. Send the request again")
+        return try await withTimeout(timeout, throwing: error) { try await self.pieces.next() }
+    }
+}
