@@ -43,6 +43,7 @@ actor ConsumerInstance {
     private let authentication: Authentication
     private let commits: JointCommits
     private(set) var topics: [String] = []
+    private var pattern: SubscriptionPattern?
     /// Records that were fetched and did not fit into the last reply.
     private var rest: ConsumerBatch?
     /// Where each partition goes on after what replies have had, as far as that is not committed.
@@ -102,21 +103,15 @@ actor ConsumerInstance {
 
     func subscribe(to topics: [String]) throws {
         try made().consumer.subscribe(to: topics) { [weak self] in await self?.rebalance($0) }
-        self.topics = topics
+        (self.topics, pattern) = (topics, nil)
     }
 
-    func subscribe(pattern: String) throws {
-        do { _ = try Regex(pattern) } catch {
-            throw RESTError(422, "topic_pattern is no regular expression: \(error)")
-        }
+    func subscribe(pattern text: String) throws {
+        let pattern = try SubscriptionPattern(text)
         try made().consumer.subscribe(
-            pattern: pattern,
-            matching: { topic in
-                // A compiled expression cannot be sent to other threads.
-                guard let regex = try? Regex(pattern) else { return false }
-                return (try? regex.wholeMatch(in: topic)) != nil
-            }, onRebalance: { [weak self] in await self?.rebalance($0) })
-        topics = [pattern]
+            pattern: text, matching: { pattern.matches($0) },
+            onRebalance: { [weak self] in await self?.rebalance($0) })
+        (topics, self.pattern) = ([text], pattern)
     }
 
     /// Leaves the group; a later subscription joins it anew.
@@ -124,7 +119,7 @@ actor ConsumerInstance {
         let old = reader
         committer?.cancel()
         await commitAutomatically(read)
-        reader = nil
+        (reader, pattern) = (nil, nil)
         (topics, rest, read, handled) = ([], nil, [:], [:])
         await old?.close()
     }
@@ -291,6 +286,7 @@ actor ConsumerInstance {
             let size = records.bytes.count * MemoryCost.perProcessedByte
             guard rest == nil, memory.growIfAvailable(to: size) else { break }
         }
+        if records.isEmpty, let failure = pattern?.failure { throw failure }
         records.end()
         return records.bytes
     }
