@@ -107,7 +107,7 @@ let http: [Target.Dependency] = [
 ]
 let console: [Target.Dependency] = [
     "ConnectCore", "ConnectWorker", "KafkaConfig", "MartletClient", "Rebalancing",
-    "SharedFetching",
+    "SharedFetching", "KafkaText", "KafkaWire",
     .product(name: "AsyncHTTPClient", package: "async-http-client"),
     .product(name: "NIOCore", package: "swift-nio"),
     .product(name: "NIOHTTP1", package: "swift-nio"),

@@ -128,7 +128,7 @@ struct TargetRule {
         "MartletConsole": shell([
             "ConnectCore", "ConnectWorker", "KafkaConfig", "MartletClient", "NIOCore", "NIOHTTP1",
             "AsyncHTTPClient", "Logging", "Hummingbird", "Rebalancing", "SharedFetching",
-            "CConsolePage",
+            "CConsolePage", "KafkaText", "KafkaWire",
         ]),
         "SharedFetching": shell(["KafkaWire", "MartletClient", "Logging"]),
         "RESTCore": core(rest),

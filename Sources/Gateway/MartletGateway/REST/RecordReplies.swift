@@ -201,7 +201,7 @@ extension RESTService {
     /// closes `queue`. An error that ends the stream is its last response.
     private func readRecords(of call: Call, into queue: AnswerQueue<Reply>) async {
         do {
-            // The clients must stay for as long as records come.
+            // The clients must stay open until the stream ends.
             try await users.acting(for: call.clients.login) { clients in
                 let producer = try clients.producer()
                 try await clients.authentication.whileValid {

@@ -14,7 +14,7 @@ public struct ProduceBody: Sendable {
 
     /// - Parameters:
     ///   - partition: of the path; records name none of their own then.
-    /// - Throws: 400 for what is no JSON, 422 for what does not fit, 413 for more than
+    /// - Throws: 400 for invalid JSON, 422 for an invalid record, 413 for more than
     ///   `maxRecords` records.
     public init(
         _ bytes: [UInt8], _ format: EmbeddedFormat, to topic: String, partition: Int32?
