@@ -176,12 +176,12 @@ import Testing
         let zeros = "[\(String(repeating: "0,", count: SchemaRecords.maxValues - 1))0]"
         let many = try await produce("zeros", #"{"type":"array","items":"int"}"#, [zeros])
         #expect(many.status == 413 && many.text.contains("1000001 JSON values"), "\(many)")
-        let padding = String(repeating: "x", count: 256 << 10)
+        let padding = String(repeating: "x", count: 8 << 10)
         let schema = """
             {"type":"record","name":"R",
              "fields":[{"name":"f","type":"string","default":"\(padding)"}]}
             """
-        let count = SchemaRecords.maxEncodedBytes / padding.utf8.count
+        let count = SchemaRecords.maxEncodedBytes / padding.utf8.count + 1
         let large = try await produce("padded", schema, Array(repeating: "{}", count: count))
         #expect(large.status == 413 && large.text.contains("encoded records"), "\(large.status)")
         await service.stop()
