@@ -120,9 +120,16 @@ final class Authentication: Sendable {
         let (rejections, report) = AsyncStream<RESTError>.makeStream()
         let stop = observe { report.yield($0) }
         defer { stop() }
-        return try await race(operation) {
-            for await rejection in rejections { throw rejection }
-            throw CancellationError()
-        }
+        let result: Result<Value, any Error>
+        do {
+            result = .success(
+                try await race(operation) {
+                    for await rejection in rejections { throw rejection }
+                    throw CancellationError()
+                })
+        } catch { result = .failure(error) }
+        // Another observer may have ended the operation first, by closing its consumer.
+        if let rejection = state.withLock({ $0.rejection }) { throw rejection }
+        return try result.get()
     }
 }
