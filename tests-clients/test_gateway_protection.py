@@ -99,8 +99,6 @@ def test_a_former_password_ends_all_access(node, gateway, change):
     cluster = gateway.cluster(user)
     instance = "/consumers/g/instances/one"
     assert gateway.ask("POST", "/consumers/g", {"name": "one"}, user, Content_Type=V2)[0] == 200
-    partitions = {"partitions": [{"topic": "notes", "partition": 0}]}
-    assert gateway.ask("POST", f"{instance}/assignments", partitions, user)[0] == 204
     paths = ["/subjects", "/console", "/console/api/topics", "/topics", "/openapi.json", f"{instance}/assignments"]
     assert [begin(gateway, "GET", path, user).getresponse().status for path in paths] == [200] * len(paths)
 
@@ -112,6 +110,9 @@ def test_a_former_password_ends_all_access(node, gateway, change):
     events = begin(gateway, "GET", "/topics/notes/events", user).getresponse()
     followed = begin(gateway, "GET", "/console/api/topics/notes/follow", user).getresponse()
     kept = begin(gateway, "GET", "/topics/notes/events", other).getresponse()
+    # Assigned after the last record was written, so that the read has to wait.
+    partitions = {"partitions": [{"topic": "notes", "partition": 0}]}
+    assert gateway.ask("POST", f"{instance}/assignments", partitions, user)[0] == 204
     read = begin(gateway, "GET", f"{instance}/records?timeout=600000", user)
 
     alter_user(node, "leaver", *change)
