@@ -1,0 +1,91 @@
+public import KafkaText
+
+/// A JAAS login configuration file, in the syntax of Java's `javax.security.auth.login`:
+///
+///     KafkaConnect {
+///         com.example.LoginModule required file="${config.dir}/users"; // a comment
+///     };
+public struct JAASFile: Sendable {
+    /// How the result of a login module counts toward the overall result.
+    public enum ControlFlag: String, Sendable {
+        case required, requisite, sufficient, optional
+    }
+
+    /// One login module of an entry.
+    public struct Module: Sendable, Equatable {
+        /// The module's Java class.
+        public let className: String
+        /// How its result counts.
+        public let flag: ControlFlag
+        /// Its options, with `${property}` expanded. The last value of a repeated name wins.
+        public let options: UTF8Dictionary<String>
+    }
+
+    private var entries = UTF8Dictionary<[Module]>()
+
+    /// Parses a file.
+    ///
+    /// - Parameter properties: the values for `${property}` in option values.
+    /// - Throws: `DataError` with the line number. It never quotes the file, which holds passwords.
+    public init(_ text: String, properties: JavaSystemProperties) throws(DataError) {
+        var tokens = JAASTokenizer(text)
+        while !(try tokens.take(.end)) {
+            let name = try tokens.text("the name of an entry")
+            guard entries[name] == nil else { throw tokens.error("an entry is defined twice") }
+            try tokens.expect("{")
+            var modules: [Module] = []
+            while !(try tokens.take(.symbol("}"))) {
+                modules.append(try Self.module(&tokens, properties))
+            }
+            try tokens.expect(";")
+            entries[name] = modules
+        }
+    }
+
+    /// Returns the modules of an entry. As in Java, the entry `other` stands in for one that is
+    /// missing or empty. The result is empty if neither exists.
+    public func modules(for name: String) -> [Module] {
+        if let modules = entries[name], !modules.isEmpty { return modules }
+        return entries["other"] ?? []
+    }
+
+    private static func module(
+        _ tokens: inout JAASTokenizer, _ properties: JavaSystemProperties
+    ) throws(DataError) -> Module {
+        let className = try tokens.text("the class of a login module")
+        guard let flag = ControlFlag(rawValue: try tokens.text("a control flag").lowercased())
+        else { throw tokens.error("expected required, requisite, sufficient or optional") }
+        var options = UTF8Dictionary<String>()
+        while !(try tokens.take(.symbol(";"))) {
+            let name = try tokens.text("an option or ';'")
+            try tokens.expect("=")
+            let value = try tokens.text("an option value (quote it unless it is a single word)")
+            guard let expanded = expand(value, properties) else {
+                throw tokens.error("an option uses a ${property} that KAFKA_OPTS does not set")
+            }
+            options[name] = expanded
+        }
+        return Module(className: className, flag: flag, options: options)
+    }
+
+    /// Replaces `${name}` and `${/}`; `${{…}}` stays. Returns nil if a property is not set.
+    private static func expand(_ value: String, _ properties: JavaSystemProperties) -> String? {
+        var result: [UInt8] = []
+        var rest = Array(value.utf8)[...]
+        while let start = rest.firstRange(of: Array("${".utf8)) {
+            let isLiteral = rest[start.upperBound...].first == UInt8(ascii: "{")
+            let closing = Array((isLiteral ? "}}" : "}").utf8)
+            guard let end = rest[start.upperBound...].firstRange(of: closing) else { break }
+            if isLiteral {
+                result += rest[..<end.upperBound]
+            } else {
+                let name = String(decoding: rest[start.upperBound..<end.lowerBound], as: UTF8.self)
+                guard let text = name == "/" ? name : properties[name] else { return nil }
+                result += rest[..<start.lowerBound]
+                result += text.utf8
+            }
+            rest = rest[end.upperBound...]
+        }
+        return String(decoding: result + rest, as: UTF8.self)
+    }
+}
