@@ -31,10 +31,9 @@ struct AvroReader: Sendable {
     }
 
     private let root: Node
-    /// Most elements of one message: an element may take no byte at all.
-    private static let mostElements = 10_000_000
 
-    /// - Throws: `DataError` for a type that holds itself, which Connect has no schema for.
+    /// - Throws: `DataError` for a type that holds itself, which Connect has no schema for, and
+    ///   beyond `SchemaBudget`.
     init(_ schema: AvroSchema) throws(DataError) {
         var builder = Builder(schema: schema)
         root = try builder.node(schema.root, isOptional: false, defaultValue: nil)
@@ -48,7 +47,8 @@ struct AvroReader: Sendable {
             let value = ConnectDecimal(unscaled: data, scale: try schema.decimalScale)
             return SchemaAndValue(schema, .decimal(value))
         }
-        var input = Input(reader: ZigZagReader(bytes, at: start))
+        var input = Input(
+            reader: ZigZagReader(bytes, at: start), budget: ValueBudget(byteCount: bytes.count))
         let value = try read(root, &input)
         guard input.reader.position == bytes.count else {
             throw DataError("Avro: \(bytes.count - input.reader.position) bytes are left")
@@ -61,10 +61,24 @@ struct AvroReader: Sendable {
     private struct Builder {
         let schema: AvroSchema
         private var open: Set<String> = []
+        private var budget = SchemaBudget()
+        private var depth = 0
 
         init(schema: AvroSchema) { self.schema = schema }
 
         mutating func node(
+            _ type: AvroType, isOptional: Bool, defaultValue: JSONValue?
+        ) throws(DataError) -> Node {
+            depth += 1
+            defer { depth -= 1 }
+            try SchemaBudget.check(depth: depth)
+            let node = try build(type, isOptional: isOptional, defaultValue: defaultValue)
+            if case .optional = node { return node }
+            _ = try budget.admit(node.schema ?? .string)
+            return node
+        }
+
+        private mutating func build(
             _ type: AvroType, isOptional: Bool, defaultValue: JSONValue?
         ) throws(DataError) -> Node {
             func finish(_ builder: SchemaBuilder, _ properties: JSONObject) throws(DataError)
@@ -182,7 +196,7 @@ struct AvroReader: Sendable {
             switch properties["logicalType"]?.string {
             case "decimal" where primitive == .bytes:
                 var builder = SchemaBuilder(
-                    .decimal(scale: Int32(properties["scale"]?.integer ?? 0)))
+                    .decimal(scale: Int32(clamping: properties["scale"]?.integer ?? 0)))
                 let precision = properties["precision"]?.integer ?? 64
                 if precision != 64 {
                     builder.parameters.append(.init("connect.decimal.precision", "\(precision)"))
@@ -234,7 +248,7 @@ struct AvroReader: Sendable {
 
     private struct Input {
         var reader: ZigZagReader
-        var elements = 0
+        var budget: ValueBudget
 
         mutating func number() throws(DataError) -> Int {
             guard let number = reader.next() else {
@@ -266,10 +280,7 @@ struct AvroReader: Sendable {
                 _ = try input.number()
                 count = count == .min ? .max : -count
             }
-            guard count <= Self.mostElements - input.elements else {
-                throw DataError("Avro: more than \(Self.mostElements) elements")
-            }
-            input.elements += count
+            try input.budget.charge(count)
             for _ in 0..<count { try element(&input) }
         }
     }
@@ -292,20 +303,21 @@ struct AvroReader: Sendable {
             }
             return .array(elements)
         case .map(let value, _):
-            var map = ConnectMap()
+            var map = UniqueEntries()
             try blocks(&input) { input throws(DataError) in
                 let key = try input.text()
-                map[key] = try read(value, &input)
+                map.set(.string(key), try read(value, &input))
             }
-            return .map(map)
+            return .map(ConnectMap(uniqueEntries: map.entries))
         case .entries(let key, let value, _):
-            var map = ConnectMap()
+            var map = UniqueEntries()
             try blocks(&input) { input throws(DataError) in
                 let name = try read(key, &input)
-                map[name] = try read(value, &input)
+                map.set(name, try read(value, &input))
             }
-            return .map(map)
+            return .map(ConnectMap(uniqueEntries: map.entries))
         case .record(let fields, let schema):
+            try input.budget.charge(fields.count)
             var values: [ConnectValue] = []
             values.reserveCapacity(fields.count)
             for field in fields { values.append(try read(field, &input)) }
@@ -318,11 +330,12 @@ struct AvroReader: Sendable {
             let index = try input.number()
             guard nodes.indices.contains(index) else { throw Self.noBranch(index) }
             guard let node = nodes[index] else { return .null }
+            try input.budget.charge(nodes.count)
             var value = ConnectStruct(schema)
             let place = nodes[..<index].count { $0 != nil }
             value.set(place, try read(node, &input))
             return .struct(value)
-        case .anything: return try readAnything(&input)
+        case .anything: return try readAnything(&input, depth: 1)
         }
     }
 
@@ -362,7 +375,8 @@ struct AvroReader: Sendable {
         }
     }
 
-    private func readAnything(_ input: inout Input) throws(DataError) -> ConnectValue {
+    private func readAnything(_ input: inout Input, depth: Int) throws(DataError) -> ConnectValue {
+        try SchemaBudget.check(depth: depth)
         let kinds: [AvroPrimitive] = [.boolean, .bytes, .double, .float, .int, .long, .string]
         var value = ConnectValue.null
         for kind in kinds where try input.number() == 1 {
@@ -371,17 +385,17 @@ struct AvroReader: Sendable {
         if try input.number() == 1 {
             var elements: [ConnectValue] = []
             try blocks(&input) { input throws(DataError) in
-                elements.append(try readAnything(&input))
+                elements.append(try readAnything(&input, depth: depth + 1))
             }
             value = .array(elements)
         }
         if try input.number() == 1 {
-            var map = ConnectMap()
+            var map = UniqueEntries()
             try blocks(&input) { input throws(DataError) in
-                let key = try readAnything(&input)
-                map[key] = try readAnything(&input)
+                let key = try readAnything(&input, depth: depth + 1)
+                map.set(key, try readAnything(&input, depth: depth + 1))
             }
-            value = .map(map)
+            value = .map(ConnectMap(uniqueEntries: map.entries))
         }
         return value
     }

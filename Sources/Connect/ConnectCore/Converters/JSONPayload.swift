@@ -1,13 +1,26 @@
 import KafkaSecurity
 import KafkaText
 
+/// The setting and the budget for reading one value by its schema.
+private struct PayloadOptions {
+    let fillsDefaults: Bool
+    var budget: ValueBudget
+
+    init(_ fillsDefaults: Bool, byteCount: Int) {
+        self.fillsDefaults = fillsDefaults
+        budget = ValueBudget(byteCount: byteCount)
+    }
+}
+
 /// Reads data out of JSON, as its schema says or without one.
 extension JSONReader {
     /// A value without schema. Whole numbers are int64, or decimals when they do not fit, all
     /// others float64.
     package mutating func value() throws(DataError) -> ConnectValue {
         switch peek() {
-        case .brace: return .map(try object(nil, fillsDefaults: false))
+        case .brace:
+            var options = PayloadOptions(false, byteCount: 0)
+            return .map(try object(nil, &options))
         case .bracket:
             try open(.bracket)
             var elements: [ConnectValue] = []
@@ -33,8 +46,15 @@ extension JSONReader {
     mutating func value(
         _ schema: ConnectSchema?, fillsDefaults: Bool
     ) throws(DataError) -> ConnectValue {
+        var options = PayloadOptions(fillsDefaults, byteCount: bytes.count)
+        return try value(schema, &options)
+    }
+
+    private mutating func value(
+        _ schema: ConnectSchema?, _ options: inout PayloadOptions
+    ) throws(DataError) -> ConnectValue {
         guard let schema else { return try value() }
-        if null() { return try absent(schema, fillsDefaults) }
+        if null() { return try absent(schema, &options) }
         if let type = schema.logicalType { return try logical(type, schema) }
         switch schema.type {
         case .boolean: return .boolean(try boolean())
@@ -57,15 +77,15 @@ extension JSONReader {
             var elements: [ConnectValue] = []
             var isFirst = true
             while try next(until: .closingBracket, isFirst: &isFirst) {
-                elements.append(try value(schema.valueSchema, fillsDefaults: fillsDefaults))
+                elements.append(try value(schema.valueSchema, &options))
             }
             return .array(elements)
         case .map:
             if schema.keySchema?.type == .string {
-                return .map(try object(schema.valueSchema, fillsDefaults: fillsDefaults))
+                return .map(try object(schema.valueSchema, &options))
             }
-            return .map(try pairs(schema, fillsDefaults))
-        case .struct: return .struct(try structure(schema, fillsDefaults))
+            return .map(try pairs(schema, &options))
+        case .struct: return .struct(try structure(schema, &options))
         }
     }
 
@@ -80,9 +100,11 @@ extension JSONReader {
 
     /// What a null or a missing field stands for.
     private func absent(
-        _ schema: ConnectSchema, _ fillsDefaults: Bool
+        _ schema: ConnectSchema, _ options: inout PayloadOptions
     ) throws(DataError) -> ConnectValue {
-        if fillsDefaults, !schema.defaultValue.isNull { return schema.defaultValue }
+        // Also where it stays null: a reader of the struct substitutes the default.
+        try options.budget.charge(schema.defaultWeight)
+        if options.fillsDefaults, !schema.defaultValue.isNull { return schema.defaultValue }
         guard schema.isOptional else { throw failure("null where \(schema) is required") }
         return .null
     }
@@ -150,15 +172,15 @@ extension JSONReader {
 
 extension JSONReader {
     /// An object as a map; a name that comes again replaces the earlier value.
-    mutating func object(
-        _ valueSchema: ConnectSchema?, fillsDefaults: Bool
+    private mutating func object(
+        _ valueSchema: ConnectSchema?, _ options: inout PayloadOptions
     ) throws(DataError) -> ConnectMap {
         var entries = UniqueEntries()
         try open(.brace)
         var isFirst = true
         while try next(until: .closingBrace, isFirst: &isFirst) {
             let name = try name()
-            entries.set(.string(name), try value(valueSchema, fillsDefaults: fillsDefaults))
+            entries.set(.string(name), try value(valueSchema, &options))
         }
         if keepsOrder { return ConnectMap(uniqueEntries: entries.entries) }
         return JavaHashOrder.filled(entries.entries)
@@ -166,16 +188,16 @@ extension JSONReader {
 
     /// A map whose keys are no strings: an array of arrays of two.
     private mutating func pairs(
-        _ schema: ConnectSchema, _ fillsDefaults: Bool
+        _ schema: ConnectSchema, _ options: inout PayloadOptions
     ) throws(DataError) -> ConnectMap {
         var entries = UniqueEntries()
         try open(.bracket)
         var isFirst = true
         while try next(until: .closingBracket, isFirst: &isFirst) {
             try open(.bracket)
-            let key = try value(schema.keySchema, fillsDefaults: fillsDefaults)
+            let key = try value(schema.keySchema, &options)
             try expect(.comma)
-            let value = try value(schema.valueSchema, fillsDefaults: fillsDefaults)
+            let value = try value(schema.valueSchema, &options)
             var isFirst = false
             if try next(until: .closingBracket, isFirst: &isFirst) {
                 throw failure("an entry of a map has more than a key and a value")
@@ -187,8 +209,9 @@ extension JSONReader {
 
     /// A struct's fields in any order; members that are no fields are ignored.
     private mutating func structure(
-        _ schema: ConnectSchema, _ fillsDefaults: Bool
+        _ schema: ConnectSchema, _ options: inout PayloadOptions
     ) throws(DataError) -> ConnectStruct {
+        try options.budget.charge(schema.fields.count)
         var values = [ConnectValue](repeating: .null, count: schema.fields.count)
         try open(.brace)
         var isFirst = true
@@ -204,12 +227,12 @@ extension JSONReader {
                 continue
             }
             do throws(DataError) {
-                values[field.index] = try value(field.schema, fillsDefaults: fillsDefaults)
+                values[field.index] = try value(field.schema, &options)
             } catch { throw DataError("field \(field.name): \(error)") }
         }
         for field in schema.fields where values[field.index].isNull {
             do throws(DataError) {
-                values[field.index] = try absent(field.schema, fillsDefaults)
+                values[field.index] = try absent(field.schema, &options)
             } catch { throw DataError("field \(field.name): \(error)") }
         }
         return ConnectStruct(schema, values)

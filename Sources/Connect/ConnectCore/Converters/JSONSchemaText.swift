@@ -75,16 +75,23 @@ extension JSONReader {
     /// Deepest nesting of a schema: what is inside is looked through once for each level around it.
     static let maxSchemaDepth = 100
 
+    /// The setting and the budget for reading one schema.
+    private struct SchemaContext {
+        let fillsDefaults: Bool
+        var budget = SchemaBudget()
+    }
+
     /// A schema; nil for `null`. Members may come in any order, unknown ones are ignored.
     ///
     /// - Parameter fillsDefaults: as for a value, for the nulls in a default value.
     mutating func schema(fillsDefaults: Bool) throws(DataError) -> ConnectSchema? {
-        try schema(fillsDefaults, depth: 0)?.schema
+        var context = SchemaContext(fillsDefaults: fillsDefaults)
+        return try schema(&context, depth: 0)?.schema
     }
 
     /// A schema with the name of the field that it belongs to.
     private mutating func schema(
-        _ fillsDefaults: Bool, depth: Int
+        _ context: inout SchemaContext, depth: Int
     ) throws(DataError) -> (schema: ConnectSchema, field: String?)? {
         if null() { return nil }
         guard depth < Self.maxSchemaDepth else {
@@ -94,14 +101,15 @@ extension JSONReader {
         let end = position
         defer { position = end }
         var builder = SchemaBuilder(try type(at: places["type"]))
-        try readContent(of: &builder, places, fillsDefaults, depth)
+        try readContent(of: &builder, places, &context, depth)
         try readDescription(of: &builder, places)
         do throws(DataError) {
             if let place = places["default"] {
                 position = place
-                builder.defaultValue = try value(try builder.build(), fillsDefaults: fillsDefaults)
+                builder.defaultValue = try value(
+                    try builder.build(), fillsDefaults: context.fillsDefaults)
             }
-            return (try builder.build(), try text(places["field"]))
+            return (try context.budget.admit(try builder.build()), try text(places["field"]))
         } catch { throw DataError("schema of type \(builder.type.rawValue): \(error)") }
     }
 
@@ -129,22 +137,22 @@ extension JSONReader {
 
     /// Schemas of elements, keys, values and fields.
     private mutating func readContent(
-        of builder: inout SchemaBuilder, _ places: [String: Int], _ fillsDefaults: Bool,
+        of builder: inout SchemaBuilder, _ places: [String: Int], _ context: inout SchemaContext,
         _ depth: Int
     ) throws(DataError) {
         switch builder.type {
         case .array:
-            builder.valueSchema = try schema(at: places["items"], "items", fillsDefaults, depth)
+            builder.valueSchema = try schema(at: places["items"], "items", &context, depth)
         case .map:
-            builder.keySchema = try schema(at: places["keys"], "keys", fillsDefaults, depth)
-            builder.valueSchema = try schema(at: places["values"], "values", fillsDefaults, depth)
+            builder.keySchema = try schema(at: places["keys"], "keys", &context, depth)
+            builder.valueSchema = try schema(at: places["values"], "values", &context, depth)
         case .struct:
             guard let place = places["fields"] else { throw failure("a struct has no \"fields\"") }
             position = place
             try open(.bracket)
             var isFirst = true
             while try next(until: .closingBracket, isFirst: &isFirst) {
-                let found = try schema(fillsDefaults, depth: depth + 1)
+                let found = try schema(&context, depth: depth + 1)
                 guard let found, let name = found.field else {
                     throw failure("a field of a struct has no name in \"field\"")
                 }
@@ -155,11 +163,11 @@ extension JSONReader {
     }
 
     private mutating func schema(
-        at place: Int?, _ member: String, _ fillsDefaults: Bool, _ depth: Int
+        at place: Int?, _ member: String, _ context: inout SchemaContext, _ depth: Int
     ) throws(DataError) -> ConnectSchema {
         if let place {
             position = place
-            if let found = try schema(fillsDefaults, depth: depth + 1) { return found.schema }
+            if let found = try schema(&context, depth: depth + 1) { return found.schema }
         }
         throw failure("a schema has no \"\(member)\"")
     }
@@ -181,7 +189,7 @@ extension JSONReader {
         position = place
         if null() { return }
         try open(.brace)
-        var indexes: [String: Int] = [:]
+        var indexes = UTF8Dictionary<Int>()
         var isFirst = true
         while try next(until: .closingBrace, isFirst: &isFirst) {
             let name = try name()

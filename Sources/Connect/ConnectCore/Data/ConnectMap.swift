@@ -1,3 +1,5 @@
+import KafkaText
+
 /// Entries with unique keys in an order that is kept. Look-ups walk through the entries: records
 /// have few.
 public struct ConnectMap: Sendable {
@@ -43,7 +45,9 @@ public struct ConnectMap: Sendable {
     public subscript(key: String) -> ConnectValue? {
         get {
             for entry in entries {
-                if case .string(let name) = entry.key, name == key { return entry.value }
+                if case .string(let name) = entry.key, name.hasSameBytes(as: key) {
+                    return entry.value
+                }
             }
             return nil
         }

@@ -30,11 +30,11 @@ public struct ConnectField: Sendable {
 
 extension ConnectField: Hashable {
     public static func == (a: ConnectField, b: ConnectField) -> Bool {
-        a.index == b.index && a.name == b.name && a.schema == b.schema
+        a.index == b.index && a.name.hasSameBytes(as: b.name) && a.schema == b.schema
     }
 
     public func hash(into hasher: inout Hasher) {
-        hasher.combine(name)
+        hasher.combine(UTF8Key(name))
         hasher.combine(schema)
     }
 }
@@ -53,6 +53,15 @@ public final class ConnectSchema: Sendable {
         public init(_ name: String, _ value: String) {
             self.name = name
             self.value = value
+        }
+
+        public static func == (a: Parameter, b: Parameter) -> Bool {
+            a.name.hasSameBytes(as: b.name) && a.value.hasSameBytes(as: b.value)
+        }
+
+        public func hash(into hasher: inout Hasher) {
+            hasher.combine(UTF8Key(name))
+            hasher.combine(UTF8Key(value))
         }
     }
 
@@ -79,9 +88,17 @@ public final class ConnectSchema: Sendable {
     public let logicalType: LogicalType?
     /// A field has a default value.
     let hasFieldDefaults: Bool
+    /// The `weight` of the default value; 0 without one.
+    let defaultWeight: Int
+    /// The approximate bytes of the schema's text, without nested schemas.
+    let ownSize: Int
+    /// The same with every nested schema, counted once for each use. It saturates at 2^31.
+    let expandedSize: Int
+    /// The levels of nesting; 1 for a primitive.
+    let depth: Int
 
     /// Only for schemas of many fields; a few are faster compared one by one.
-    private let indexes: [String: Int]
+    private let indexes: UTF8Dictionary<Int>
     private let precomputedHash: Int
 
     init(unchecked builder: SchemaBuilder) {
@@ -99,10 +116,16 @@ public final class ConnectSchema: Sendable {
             ConnectField(name: field.name, index: index, schema: field.schema)
         }
         hasFieldDefaults = fields.contains { !$0.schema.defaultValue.isNull }
+        defaultWeight = defaultValue.isNull ? 0 : defaultValue.weight
+        ownSize = builder.textSize + 8 * defaultWeight
+        let nested =
+            fields.map(\.schema) + [builder.keySchema, builder.valueSchema].compactMap { $0 }
+        expandedSize = min(nested.reduce(ownSize) { $0 + $1.expandedSize }, 1 << 31)
+        depth = 1 + nested.reduce(0) { max($0, $1.depth) }
         indexes =
             fields.count <= 8
             ? [:]
-            : Dictionary(fields.map { ($0.name, $0.index) }) { first, _ in first }
+            : UTF8Dictionary(fields.reversed().map { ($0.name, $0.index) })
         var hasher = Hasher()
         hasher.combine(type)
         hasher.combine(isOptional)
@@ -117,12 +140,12 @@ public final class ConnectSchema: Sendable {
     /// The field of a struct by its name.
     public func field(_ name: String) -> ConnectField? {
         if !indexes.isEmpty { return indexes[name].map { fields[$0] } }
-        return fields.first { $0.name == name }
+        return fields.first { $0.name.hasSameBytes(as: name) }
     }
 
     /// The value of a parameter.
     public func parameter(_ name: String) -> String? {
-        parameters.first { $0.name == name }?.value
+        parameters.first { $0.name.hasSameBytes(as: name) }?.value
     }
 }
 
@@ -130,8 +153,11 @@ extension ConnectSchema: Hashable {
     public static func == (a: ConnectSchema, b: ConnectSchema) -> Bool {
         if a === b { return true }
         return a.precomputedHash == b.precomputedHash && a.type == b.type
-            && a.isOptional == b.isOptional && a.name == b.name && a.version == b.version
-            && a.doc == b.doc && a.defaultValue == b.defaultValue && a.fields == b.fields
+            && a.isOptional == b.isOptional
+            && a.name.map(UTF8Key.init(_:)) == b.name.map(UTF8Key.init(_:))
+            && a.version == b.version
+            && a.doc.map(UTF8Key.init(_:)) == b.doc.map(UTF8Key.init(_:))
+            && a.defaultValue == b.defaultValue && a.fields == b.fields
             && a.keySchema == b.keySchema && a.valueSchema == b.valueSchema
             && Set(a.parameters) == Set(b.parameters)
     }

@@ -1,3 +1,5 @@
+import KafkaText
+
 /// A piece of data as Kafka Connect knows it. Without a schema, the case alone says what it is.
 public enum ConnectValue: Sendable {
     case null
@@ -82,7 +84,7 @@ extension ConnectValue {
     }
 }
 
-/// Equal as in Java: NaN equals itself, 0.0 and -0.0 differ.
+/// Equal as in Java: NaN equals itself, 0.0 and -0.0 differ, and strings compare by their bytes.
 extension ConnectValue: Hashable {
     public static func == (a: ConnectValue, b: ConnectValue) -> Bool {
         switch (a, b) {
@@ -94,7 +96,7 @@ extension ConnectValue: Hashable {
         case (.int64(let a), .int64(let b)): a == b
         case (.float32(let a), .float32(let b)): a.isNaN ? b.isNaN : a.bitPattern == b.bitPattern
         case (.float64(let a), .float64(let b)): a.isNaN ? b.isNaN : a.bitPattern == b.bitPattern
-        case (.string(let a), .string(let b)): a == b
+        case (.string(let a), .string(let b)): a.hasSameBytes(as: b)
         case (.bytes(let a), .bytes(let b)): a == b
         case (.array(let a), .array(let b)): a == b
         case (.map(let a), .map(let b)): a == b
@@ -112,7 +114,7 @@ extension ConnectValue: Hashable {
         case .int8, .int16, .int32, .int64: hasher.combine(integer)
         case .float32(let value): hasher.combine(value.isNaN ? 0 : value.bitPattern)
         case .float64(let value): hasher.combine(value.isNaN ? 0 : value.bitPattern)
-        case .string(let value): hasher.combine(value)
+        case .string(let value): hasher.combine(UTF8Key(value))
         case .bytes(let value): hasher.combine(value)
         case .array(let value): hasher.combine(value)
         case .map(let value): hasher.combine(value)

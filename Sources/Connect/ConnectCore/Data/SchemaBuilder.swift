@@ -1,3 +1,5 @@
+import KafkaText
+
 /// The parts of a schema, to be set one by one or changed in those of another.
 public struct SchemaBuilder: Sendable {
     public let type: SchemaType
@@ -61,7 +63,7 @@ public struct SchemaBuilder: Sendable {
     /// - Throws: `DataError` for a field without a name or with one that another has, and for a
     ///   default value of another type.
     public func build() throws(DataError) -> ConnectSchema {
-        var names: Set<String> = []
+        var names = UTF8Set()
         for field in fields {
             guard !field.name.isEmpty else { throw DataError("a field of a struct has no name") }
             guard names.insert(field.name).inserted else {

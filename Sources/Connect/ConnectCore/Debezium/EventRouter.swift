@@ -1,3 +1,4 @@
+import KafkaText
 import KafkaConfig
 
 /// Debezium's transform for the outbox pattern: each row inserted into a table of events becomes a
@@ -23,8 +24,8 @@ struct EventRouter: Transformation {
 
     private let config: PluginConfig
     private let placements: [Placement]
-    private let pattern: TopicPattern
-    private var topics = RecentItems<String, String>(limit: 1000)
+    private let pattern: JavaPattern
+    private var topics = RecentItems<UTF8Key, String>(limit: 1000)
 
     static let keys: [PluginKey] = [
         column("id", "id", "the event's id, which becomes a header"),
@@ -59,7 +60,7 @@ struct EventRouter: Transformation {
             "Column that decides the topic."),
         PluginKey(
             "route.topic.regex", .string, default: "(?<routedByValue>.*)", importance: .low,
-            check: TopicPattern.check, "Matches the value of that column."),
+            check: JavaPattern.check, "Matches the value of that column."),
         PluginKey(
             "route.topic.replacement", .string, default: "outbox.event.${routedByValue}",
             importance: .high, "The topic, with groups of the regular expression."),
@@ -82,7 +83,7 @@ struct EventRouter: Transformation {
         }
         config = try PluginConfig(properties, Self.keys)
         placements = config.list("table.fields.additional.placement").compactMap { Placement($0) }
-        pattern = TopicPattern(config.text("route.topic.regex") ?? "")
+        pattern = try JavaPattern(config.text("route.topic.regex") ?? "", of: "route.topic.regex")
     }
 
     mutating func apply(_ record: inout ConnectRecord) throws(DataError) -> TransformOutcome {
@@ -109,8 +110,8 @@ struct EventRouter: Transformation {
         record.value = try value(payload, placed, row.schema, route)
         record.key = key
         let replacement = config.text("route.topic.replacement") ?? ""
-        record.topic = try topics.value(route) { [pattern] route throws(DataError) in
-            try pattern.replace(route, replacement)
+        record.topic = try topics.value(UTF8Key(route)) { [pattern] route throws(DataError) in
+            try pattern.replacingFirstMatch(in: route.string, with: replacement)
         }
         return .keep
     }

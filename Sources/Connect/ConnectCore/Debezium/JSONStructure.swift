@@ -46,7 +46,7 @@ struct JSONStructure {
         var builder = SchemaBuilder(.struct)
         builder.name = name
         builder.isOptional = true
-        var places: [String: Int] = [:]
+        var places = UTF8Dictionary<Int>()
         for entry in maps.flatMap(\.entries) {
             guard let field = entry.key.string,
                 let schema = schema(entry.value, name.isEmpty ? field : "\(name).\(field)")

@@ -9,7 +9,7 @@ struct JSONSchemaConverter: Converter {
     private var texts: RecentItems<ConnectSchema, String>
     private var sources = RecentItems<Int32, RegistryLink.Source>(limit: RegistryLink.limit)
     /// By id and subject.
-    private var schemas = RecentItems<String, ConnectSchema>(limit: RegistryLink.limit)
+    private var schemas = RecentItems<UTF8Key, ConnectSchema>(limit: RegistryLink.limit)
 
     static let keys = RegistryKeys.all + RegistryKeys.latest + JSONSchemaSettings.keys
 
@@ -54,9 +54,10 @@ struct JSONSchemaConverter: Converter {
         }
         let json = try JSONValue(parsing: Array(bytes[start...]))
         let subject = try link.subject(topic, record: schema.json["title"]?.string)
-        let key = "\(prefix.schemaID) \(subject)"
+        let key = UTF8Key("\(prefix.schemaID) \(subject)")
         if let made = schemas[key] {
-            return SchemaAndValue(made, try JSONSchemaDataReader.value(json, made))
+            return SchemaAndValue(
+                made, try JSONSchemaDataReader.read(json, made, byteCount: bytes.count))
         }
         if link.readsLatest, case .json(let latest) = try link.latest(under: subject) {
             schema = latest
@@ -64,7 +65,8 @@ struct JSONSchemaConverter: Converter {
         let made = try JSONSchemaStructs.make(
             schema, settings, version: source.versions[subject])
         schemas[key] = made
-        return SchemaAndValue(made, try JSONSchemaDataReader.value(json, made))
+        return SchemaAndValue(
+            made, try JSONSchemaDataReader.read(json, made, byteCount: bytes.count))
     }
 
     // MARK: The registry

@@ -2,13 +2,25 @@ import KafkaSecurity
 import KafkaText
 
 /// Reads JSON as data of the schema that `JSONSchemaStructs` has made.
-enum JSONSchemaDataReader {
+struct JSONSchemaDataReader {
+    private var budget: ValueBudget
+
+    /// Converts a whole document of `byteCount` bytes.
+    ///
+    /// - Throws: `DataError` naming the member that does not fit, and beyond `ValueBudget`.
+    static func read(
+        _ json: JSONValue, _ schema: ConnectSchema, byteCount: Int
+    ) throws(DataError) -> ConnectValue {
+        var reader = JSONSchemaDataReader(budget: ValueBudget(byteCount: byteCount))
+        return try reader.value(json, schema)
+    }
+
     /// - Parameter json: nil for a member that is not there.
-    /// - Throws: `DataError` naming the member that does not fit.
-    static func value(
+    private mutating func value(
         _ json: JSONValue?, _ schema: ConnectSchema
     ) throws(DataError) -> ConnectValue {
         guard let json, json != .null else {
+            try budget.charge(schema.defaultWeight)
             if !schema.defaultValue.isNull { return schema.defaultValue }
             // What is not there is for those to judge who take the data.
             if json == nil || schema.isOptional { return .null }
@@ -41,7 +53,7 @@ enum JSONSchemaDataReader {
 
     // MARK: Primitives
 
-    private static func whole(
+    private func whole(
         _ json: JSONValue, _ schema: ConnectSchema
     ) throws(DataError) -> ConnectValue {
         guard
@@ -53,7 +65,7 @@ enum JSONSchemaDataReader {
         return value
     }
 
-    private static func float<Value: BinaryFloatingPoint & LosslessStringConvertible>(
+    private func float<Value: BinaryFloatingPoint & LosslessStringConvertible>(
         _ json: JSONValue
     ) -> Value? {
         switch json {
@@ -65,12 +77,12 @@ enum JSONSchemaDataReader {
         }
     }
 
-    private static func bytes(_ text: String) throws(DataError) -> [UInt8] {
+    private func bytes(_ text: String) throws(DataError) -> [UInt8] {
         guard let bytes = Base64.decode(text) else { throw DataError("a string is not base64") }
         return bytes
     }
 
-    private static func logical(
+    private func logical(
         _ json: JSONValue, _ type: LogicalType, _ schema: ConnectSchema
     ) throws(DataError) -> ConnectValue {
         if type == .decimal {
@@ -93,7 +105,7 @@ enum JSONSchemaDataReader {
 
     // MARK: Maps and structs
 
-    private static func map(
+    private mutating func map(
         _ json: JSONValue, _ schema: ConnectSchema
     ) throws(DataError) -> ConnectMap {
         let (keys, values) = (schema.keySchema ?? .string, schema.valueSchema ?? .string)
@@ -115,12 +127,13 @@ enum JSONSchemaDataReader {
         return JavaHashOrder.filled(entries.entries)
     }
 
-    private static func structure(
+    private mutating func structure(
         _ json: JSONValue, _ schema: ConnectSchema
     ) throws(DataError) -> ConnectStruct {
         guard let object = json.object else {
             throw DataError("\(json.kind) where \(schema) is expected")
         }
+        try budget.charge(schema.fields.count)
         var values: [ConnectValue] = []
         for field in schema.fields {
             do throws(DataError) {
@@ -133,13 +146,14 @@ enum JSONSchemaDataReader {
     }
 
     /// The first simple type that a value has; of structs, the one that has most of its members.
-    private static func union(
+    private mutating func union(
         _ json: JSONValue, _ schema: ConnectSchema
     ) throws(DataError) -> ConnectStruct {
+        try budget.charge(schema.fields.count)
         let simple = schema.fields.first { isSimple(json, $0.schema) }
         var (best, most): (ConnectField?, Int) = (simple, 0)
         for field in schema.fields where simple == nil {
-            let count = commonMembers(json, field.schema)
+            let count = try commonMembers(json, field.schema)
             if count > most { (best, most) = (field, count) }
         }
         guard let best else { throw DataError("\(json.kind) is none of the union's types") }
@@ -148,7 +162,7 @@ enum JSONSchemaDataReader {
         return union
     }
 
-    private static func isSimple(_ json: JSONValue, _ schema: ConnectSchema) -> Bool {
+    private func isSimple(_ json: JSONValue, _ schema: ConnectSchema) -> Bool {
         switch (schema.type, json) {
         case (.int8, .number(let text)), (.int16, .number(let text)), (.int32, .number(let text)),
             (.int64, .number(let text)):
@@ -161,10 +175,17 @@ enum JSONSchemaDataReader {
         }
     }
 
-    private static func commonMembers(_ json: JSONValue, _ schema: ConnectSchema) -> Int {
+    private mutating func commonMembers(
+        _ json: JSONValue, _ schema: ConnectSchema
+    ) throws(DataError) -> Int {
         guard schema.type == .struct, let object = json.object else { return 0 }
-        return schema.fields.reduce(0) { count, field in
-            object[field.name].map { count + 1 + commonMembers($0, field.schema) } ?? count
+        // A lookup is cheaper than a value, and allocates nothing.
+        try budget.charge(schema.fields.count / 16)
+        var count = 0
+        for field in schema.fields {
+            guard let member = object[field.name] else { continue }
+            count += try 1 + commonMembers(member, field.schema)
         }
+        return count
     }
 }

@@ -8,6 +8,7 @@ struct JSONSchemaStructs {
     /// Parts that references are being followed from.
     private var open: [Int] = []
     private var unions = 0
+    private var budget = SchemaBudget()
 
     private typealias Property = (name: String, node: Int, isRequired: Bool)
 
@@ -38,6 +39,7 @@ struct JSONSchemaStructs {
         guard !open.contains(index) else {
             throw DataError("the schema holds itself, which Connect has no schema for")
         }
+        try budget.charge(1)
         open.append(index)
         defer { open.removeLast() }
         let node = nodes[index]
@@ -76,7 +78,7 @@ struct JSONSchemaStructs {
             try note(node.json, version, in: &builder)
         }
         if isOptional { builder.isOptional = true }
-        return builder.unchecked
+        return try budget.admit(builder.unchecked)
     }
 
     private func isNull(_ index: Int) -> Bool {
@@ -97,7 +99,8 @@ struct JSONSchemaStructs {
             builder.parameters.append(.init(parameter.name, parameter.value))
         }
         if let value = json["default"], value != .null {
-            builder.defaultValue = try JSONSchemaDataReader.value(value, builder.unchecked)
+            builder.defaultValue = try JSONSchemaDataReader.read(
+                value, builder.unchecked, byteCount: 0)
         }
     }
 
@@ -175,7 +178,10 @@ struct JSONSchemaStructs {
         var places: [Int: Property] = [:]
         for property in properties(of: rules) {
             var place = nodes[property.node].json["connect.index"]?.integer ?? places.count
-            while places[place] != nil { place += 1 }
+            while places[place] != nil {
+                try budget.charge(1)
+                place &+= 1
+            }
             places[place] = property
         }
         return try structure(places.sorted { $0.key < $1.key }.map(\.value))
@@ -183,7 +189,7 @@ struct JSONSchemaStructs {
 
     private func properties(of rules: JSONSchemaNode.ObjectRules) -> [Property] {
         JavaHashOrder.filled.sorted(rules.properties.map { (name: $0.name, value: $0.node) }).map {
-            ($0.name, $0.value, rules.required.contains($0.name))
+            ($0.name, $0.value, rules.required.containsBytes(of: $0.name))
         }
     }
 
@@ -208,13 +214,11 @@ struct JSONSchemaStructs {
     private mutating func all(
         _ parts: [Int], of node: JSONSchemaNode, version: Int32?, isOptional: Bool
     ) throws(DataError) -> ConnectSchema {
-        var found: [Property] = []
-        var seen: Set<Int> = []
-        for part in parts { collect(part, into: &found, &seen) }
+        let found = try properties(ofAll: parts)
         if !found.isEmpty {
             var builder = try structure(found)
             builder.isOptional = isOptional
-            return builder.unchecked
+            return try budget.admit(builder.unchecked)
         }
         func first(_ kinds: String...) -> Int? {
             parts.last { kinds.contains(nodes[$0].shape.name) }
@@ -231,22 +235,31 @@ struct JSONSchemaStructs {
             isBare: nodes[chosen].json == node.json)
     }
 
-    private func collect(
-        _ index: Int, into found: inout [Property], _ seen: inout Set<Int>
-    ) {
-        guard seen.insert(index).inserted else { return }
-        switch nodes[index].shape {
-        case .combined(.all, let parts): for part in parts { collect(part, into: &found, &seen) }
-        case .reference(let target): collect(target, into: &found, &seen)
-        case .object(let rules):
-            for property in properties(of: rules) {
-                if let place = found.firstIndex(where: { $0.name == property.name }) {
-                    found[place] = property
-                } else {
-                    found.append(property)
+    /// Returns the properties of all parts. A later one replaces an earlier one of its name.
+    private mutating func properties(ofAll parts: [Int]) throws(DataError) -> [Property] {
+        var found: [Property] = []
+        var indexes = UTF8Dictionary<Int>()
+        var seen: Set<Int> = []
+        var pending = Array(parts.reversed())
+        while let part = pending.popLast() {
+            try budget.charge(1)
+            guard seen.insert(part).inserted else { continue }
+            switch nodes[part].shape {
+            case .combined(.all, let parts): pending += parts.reversed()
+            case .reference(let target): pending.append(target)
+            case .object(let rules):
+                try budget.charge(rules.properties.count)
+                for property in properties(of: rules) {
+                    if let index = indexes[property.name] {
+                        found[index] = property
+                    } else {
+                        indexes[property.name] = found.count
+                        found.append(property)
+                    }
                 }
+            default: break
             }
-        default: break
         }
+        return found
     }
 }

@@ -8,18 +8,27 @@ struct ProtobufDataReader: Sendable {
     /// Messages that are not set are structs of defaults.
     let fillsMessages: Bool
 
-    private typealias Field = ProtobufStructs.Field
-
     /// - Parameter start: where the message begins.
     /// - Throws: `DataError` naming the field that is damaged.
     func read(_ bytes: [UInt8], from start: Int) throws(DataError) -> SchemaAndValue {
-        SchemaAndValue(schema, try message(bytes, [start..<bytes.count], node, schema, 0))
+        var decoder = MessageDecoder(
+            fillsMessages: fillsMessages, budget: ValueBudget(byteCount: bytes.count))
+        return SchemaAndValue(
+            schema, try decoder.message(bytes, [start..<bytes.count], node, schema, 0))
     }
+}
+
+/// Decodes one record.
+private struct MessageDecoder {
+    let fillsMessages: Bool
+    var budget: ValueBudget
+
+    private typealias Field = ProtobufStructs.Field
 
     // MARK: Messages
 
     /// A message; the parts of one that comes several times add up.
-    private func message(
+    mutating func message(
         _ bytes: [UInt8], _ ranges: [Range<Int>], _ node: ProtobufStructs.Node,
         _ schema: ConnectSchema, _ depth: Int
     ) throws(DataError) -> ConnectValue {
@@ -42,7 +51,7 @@ struct ProtobufDataReader: Sendable {
         }
     }
 
-    private func structure(
+    private mutating func structure(
         _ reader: ProtobufReader, _ structs: ProtobufStructs, _ schema: ConnectSchema, _ depth: Int
     ) throws(DataError) -> ConnectValue {
         let found = try values(reader, structs, depth)
@@ -70,9 +79,10 @@ struct ProtobufDataReader: Sendable {
     }
 
     /// What is there of each field; nil for those that are not.
-    private func values(
+    private mutating func values(
         _ given: ProtobufReader, _ structs: ProtobufStructs, _ depth: Int
     ) throws(DataError) -> [ConnectValue?] {
+        try budget.charge(structs.fields.count)
         var reader = given
         var values = [ConnectValue?](repeating: nil, count: structs.fields.count)
         var ranges: [Int: [Range<Int>]] = [:]
@@ -83,6 +93,7 @@ struct ProtobufDataReader: Sendable {
             let field = structs.fields[index]
             do throws(DataError) {
                 if let union = field.union {
+                    try budget.charge(structs.fields.count / 16)
                     // Only the last of them is set.
                     for (other, field) in structs.fields.enumerated()
                     where other != index && field.union == union {
@@ -121,7 +132,7 @@ struct ProtobufDataReader: Sendable {
 
     private static let damage = DataError("the bytes are not those of its type")
 
-    private func append(
+    private mutating func append(
         _ value: ProtobufReader.Value, _ bytes: [UInt8], _ field: Field,
         to list: inout [ConnectValue], _ depth: Int
     ) throws(DataError) {
@@ -145,10 +156,11 @@ struct ProtobufDataReader: Sendable {
     /// What was found of a field, or what it has where it is not there.
     ///
     /// - Parameter isNeeded: null will not do.
-    private func present(
+    private mutating func present(
         _ found: ConnectValue?, _ field: Field, _ depth: Int, isNeeded: Bool = false
     ) throws(DataError) -> ConnectValue {
         if let found { return found }
+        try budget.charge(field.defaultValue.weight - 1)
         if field.isList { return .array([]) }
         switch field.node {
         case .map: return .map(ConnectMap())

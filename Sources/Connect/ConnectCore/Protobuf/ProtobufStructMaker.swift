@@ -9,6 +9,7 @@ struct ProtobufStructMaker {
     private var open: [String] = []
     /// Those that are made, with the schema of their first use.
     private var made: [String: (structs: ProtobufStructs, schema: ConnectSchema)] = [:]
+    private var budget = SchemaBudget()
 
     init(_ schema: ProtobufSchema, _ settings: ProtobufSettings) {
         types = schema.types
@@ -31,7 +32,7 @@ struct ProtobufStructMaker {
         let (structs, made) = try structure(message)
         var builder = made
         builder.version = version
-        return (.message(structs), builder.unchecked)
+        return (.message(structs), try budget.admit(builder.unchecked))
     }
 
     // MARK: Messages
@@ -46,6 +47,7 @@ struct ProtobufStructMaker {
             throw DataError("message \(name) holds itself, which Connect has no schema for")
         }
         open.append(name)
+        try SchemaBudget.check(depth: open.count)
         defer { open.removeLast() }
         var builder = SchemaBuilder(.struct)
         builder.name = settings.keepsPackages ? name : message.name
@@ -100,7 +102,7 @@ struct ProtobufStructMaker {
         let isList = field.label == .repeated && builder.type != .map
         if isList {
             builder.isOptional = true
-            builder = SchemaBuilder(array: builder.unchecked)
+            builder = SchemaBuilder(array: try budget.admit(builder.unchecked))
             builder.isOptional = true
         }
         let hasKeyword = field.label == .optional
@@ -113,7 +115,7 @@ struct ProtobufStructMaker {
             builder.isOptional = true
         }
         builder.set(ProtobufNames.tag, "\(field.number)")
-        let schema = builder.unchecked
+        let schema = try budget.admit(builder.unchecked)
         if case .message(let structs) = node, !isList,
             let name = types.resolve(field.type, in: scope),
             made[name] == nil
@@ -221,7 +223,7 @@ struct ProtobufStructMaker {
         let parameter = settings.enumParameter
         builder.set(parameter, type.name)
         for constant in type.constants {
-            builder.set("\(parameter).\(constant.name)", "\(constant.number)")
+            builder.parameters.append(.init("\(parameter).\(constant.name)", "\(constant.number)"))
         }
         let names = Dictionary(type.constants.map { ($0.number, $0.name) }) { first, _ in first }
         return (.enumeration(type.name, settings.hasIntegerEnums ? nil : names), builder)

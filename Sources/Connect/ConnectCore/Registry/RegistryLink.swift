@@ -1,3 +1,4 @@
+import KafkaText
 import KafkaConfig
 import SchemaLanguages
 
@@ -28,7 +29,7 @@ struct RegistryLink: Sendable {
     /// Data are read by the latest schema of their subject, whatever they were written by.
     let readsLatest: Bool
     private var targets = RecentItems<NewSchema, Target>(limit: limit)
-    private var latestSchemas = RecentItems<String, ParsedSchema>(limit: limit)
+    private var latestSchemas = RecentItems<UTF8Key, ParsedSchema>(limit: limit)
     private var lookup: SchemaLookup?
     /// What the latest schema was asked for.
     private var wanted: NewSchema?
@@ -89,7 +90,7 @@ struct RegistryLink: Sendable {
 
     /// The latest schema of a subject. Fails until the registry has answered.
     mutating func latest(under subject: String) throws(DataError) -> ParsedSchema {
-        if let schema = latestSchemas[subject] { return schema }
+        if let schema = latestSchemas[UTF8Key(subject)] { return schema }
         wanted = nil
         throw ask(.latest(subject: subject))
     }
@@ -119,7 +120,7 @@ struct RegistryLink: Sendable {
             targets[new] = Target(id: answer.id)
         case .latest(let subject):
             let schema = try parse(answer)
-            latestSchemas[subject] = schema
+            latestSchemas[UTF8Key(subject)] = schema
             guard let new = wanted.take(), new.subject == subject else { return nil }
             if isStrict { try check(new, by: schema) }
             targets[new] = Target(id: answer.id, latest: schema)

@@ -1,3 +1,5 @@
+import KafkaText
+
 /// What a converter has to know of a schema registry before it can go on. Whoever runs it asks, and
 /// tells it by `learn`.
 public struct SchemaLookup: Sendable, Hashable {
@@ -20,6 +22,18 @@ public struct SchemaLookup: Sendable, Hashable {
         public let isRegistered: Bool
         /// Whether order counts only where it has a meaning (`normalize.schemas`).
         public let isNormalized: Bool
+
+        public static func == (a: NewSchema, b: NewSchema) -> Bool {
+            a.subject.hasSameBytes(as: b.subject) && a.text.hasSameBytes(as: b.text)
+                && (a.language, a.isRegistered, a.isNormalized) == (
+                    b.language, b.isRegistered, b.isNormalized
+                )
+        }
+
+        public func hash(into hasher: inout Hasher) {
+            hasher.combine(UTF8Key(subject))
+            hasher.combine(UTF8Key(text))
+        }
     }
 
     /// Where the registry is: the converter's `schema.registry.*` and `basic.auth.*`.

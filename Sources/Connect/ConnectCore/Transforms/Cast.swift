@@ -99,7 +99,8 @@ struct Cast: PartTransformation {
             builder = SchemaBuilder(builder.type)
         }
         for field in schema.fields where whole == nil {
-            guard let type = fields.last(where: { $0.name == field.name })?.type else {
+            guard let type = fields.last(where: { $0.name.hasSameBytes(as: field.name) })?.type
+            else {
                 builder.field(field.name, field.schema)
                 continue
             }

@@ -1,3 +1,4 @@
+import KafkaText
 import KafkaConfig
 
 /// Drops each record that its predicate lets through to it.
@@ -21,7 +22,9 @@ struct HasHeaderKey: Predicate {
         name = try PluginConfig(properties, Self.keys).text("name") ?? ""
     }
 
-    func test(_ record: ConnectRecord) -> Bool { record.headers.contains { $0.key == name } }
+    func test(_ record: ConnectRecord) -> Bool {
+        record.headers.contains { $0.key.hasSameBytes(as: name) }
+    }
 }
 
 /// True for records without a value.
@@ -33,21 +36,22 @@ struct RecordIsTombstone: Predicate {
 
 /// True for records whose whole topic matches a regular expression.
 struct TopicNameMatches: Predicate {
-    private let pattern: TopicPattern
-    private var topics = RecentItems<String, Bool>(limit: 1000)
+    private let pattern: JavaPattern
+    private var topics = RecentItems<UTF8Key, Bool>(limit: 1000)
 
     static let keys: [PluginKey] = [
         PluginKey(
             required: "pattern", .string, allowed: .nonEmptyString, importance: .medium,
-            check: TopicPattern.check,
+            check: JavaPattern.check,
             "Matches the whole topic.")
     ]
 
     init(_ properties: [String: String]) throws(ConfigError) {
-        pattern = TopicPattern(try PluginConfig(properties, Self.keys).text("pattern") ?? "")
+        let text = try PluginConfig(properties, Self.keys).text("pattern") ?? ""
+        pattern = try JavaPattern(text, of: "pattern")
     }
 
     mutating func test(_ record: ConnectRecord) -> Bool {
-        topics.value(record.topic) { [pattern] in pattern.matches($0) }
+        topics.value(UTF8Key(record.topic)) { [pattern] in pattern.matches($0.string) }
     }
 }

@@ -1,3 +1,4 @@
+import KafkaText
 import KafkaConfig
 
 /// Copies or moves fields of key or value into headers.
@@ -63,7 +64,7 @@ struct HeaderFrom: PartTransformation {
     }
 
     private mutating func remove(from old: ConnectStruct) throws(DataError) -> SchemaAndValue {
-        let moved = fields
+        let moved = UTF8Set(fields)
         let schema = try schemas.value(old.schema) { schema throws(DataError) in
             var builder = SchemaBuilder(.struct, basicsOf: schema)
             for field in schema.fields where !moved.contains(field.name) {
@@ -103,7 +104,7 @@ struct InsertHeader: Transformation {
 
 /// Removes headers.
 struct DropHeaders: Transformation {
-    private let names: Set<String>
+    private let names: UTF8Set
 
     static let keys: [PluginKey] = [
         PluginKey(
@@ -112,7 +113,7 @@ struct DropHeaders: Transformation {
     ]
 
     init(_ properties: [String: String]) throws(ConfigError) {
-        names = Set(try PluginConfig(properties, Self.keys).list("headers"))
+        names = UTF8Set(try PluginConfig(properties, Self.keys).list("headers"))
     }
 
     func apply(_ record: inout ConnectRecord) -> TransformOutcome {

@@ -1,3 +1,4 @@
+import KafkaText
 import KafkaConfig
 
 /// Leaves out and renames fields.
@@ -9,9 +10,9 @@ struct ReplaceField: PartTransformation {
     }
 
     private let part: RecordPart
-    private let excluded: Set<String>
-    private let included: Set<String>
-    private let renames: [String: String]
+    private let excluded: UTF8Set
+    private let included: UTF8Set
+    private let renames: UTF8Dictionary<String>
     private let fillsDefaults: Bool
     private var plans = RecentItems<ConnectSchema, Plan>(limit: 16)
 
@@ -30,10 +31,10 @@ struct ReplaceField: PartTransformation {
 
     init(_ part: RecordPart, _ config: PluginConfig) {
         self.part = part
-        excluded = Set(config.list("exclude"))
-        included = Set(config.list("include"))
+        excluded = UTF8Set(config.list("exclude"))
+        included = UTF8Set(config.list("include"))
         let pairs = config.list("renames").map { $0.split(separator: ":").map(String.init) }
-        renames = Dictionary(pairs.map { ($0[0], $0[1]) }) { _, last in last }
+        renames = UTF8Dictionary(pairs.map { ($0[0], $0[1]) })
         fillsDefaults = config.flag("replace.null.with.default")
     }
 

@@ -1,3 +1,4 @@
+import KafkaText
 import KafkaConfig
 
 /// Changes how a moment is written: as text, as a Unix time, or as one of Connect's logical types.
@@ -98,7 +99,7 @@ struct TimestampConverter: PartTransformation {
         if let known = schemas[schema] { return known }
         var builder = SchemaBuilder(.struct, basicsOf: schema)
         for place in schema.fields {
-            let isConverted = place.name == field
+            let isConverted = place.name.hasSameBytes(as: field)
             builder.field(
                 place.name,
                 isConverted ? self.schema(isOptional: place.schema.isOptional) : place.schema)

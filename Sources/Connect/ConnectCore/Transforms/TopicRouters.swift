@@ -1,14 +1,15 @@
+import KafkaText
 import KafkaConfig
 
 /// Gives records whose topic matches a regular expression another topic.
 struct RegexRouter: Transformation {
-    private let pattern: TopicPattern
+    private let pattern: JavaPattern
     private let replacement: String
-    private var topics = RecentItems<String, String>(limit: 1000)
+    private var topics = RecentItems<UTF8Key, String>(limit: 1000)
 
     static let keys: [PluginKey] = [
         PluginKey(
-            required: "regex", .string, check: TopicPattern.check, "Matches the whole topic."),
+            required: "regex", .string, check: JavaPattern.check, "Matches the whole topic."),
         PluginKey(
             required: "replacement", .string,
             "The new topic; `$1` stands for the first group, `${name}` for a named one."),
@@ -16,14 +17,14 @@ struct RegexRouter: Transformation {
 
     init(_ properties: [String: String]) throws(ConfigError) {
         let config = try PluginConfig(properties, Self.keys)
-        pattern = TopicPattern(config.text("regex") ?? "")
+        pattern = try JavaPattern(config.text("regex") ?? "", of: "regex")
         replacement = config.text("replacement") ?? ""
     }
 
     mutating func apply(_ record: inout ConnectRecord) throws(DataError) -> TransformOutcome {
-        record.topic = try topics.value(record.topic) {
+        record.topic = try topics.value(UTF8Key(record.topic)) {
             [pattern, replacement] topic throws(DataError) in
-            try pattern.replace(topic, replacement)
+            try pattern.replacingFirstMatch(in: topic.string, with: replacement)
         }
         return .keep
     }
