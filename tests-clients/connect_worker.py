@@ -1,6 +1,7 @@
 """Connect workers on free ports, and requests to their REST API."""
 
 import json
+import os
 import pathlib
 import signal
 import subprocess
@@ -31,6 +32,9 @@ class ConnectWorker:
         self.command = "connect-standalone"
         # An `ssl.SSLContext` for workers that listen by HTTPS.
         self.tls = None
+        # Added to the worker's environment, and to the headers of all requests.
+        self.environment = {}
+        self.headers = {}
 
     def write(self, name, properties):
         path = self.folder / name
@@ -42,7 +46,8 @@ class ConnectWorker:
         command = [BINARY, self.command, self.write("worker.properties", self.properties), *files]
         with open(self.output, "ab") as output:
             self.process = subprocess.Popen(
-                command, stdin=subprocess.DEVNULL, stdout=output, stderr=output, cwd=self.folder)
+                command, stdin=subprocess.DEVNULL, stdout=output, stderr=output, cwd=self.folder,
+                env=os.environ | self.environment)
 
     def start(self, *connectors):
         """Returns once all connectors have started."""
@@ -77,7 +82,7 @@ class ConnectWorker:
         scheme = "https" if self.tls else "http"
         request = urllib.request.Request(
             f"{scheme}://127.0.0.1:{self.port}{path}", data=data, method=method,
-            headers={"Content-Type": kind})
+            headers={"Content-Type": kind} | self.headers)
         try:
             with urllib.request.urlopen(request, timeout=60, context=self.tls) as response:
                 answer, headers, text = response.status, response.headers, response.read()

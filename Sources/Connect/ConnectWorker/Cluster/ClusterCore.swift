@@ -1,3 +1,5 @@
+import KafkaText
+
 /// What makes a worker one of several: it follows the config topic, runs its part of what that has,
 /// and tells the others how it goes.
 ///
@@ -35,14 +37,14 @@ public struct ClusterCore: Sendable {
     private var releasing: UInt64?
     private var isStopping = false
     /// Configs of tasks that were not committed yet.
-    private var uncommitted: [String: [Int: [String: String]]] = [:]
+    private var uncommitted = UTF8Dictionary<[Int: [String: String]]>()
     private var fencings = FencingLedger()
     /// Also of connectors that are still to come.
-    private var targets: [String: TargetState] = [:]
+    private var targets = UTF8Dictionary<TargetState>()
     private var isLive = false
     /// What the group was last told.
     private var told: ClusterCatalog?
-    private var writtenConnectors: [String: RunStatus] = [:]
+    private var writtenConnectors = UTF8Dictionary<RunStatus>()
     private var writtenTasks: [TaskID: RunStatus] = [:]
     private var effects: [Effect] = []
 
@@ -110,14 +112,14 @@ public struct ClusterCore: Sendable {
     }
 
     private mutating func setTasks(_ name: String, _ count: Int) {
-        catalog.all.tasks = catalog.all.tasks.filter { $0.connector != name }
+        catalog.all.tasks = catalog.all.tasks.filter { !$0.belongs(to: name) }
         for number in 0..<count { catalog.all.tasks.insert(TaskID(name, number)) }
     }
 
     /// What the leader has to do before the tasks of an exactly-once source may begin; nil for
     /// nothing.
     public func fencing(of name: String) -> FencingRound? {
-        fencings.round(for: name, tasks: catalog.all.tasks.count { $0.connector == name })
+        fencings.round(for: name, tasks: catalog.all.tasks.count { $0.belongs(to: name) })
     }
 
     /// The states of a connector and its tasks, wherever they run; nil before anybody has told any.
@@ -207,7 +209,7 @@ public struct ClusterCore: Sendable {
                 RunStatus(.unassigned, trace: trace), workerID: old?.workerID ?? workerID,
                 generation: new.generation, version: old?.version)
         }
-        for name in leadership.waiting.connectors.sorted() {
+        for name in leadership.waiting.connectors.sortedByBytes() {
             effects.append(.write(.connector(name, status(statuses.connectors[name]))))
         }
         for id in leadership.waiting.tasks.sorted() {
@@ -217,7 +219,7 @@ public struct ClusterCore: Sendable {
 
     private mutating func tellStatuses(_ worker: WorkerCore) {
         let share = assignment?.share ?? WorkerShare()
-        for name in share.connectors.union(writtenConnectors.keys).sorted() {
+        for name in UTF8Set(Array(share.connectors) + writtenConnectors.keys).sortedByBytes() {
             let status = worker.status(of: name)?.connector
             guard let status, share.connectors.contains(name) else {
                 if writtenConnectors.removeValue(forKey: name) != nil, status != nil {

@@ -1,3 +1,4 @@
+import KafkaText
 internal import ClientCore
 
 /// Decides, as the leader of a group, which worker runs what (KIP-415).
@@ -108,7 +109,7 @@ struct ShareAssignor {
 
     /// Each to the worker that has the fewest.
     private func assign(_ share: WorkerShare, to next: inout [Worker], _ plan: inout Plan) {
-        for name in share.connectors.sorted() {
+        for name in share.connectors.sortedByBytes() {
             let place = next.indices.min {
                 next[$0].share.connectors.count < next[$1].share.connectors.count
             }
@@ -126,9 +127,9 @@ struct ShareAssignor {
     private func balance(_ next: inout [Worker], held: [Worker], _ plan: inout Plan) {
         let old = Dictionary(held.map { ($0.id, $0.share) }, uniquingKeysWith: { $1 })
         for (index, count) in surplus(next.map(\.share.connectors.count)) {
-            let own = next[index].share.connectors.intersection(
-                old[next[index].id]?.connectors ?? [])
-            let share = WorkerShare(connectors: Set(own.sorted().suffix(count)))
+            let own = next[index].share.intersection(old[next[index].id] ?? WorkerShare())
+                .connectors
+            let share = WorkerShare(connectors: UTF8Set(own.sortedByBytes().suffix(count)))
             revoke(share, from: &next[index], &plan)
         }
         for (index, count) in surplus(next.map(\.share.tasks.count)) {

@@ -1,3 +1,4 @@
+import KafkaText
 package import ClientCore
 package import KafkaWire
 
@@ -24,7 +25,7 @@ package struct WorkerGroup: Sendable {
     /// What the leader knows of the generation.
     package struct Leadership: Sendable, Equatable {
         /// Addresses of the workers, by what they run.
-        package var connectors: [String: String] = [:]
+        package var connectors = UTF8Dictionary<String>()
         package var tasks: [TaskID: String] = [:]
         /// What waits for a lost worker.
         package var waiting = WorkerShare()

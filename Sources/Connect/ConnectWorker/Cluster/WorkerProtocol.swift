@@ -1,3 +1,4 @@
+import KafkaText
 package import KafkaWire
 
 /// How workers share connectors: the value of `connect.protocol`, each of which understands those
@@ -122,12 +123,12 @@ private let connectorNumber: Int32 = -1
 
 extension WireWriter {
     fileprivate mutating func write(_ share: WorkerShare) throws(WireError) {
-        let tasks = Dictionary(grouping: share.tasks, by: \.connector)
-        let names = share.connectors.union(tasks.keys).sorted()
+        let tasks = Dictionary(grouping: share.tasks, by: { UTF8Key($0.connector) })
+        let names = UTF8Set(Array(share.connectors) + tasks.keys.map(\.string)).sortedByBytes()
         writeArrayCount(names.count, compact: false)
         for name in names {
             try write(name, compact: false)
-            var numbers = (tasks[name] ?? []).map { Int32($0.number) }.sorted()
+            var numbers = (tasks[UTF8Key(name)] ?? []).map { Int32($0.number) }.sorted()
             if share.connectors.contains(name) { numbers.insert(connectorNumber, at: 0) }
             writeArrayCount(numbers.count, compact: false)
             for number in numbers { write(number) }

@@ -1,9 +1,11 @@
+public import KafkaText
+
 /// Connectors and tasks that a worker runs, or is to run.
 public struct WorkerShare: Sendable, Hashable {
-    public var connectors: Set<String>
+    public var connectors: UTF8Set
     public var tasks: Set<TaskID>
 
-    public init(connectors: Set<String> = [], tasks: Set<TaskID> = []) {
+    public init(connectors: UTF8Set = [], tasks: Set<TaskID> = []) {
         self.connectors = connectors
         self.tasks = tasks
     }
@@ -16,13 +18,14 @@ public struct WorkerShare: Sendable, Hashable {
     }
 
     public mutating func subtract(_ other: WorkerShare) {
-        connectors.subtract(other.connectors)
+        connectors = connectors.subtracting(other.connectors)
         tasks.subtract(other.tasks)
     }
 
     public func union(_ other: WorkerShare) -> WorkerShare {
-        WorkerShare(
-            connectors: connectors.union(other.connectors), tasks: tasks.union(other.tasks))
+        var result = self
+        result.formUnion(other)
+        return result
     }
 
     public func subtracting(_ other: WorkerShare) -> WorkerShare {
@@ -33,7 +36,7 @@ public struct WorkerShare: Sendable, Hashable {
 
     public func intersection(_ other: WorkerShare) -> WorkerShare {
         WorkerShare(
-            connectors: connectors.intersection(other.connectors),
+            connectors: UTF8Set(connectors.filter { other.connectors.contains($0) }),
             tasks: tasks.intersection(other.tasks))
     }
 }

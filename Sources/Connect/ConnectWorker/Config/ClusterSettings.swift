@@ -16,6 +16,8 @@ extension WorkerSettings.Mode {
             }, "Only disabled."),
     ]
 
+    private static let signatureAlgorithm = "HmacSHA256"
+
     static let clusterKeys: [PluginKey] =
         [
             .init(
@@ -43,6 +45,21 @@ extension WorkerSettings.Mode {
             .init(
                 "inter.worker.key.ttl.ms", .int, default: "3600000", allowed: .atLeast(1),
                 "Milliseconds until workers sign their requests with another key."),
+            .init(
+                "inter.worker.key.size", .int, default: "256", allowed: .between(40, 65_536),
+                "Bits of that key."),
+            .init(
+                "inter.worker.key.generation.algorithm", .string, default: signatureAlgorithm,
+                allowed: .oneOf([signatureAlgorithm]), "Algorithm of that key."),
+            .init(
+                "inter.worker.signature.algorithm", .string, default: signatureAlgorithm,
+                allowed: .oneOf([signatureAlgorithm]), "Algorithm for signing."),
+            .init(
+                "inter.worker.verification.algorithms", .list, default: signatureAlgorithm,
+                check: { value in
+                    value.list?.contains(signatureAlgorithm) == true
+                        ? nil : "Must include \(signatureAlgorithm), the only supported algorithm"
+                }, "Algorithms of the signatures to accept."),
             .init(
                 ExactlyOnceSources.key, .string, default: "disabled",
                 allowed: .oneOfIgnoringCase(
@@ -106,6 +123,8 @@ extension WorkerSettings {
     }
     public var syncTimeout: Duration { .milliseconds(values.number("worker.sync.timeout.ms")) }
     public var keyLifetime: Duration { .milliseconds(values.number("inter.worker.key.ttl.ms")) }
+    /// Length of the key with which workers sign their requests, in bytes.
+    public var keyLength: Int { Int(values.number("inter.worker.key.size") + 7) / 8 }
     /// Whether workers sign what they tell each other.
     public var signsRequests: Bool { workerProtocol == .sessioned }
     package var workerProtocol: WorkerProtocol {

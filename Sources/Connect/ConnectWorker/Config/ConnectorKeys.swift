@@ -227,10 +227,5 @@ private func checkAliases(_ value: ConfigValue) -> String? {
 }
 
 private func checkPattern(_ value: ConfigValue) -> String? {
-    do {
-        _ = try Regex(value.text ?? "")
-        return nil
-    } catch {
-        return "Must be a valid regex"
-    }
+    JavaPattern.problem(in: value.text ?? "").map { "Must be a valid regex: \($0)" }
 }

@@ -11,8 +11,8 @@ public struct RESTAddress: Sendable, Equatable {
 
     /// Reads `http://HOST:PORT` or `https://HOST:PORT`; a host may be left out.
     ///
-    /// - Throws: `ConfigError`.
-    public init(_ text: String) throws(ConfigError) {
+    /// - Throws: `ConfigError` that names `key`.
+    public init(_ text: String, of key: String = "listeners") throws(ConfigError) {
         let parts = text.split(separator: "://", maxSplits: 1, omittingEmptySubsequences: false)
         let scheme = parts.count == 2 ? parts[0].lowercased() : "http"
         guard let rest = parts.last, let colon = rest.lastIndex(of: ":"), !rest.contains("/"),
@@ -20,7 +20,7 @@ public struct RESTAddress: Sendable, Equatable {
             scheme == "http" || scheme == "https"
         else {
             throw .invalidValue(
-                name: "listeners", value: text,
+                name: key, value: text,
                 reason: "Give http://HOST:PORT or https://HOST:PORT, without a host for all "
                     + "interfaces")
         }
@@ -80,8 +80,11 @@ extension WorkerSettings {
 
     /// `ssl.*` of the REST API and of requests to other workers. Keys that begin with
     /// `listeners.https.` stand for all others, as in Kafka (KIP-208).
-    public var restSecurity: [String: String] {
-        let own = properties.under("listeners.https.")
+    public var restSecurity: [String: String] { tlsProperties(under: "listeners.https.") }
+
+    /// Returns the `ssl.*` keys under `prefix`, or the unprefixed ones if no key has the prefix.
+    func tlsProperties(under prefix: String) -> [String: String] {
+        let own = properties.under(prefix)
         return (own.isEmpty ? properties : own).filter { $0.key.hasPrefix("ssl.") }
     }
 }

@@ -65,7 +65,7 @@ public struct WorkerSettings: Sendable {
         "plugin.path", "plugin.discovery", "client.dns.lookup", "metric.reporters",
         "metrics.num.samples", "metrics.recording.level", "metrics.sample.window.ms",
         "header.converter", "config.providers", "client.id",
-        "connector.client.config.override.policy", "group.id", "offset.storage.file.filename",
+        "group.id", "offset.storage.file.filename",
     ]
     private static let prefixes = [
         "key.converter.", "value.converter.", "header.converter.", "config.providers.",
@@ -78,18 +78,25 @@ public struct WorkerSettings: Sendable {
     let values: PluginConfig
     /// Keys that have no effect, in order.
     public let unused: [String]
+    /// The client settings that connectors may override.
+    public let overridePolicy: ClientOverridePolicy
+    /// The headers to add to every REST response.
+    public let responseHeaders: [ResponseHeaderRule]
 
     /// - Throws: `ConfigError` for the first key that cannot be used.
     public init(
         _ properties: [String: String], _ mode: Mode = .standalone
     ) throws(ConfigError) {
         self.properties = properties
-        let keys = Self.keys + mode.keys
+        let keys = Self.keys + Self.restSecurityKeys + ClientOverridePolicy.keys + mode.keys
         values = try PluginConfig(properties, keys)
         let known = Set(keys.map(\.definition.name)).union(Self.idle)
         unused = properties.keys.filter { name in
             !known.contains(name) && !Self.prefixes.contains { name.hasPrefix($0) }
         }.sorted()
+        overridePolicy = try ClientOverridePolicy(worker: properties)
+        responseHeaders = try ResponseHeaderRule.list(values.text(ResponseHeaderRule.key) ?? "")
+        try checkInternalRequestsAreSigned()
     }
 
     public var offsetsFile: String { values.text("offset.storage.file.filename") ?? "" }

@@ -1,3 +1,5 @@
+import KafkaText
+
 /// Which sources have earlier tasks whose producers may still write (KIP-618).
 ///
 /// Another set of tasks is committed → its first task asks the leader → the leader fences as many
@@ -13,7 +15,7 @@ struct FencingLedger: Sendable {
         /// Counts the commits.
         var generation = 0
     }
-    private var entries: [String: Entry] = [:]
+    private var entries = UTF8Dictionary<Entry>()
 
     /// A connector has other tasks from now on.
     mutating func commit(_ connector: String) {

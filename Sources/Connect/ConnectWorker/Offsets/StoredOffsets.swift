@@ -1,3 +1,4 @@
+import KafkaText
 public import ConnectCore
 
 /// Offsets of sources by connector and part of the source, in the bytes that Kafka Connect stores:
@@ -7,8 +8,13 @@ public import ConnectCore
 /// fields: keys are compared by their meaning here, and keep the bytes that they were found with.
 public struct StoredOffsets: Sendable {
     private struct Key: Hashable {
-        let connector: String
+        let connector: UTF8Key
         let partition: ConnectMap
+
+        init(connector: String, partition: ConnectMap) {
+            self.connector = UTF8Key(connector)
+            self.partition = partition
+        }
     }
 
     /// In the order in which they came. What cannot be understood stays as it is.
@@ -59,7 +65,7 @@ public struct StoredOffsets: Sendable {
 
     /// All offsets of a connector, in the order in which they came.
     public func all(of connector: String) -> [(partition: ConnectMap, offset: ConnectMap)] {
-        places.filter { $0.key.connector == connector }.sorted { $0.value < $1.value }
+        places.filter { $0.key.connector == UTF8Key(connector) }.sorted { $0.value < $1.value }
             .compactMap { key, place in
                 stored[place].value.flatMap(Self.map).map { (key.partition, $0) }
             }

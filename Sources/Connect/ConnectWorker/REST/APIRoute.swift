@@ -46,6 +46,22 @@ public enum APIRoute: Sendable, Equatable {
     case logger(String)
     case setLogger(String, inCluster: Bool)
 
+    /// Whether the route is under `/admin`, which `admin.listeners` may move or disable.
+    public var isAdmin: Bool {
+        switch self {
+        case .loggers, .logger, .setLogger: true
+        default: false
+        }
+    }
+
+    /// Whether only other workers send the request, signed with the session key (KIP-507).
+    public var isInternal: Bool {
+        switch self {
+        case .setTasks, .fence: true
+        default: false
+        }
+    }
+
     /// Whether the request has a body of JSON.
     public var hasBody: Bool {
         switch self {

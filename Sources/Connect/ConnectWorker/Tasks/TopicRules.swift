@@ -1,3 +1,4 @@
+import ConnectCore
 public import KafkaConfig
 
 /// Rules by which topics of a source are created: `topic.creation.*` (KIP-158).
@@ -11,8 +12,8 @@ public struct TopicRules: Sendable {
     }
 
     private struct Group: Sendable {
-        let include: [String]
-        let exclude: [String]
+        let include: [JavaPattern]
+        let exclude: [JavaPattern]
         let rule: Rule
     }
 
@@ -45,8 +46,8 @@ public struct TopicRules: Sendable {
     /// The rule of the first group that takes the name, or the default.
     public func rule(for topic: String) -> Rule {
         groups.first { group in
-            !group.exclude.contains { topic.isMatched(by: $0) }
-                && group.include.contains { topic.isMatched(by: $0) }
+            !group.exclude.contains { $0.matches(topic) }
+                && group.include.contains { $0.matches(topic) }
         }?.rule ?? defaults
     }
 
@@ -81,21 +82,18 @@ public struct TopicRules: Sendable {
 
     private static func patterns(
         _ key: String, _ config: [String: String]
-    ) throws(ConfigError) -> [String] {
-        let patterns = (config[key] ?? "").commaSeparated.filter { !$0.isEmpty }
-        for text in patterns {
-            do { _ = try Regex(text) } catch {
-                throw .invalidValue(name: key, value: text, reason: "Not a regular expression")
-            }
-        }
-        return patterns
+    ) throws(ConfigError) -> [JavaPattern] {
+        try (config[key] ?? "").commaSeparated.filter { !$0.isEmpty }
+            .map { text throws(ConfigError) in try JavaPattern(text, of: key) }
     }
 }
 
 extension String {
-    /// Whether a regular expression takes the whole text; one that is none takes nothing.
+    /// Whether a regular expression matches the whole text. An invalid one matches nothing, so
+    /// callers validate theirs with the config.
     package func isMatched(by pattern: String) -> Bool {
-        guard let regex = try? Regex(pattern) else { return false }
-        return (try? regex.wholeMatch(in: self)) != nil
+        do throws(DataError) { return try JavaPattern(pattern).matches(self) } catch {
+            return false
+        }
     }
 }

@@ -1,3 +1,4 @@
+import KafkaText
 import ConnectCore
 
 /// A record of the topic `config.storage.topic`, in the bytes of Kafka Connect.
@@ -145,17 +146,19 @@ public struct SessionKey: Sendable, Equatable {
 extension String {
     /// What follows a beginning; nil for another beginning, or nothing after it.
     func rest(after prefix: String) -> String? {
-        hasPrefix(prefix) && count > prefix.count ? String(dropFirst(prefix.count)) : nil
+        guard hasBytePrefix(prefix), utf8.count > prefix.utf8.count else { return nil }
+        return String(decoding: utf8.dropFirst(prefix.utf8.count), as: UTF8.self)
     }
 }
 
 extension TaskID {
     /// Reads `name-0`.
     init?(text: String) {
-        guard let dash = text.lastIndex(of: "-"), dash > text.startIndex,
-            let number = Int(text[text.index(after: dash)...]), number >= 0
+        let scalars = text.unicodeScalars
+        guard let dash = scalars.lastIndex(of: "-"), dash > scalars.startIndex,
+            let number = Int(String(scalars[dash...].dropFirst())), number >= 0
         else { return nil }
-        self.init(String(text[..<dash]), number)
+        self.init(String(scalars[..<dash]), number)
     }
 }
 

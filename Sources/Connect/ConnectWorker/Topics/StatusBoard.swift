@@ -1,9 +1,11 @@
+public import KafkaText
+
 /// What the topic `status.storage.topic` says of all connectors and tasks, whoever runs them.
 public struct StatusBoard: Sendable {
-    public private(set) var connectors: [String: PlacedStatus] = [:]
+    public private(set) var connectors = UTF8Dictionary<PlacedStatus>()
     public private(set) var tasks: [TaskID: PlacedStatus] = [:]
     /// Topics that connectors use.
-    private var topics: [String: Set<String>] = [:]
+    private var topics = UTF8Dictionary<UTF8Set>()
 
     public init() {}
 
@@ -36,19 +38,21 @@ public struct StatusBoard: Sendable {
         connectors[name].map { connector in
             ConnectorStatus(
                 connector: connector,
-                tasks: tasks.filter { $0.key.connector == name }.sorted { $0.key < $1.key }
+                tasks: tasks.filter { $0.key.belongs(to: name) }.sorted { $0.key < $1.key }
                     .map { ($0.key.number, $0.value) })
         }
     }
 
-    public func topics(of connector: String) -> [String] { topics[connector]?.sorted() ?? [] }
+    public func topics(of connector: String) -> [String] {
+        topics[connector]?.sortedByBytes() ?? []
+    }
 
     /// Records that take away what is not among `all`.
     func leftovers(of all: WorkerShare) -> [StatusRecord] {
-        connectors.keys.filter { !all.connectors.contains($0) }.sorted()
+        connectors.keys.filter { !all.connectors.contains($0) }.sortedByBytes()
             .map { .connector($0, nil) }
             + tasks.keys.filter { !all.tasks.contains($0) }.sorted().map { .task($0, nil) }
-            + topics.keys.filter { !all.connectors.contains($0) }.sorted().flatMap { name in
+            + topics.keys.filter { !all.connectors.contains($0) }.sortedByBytes().flatMap { name in
                 topics(of: name).map { .topic($0, connector: name, found: nil) }
             }
     }

@@ -1,3 +1,4 @@
+import KafkaText
 import ConnectCore
 
 /// State of a connector or task, with who runs it.
@@ -73,7 +74,7 @@ public enum StatusRecord: Sendable, Equatable {
             if value != nil, status == nil { return nil }
             self = .task(id, status)
         } else if let text = key.rest(after: Self.topicPrefix),
-            let place = text.firstRange(of: Self.separator)
+            let place = text.unicodeScalars.firstRange(of: Self.separator.unicodeScalars)
         {
             let found = map?["topic"]?.map.flatMap { map in
                 map["task"]?.integer.flatMap { Int(exactly: $0) }.map {
@@ -82,7 +83,8 @@ public enum StatusRecord: Sendable, Equatable {
             }
             if value != nil, found == nil { return nil }
             self = .topic(
-                String(text[..<place.lowerBound]), connector: String(text[place.upperBound...]),
+                String(text.unicodeScalars[..<place.lowerBound]),
+                connector: String(text.unicodeScalars[place.upperBound...]),
                 found: found)
         } else {
             return nil
@@ -90,7 +92,7 @@ public enum StatusRecord: Sendable, Equatable {
     }
 
     public static func == (a: StatusRecord, b: StatusRecord) -> Bool {
-        a.key == b.key && a.value == b.value
+        a.key.hasSameBytes(as: b.key) && a.value == b.value
     }
 }
 

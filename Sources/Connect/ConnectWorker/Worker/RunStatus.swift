@@ -1,3 +1,5 @@
+import KafkaText
+
 /// What a person wants a connector to do.
 public enum TargetState: String, Sendable {
     case started = "STARTED"
@@ -47,8 +49,20 @@ public struct TaskID: Sendable, Hashable, Comparable, CustomStringConvertible {
     public var description: String { "\(connector)-\(number)" }
 
     public static func < (a: TaskID, b: TaskID) -> Bool {
-        (a.connector, a.number) < (b.connector, b.number)
+        (UTF8Key(a.connector), a.number) < (UTF8Key(b.connector), b.number)
     }
+
+    public static func == (a: TaskID, b: TaskID) -> Bool {
+        a.number == b.number && a.belongs(to: b.connector)
+    }
+
+    public func hash(into hasher: inout Hasher) {
+        hasher.combine(UTF8Key(connector))
+        hasher.combine(number)
+    }
+
+    /// Returns whether the task's connector has exactly the bytes of `name`.
+    func belongs(to name: String) -> Bool { connector.hasSameBytes(as: name) }
 }
 
 /// A change of what the worker is to run. In a cluster of workers each is a record of the config

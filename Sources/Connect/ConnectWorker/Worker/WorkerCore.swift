@@ -1,3 +1,5 @@
+import KafkaText
+
 /// What one worker runs: connectors, their tasks, and the state of each.
 ///
 /// Changes are applied, effects come out, and the shell reports how they went. For each connector:
@@ -57,10 +59,10 @@ public struct WorkerCore: Sendable {
         var tasks: [TaskState] = []
         var isRemoved = false
         var waiters: [UInt64] = []
-        var topics: Set<String> = []
+        var topics = UTF8Set()
     }
 
-    var connectors: [String: Connector] = [:]
+    var connectors = UTF8Dictionary<Connector>()
     /// What this worker is to run; nil for everything.
     private(set) var share: WorkerShare?
     private(set) var runs: [UInt64: TaskID] = [:]
@@ -133,7 +135,7 @@ public struct WorkerCore: Sendable {
     /// Changes what this worker is to run: the rest stops, and what is new starts.
     public mutating func own(_ share: WorkerShare) {
         self.share = share
-        for name in connectors.keys.sorted() {
+        for name in connectors.keys.sortedByBytes() {
             if !owns(name) {
                 connectors[name]?.start = nil
                 connectors[name]?.isDue = true
@@ -218,7 +220,8 @@ public struct WorkerCore: Sendable {
         case .success(let configs):
             connector.status = RunStatus(.running)
             let isSame =
-                connector.taskConfigs == configs && connector.appliedConfig == connector.config
+                connector.taskConfigs.elementsEqual(configs, by: Self.haveSameValues)
+                && connector.appliedConfig.map { Self.haveSameValues($0, connector.config) } == true
             if !isSame {
                 connectors[name] = connector
                 return .tasks(name, configs)
@@ -228,6 +231,11 @@ public struct WorkerCore: Sendable {
         connectors[name] = connector
         settle(name)
         return nil
+    }
+
+    /// Compares by bytes: `==` would miss a change between two Unicode spellings of a path.
+    private static func haveSameValues(_ a: [String: String], _ b: [String: String]) -> Bool {
+        a.mapValues { UTF8Key($0) } == b.mapValues { UTF8Key($0) }
     }
 
     /// A run moves records, or is paused.

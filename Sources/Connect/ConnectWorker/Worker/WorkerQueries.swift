@@ -1,8 +1,10 @@
+import KafkaText
+
 /// What the REST API asks of a worker's state.
 extension WorkerCore {
     /// The connectors, in the order of their names.
     public var names: [String] {
-        connectors.filter { !$0.value.isRemoved }.map(\.key).sorted()
+        connectors.filter { !$0.value.isRemoved }.map(\.key).sortedByBytes()
     }
 
     /// A connector's config as it was given, with the places of secrets in it.
@@ -52,7 +54,7 @@ extension WorkerCore {
     // MARK: Topics
 
     /// Topics that a connector has written to or read from since the last reset.
-    public func topics(of name: String) -> [String] { known(name)?.topics.sorted() ?? [] }
+    public func topics(of name: String) -> [String] { known(name)?.topics.sortedByBytes() ?? [] }
 
     /// A connector uses a topic.
     public mutating func noteTopic(_ topic: String, of name: String) {

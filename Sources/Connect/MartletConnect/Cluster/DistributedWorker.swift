@@ -61,8 +61,9 @@ public final class DistributedWorker: Sendable {
         // Both converters are there.
         _ = try RecordPipeline([:], worker: settings.properties, .builtIn)
         let responder = APIResponder(log)
-        let listeners = try WorkerStart.listen(
-            hasAPI ? try settings.listeners() : [], settings, responder, log)
+        let listeners =
+            hasAPI
+            ? try WorkerStart.listen(settings, .distributed, responder, log) : RESTListeners()
         var opened: Admin?
         do {
             let clients = ClientConfigs(worker: settings.properties, connector: [:], log: log)

@@ -63,7 +63,7 @@ extension WorkerCluster {
     /// Passes a request on, as Kafka's workers do.
     func forward(
         _ method: String, _ path: String, _ query: [(name: String, value: String)],
-        _ body: [UInt8], to url: String, hops: Int
+        _ body: [UInt8], credentials: [(String, String)], to url: String, hops: Int
     ) async throws -> ConnectAPI.Answer {
         let passed = query.filter { $0.name != "forward" } + [("forward", "\(hops > 1)")]
         let text = passed.map { "\($0.0.inPath)=\($0.1.inPath)" }.joined(separator: "&")
@@ -71,9 +71,15 @@ extension WorkerCluster {
         let answer: WorkerRequest.Answer
         do {
             answer = try await WorkerRequest(
-                method: method, url: "\(base)\(path)?\(text)", body: body
+                method: method, url: "\(base)\(path)?\(text)", body: body, credentials: credentials
             ).send(tls)
         } catch { throw APIError(500, "IO Error trying to forward REST request: \(error)") }
+        guard answer.status != 401 else {
+            throw APIError(
+                401,
+                "The worker at \(base) rejected the forwarded credentials: give all workers the "
+                    + "same users")
+        }
         return ConnectAPI.Answer(
             status: answer.status, body: answer.body.isEmpty ? nil : PlainJSON.value(answer.body),
             location: answer.location?.removingPercentEncoding)

@@ -47,17 +47,25 @@ public final class NodeWorker: Sendable {
         do throws(ConfigError) {
             let servers = ["bootstrap.servers": "localhost"]
             let settings = try WorkerSettings(servers.merging(properties) { $1 }, .distributed)
-            if let secure = try settings.listeners().first(where: \.isEncrypted) {
-                do throws(RunFailure) { _ = try WorkerStart.tls(settings) } catch {
-                    throw .invalidValue(name: "listeners", value: secure.url, reason: "\(error)")
-                }
-            }
+            try Self.checkTLS(try settings.listeners(), of: "listeners", settings.restSecurity)
+            try Self.checkTLS(
+                try settings.adminListeners() ?? [], of: "admin.listeners", settings.adminSecurity)
+            _ = try WorkerStart.authenticator(settings)
             _ = try RecordPipeline([:], worker: properties, .builtIn)
             if let unknown = settings.unused.first {
                 throw .notAllowed(
                     name: unknown, reason: "\(Self.prefix)\(unknown) is no key of a Connect worker")
             }
         } catch { throw error.under(Self.prefix) }
+    }
+
+    private static func checkTLS(
+        _ listeners: [RESTAddress], of key: String, _ security: [String: String]
+    ) throws(ConfigError) {
+        guard let secure = listeners.first(where: \.isEncrypted) else { return }
+        do throws(RunFailure) { _ = try WorkerStart.tls(security) } catch {
+            throw .invalidValue(name: key, value: secure.url, reason: "\(error)")
+        }
     }
 
     /// Starts the worker once the cluster answers, however long that takes.

@@ -81,7 +81,7 @@ extension WorkerCluster {
         let config = worker.update { $0.config(of: name) } ?? [:]
         let clients = ClientConfigs(
             worker: settings.properties,
-            connector: try worker.environment.variables.resolve(config), log: log)
+            connector: try worker.environment.resolve(config), log: log)
         let ids = (0..<tasks).map { TaskID(name, $0).transactionalID(group: settings.groupID) }
         // Where the tasks write.
         let admin = try Admin(

@@ -1,3 +1,4 @@
+import KafkaText
 import ClientCore
 import ConnectCore
 import ConnectWorker
@@ -27,7 +28,7 @@ final class WorkerCluster: Sendable {
     /// Nil where the leader writes like any other worker.
     private let leader: LeaderWriter?
     /// By connectors, whose earlier tasks are fenced once at a time.
-    private let fencings = Mutex<[String: Turns]>([:])
+    private let fencings = Mutex(UTF8Dictionary<Turns>())
     private let keyKeeper = Mutex<Task<Void, Never>?>(nil)
     private let allStopped = AsyncStream<Void>.makeStream()
     /// What workers without a REST API give for its address, as those of Kafka: they write what
@@ -253,7 +254,8 @@ final class WorkerCluster: Sendable {
                 continue
             }
             var random = SystemRandomNumberGenerator()
-            let key = (0..<32).map { _ in UInt8.random(in: 0...255, using: &random) }
+            let key = (0..<settings.keyLength).map { _ in UInt8.random(in: 0...255, using: &random)
+            }
             let outcome = await result {
                 try await self.write(.sessionKey(SessionKey(key: key, createdMs: now)))
             }

@@ -13,6 +13,8 @@ struct WorkerRequest: Sendable {
     static let signatureHeader = "X-Connect-Authorization"
     static let algorithmHeader = "X-Connect-Request-Signature-Algorithm"
     static let algorithm = "HmacSHA256"
+    /// The headers that a forwarded request keeps.
+    static let credentialHeaders = ["Authorization", signatureHeader, algorithmHeader]
     private static let patience = TimeAmount.seconds(90)
 
     var method: String
@@ -21,6 +23,8 @@ struct WorkerRequest: Sendable {
     var body: [UInt8] = []
     /// By the group's key (KIP-507).
     var signature: [UInt8]?
+    /// The credential headers of the request that this one forwards.
+    var credentials: [(String, String)] = []
 
     struct Answer: Sendable {
         var status: Int
@@ -43,6 +47,7 @@ struct WorkerRequest: Sendable {
             "Accept": "application/json", "Content-Length": "\(body.count)",
         ]
         if !body.isEmpty { headers.add(name: "Content-Type", value: "application/json") }
+        headers.add(contentsOf: credentials)
         if let signature {
             headers.add(name: Self.signatureHeader, value: Base64.encode(signature))
             headers.add(name: Self.algorithmHeader, value: Self.algorithm)

@@ -49,12 +49,20 @@ public struct TaskContext: Sendable {
     public let id: TaskID
     /// For what a person should know; failures are logged without it.
     public let log: Logger
+    /// Counts the records that the task skipped because of an error.
+    let skipped: SkippedRecords
 
     /// A context for tests of a connector.
     public init(id: TaskID, log: Logger) {
         self.id = id
         self.log = log
+        skipped = SkippedRecords(id, log)
     }
+
+    /// Counts a failed record that the connector drops by its own settings.
+    ///
+    /// - Parameter location: the record's coordinates, for the log.
+    package func countSkipped(_ location: @autoclosure () -> String) { skipped.add(location()) }
 }
 
 /// What may work later: the worker waits, longer each time, and tries again.
@@ -164,7 +172,10 @@ extension SinkConnector {
     public func close(_ partitions: [TopicPartition]) async {}
 }
 
-/// Records of a write that the other system does not take, however often they come.
+/// Records of a write that the other system rejects because of their content.
+///
+/// `errors.tolerance=all` drops them. For a failure that would hit any record, such as an outage or
+/// a missing permission, throw `RetriableError` or `RunFailure` instead.
 public struct RejectedRecords: Error, CustomStringConvertible {
     /// By their places in the write: what the other system said.
     public let reasons: [Int: String]

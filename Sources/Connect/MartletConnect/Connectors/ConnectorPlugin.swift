@@ -32,7 +32,7 @@ public struct ConnectorPlugin: Sendable {
                 if let takeover = run.takeover {
                     try await TransactionalSourceTask<Source>(run, takeover).run()
                 } else {
-                    try await SourceTask<Source>(run).run()
+                    try await SourceTask<Source>.run(run)
                 }
             })
     }

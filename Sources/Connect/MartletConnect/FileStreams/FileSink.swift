@@ -1,3 +1,4 @@
+import KafkaText
 import ConnectCore
 import ConnectWorker
 import Synchronization
@@ -44,7 +45,7 @@ actor FileSink: SinkConnector {
     }
 
     /// The files that a task of this process has opened, and may be writing a line to.
-    private static let begunPaths = Mutex<Set<String>>([])
+    private static let begunPaths = Mutex(UTF8Set())
 
     /// A process that is killed may leave half a line, which would spoil the next record. A file
     /// that cannot be read stays as it is; one that cannot be written says so with that record.

@@ -1,3 +1,4 @@
+import KafkaText
 import ConnectWorker
 import Foundation
 import KafkaWire
@@ -19,7 +20,7 @@ struct MirrorCheckpoints: SourceConnector {
     private final class State: Sendable {
         let translation = Mutex(OffsetTranslation())
         /// What was told last, by group.
-        let told = Mutex<[String: [TopicPartition: Checkpoint]]>([:])
+        let told = Mutex(UTF8Dictionary<[TopicPartition: Checkpoint]>())
     }
 
     static func check(_ settings: MirrorSettings) -> [(key: String, error: String)] {
@@ -35,6 +36,8 @@ struct MirrorCheckpoints: SourceConnector {
         _ settings: MirrorSettings, atMost count: Int
     ) async throws -> [[String: String]] {
         guard settings.isEnabled, settings.emitsCheckpoints, settings.emitsSyncs else { return [] }
+        // A stored config is not validated again.
+        if let invalid = settings.patternErrors.first { throw RunFailure(invalid.error) }
         let log = Logger(label: "martlet.connect.mirror")
         let groups = try await MirrorLink.with(settings, log) { source, _ in
             try await source.listGroups().filter { $0.protocolType != "connect" }.map(\.id)

@@ -1,3 +1,5 @@
+import ConnectCore
+import KafkaText
 import ConnectWorker
 import KafkaConfig
 import Logging
@@ -189,7 +191,23 @@ extension MirrorSettings {
         if (settings.config[key] ?? "").isEmpty {
             errors.append((key, "Give the servers of the cluster to read from"))
         }
-        return errors
+        return errors + settings.patternErrors
+    }
+
+    /// The patterns that cannot be compiled, and would therefore match nothing.
+    var patternErrors: [(key: String, error: String)] {
+        let lists: [(key: CodingKeys, patterns: [String])] = [
+            (.topics, topics), (.groups, groups), (.topicsExclude, topicsExclude),
+            (.groupsExclude, groupsExclude),
+            (.configsExclude, configsExclude),
+        ]
+        return lists.flatMap { key, patterns in
+            patterns.compactMap { text in
+                JavaPattern.problem(in: text).map {
+                    (key.rawValue, "Invalid regular expression \(text) in \(key.rawValue): \($0)")
+                }
+            }
+        }
     }
 
     /// Whether a topic is mirrored.
@@ -248,7 +266,7 @@ extension MirrorSettings {
 extension String {
     /// Whether a name, or one of regular expressions, is the text.
     fileprivate func isAmong(_ patterns: [String]) -> Bool {
-        patterns.contains { $0 == self || isMatched(by: $0) }
+        patterns.contains { $0.hasSameBytes(as: self) || isMatched(by: $0) }
     }
 }
 

@@ -42,6 +42,8 @@ struct MirrorSource: SourceConnector {
         _ settings: MirrorSettings, atMost count: Int
     ) async throws -> [[String: String]] {
         guard settings.isEnabled else { return [] }
+        // A stored config is not validated again.
+        if let invalid = settings.patternErrors.first { throw RunFailure(invalid.error) }
         let log = Logger(label: "martlet.connect.mirror")
         let partitions = try await MirrorLink.with(settings, log) { source, target in
             try await MirrorTopics(settings: settings, source: source, target: target, log: log)

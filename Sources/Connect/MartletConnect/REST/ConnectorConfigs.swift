@@ -1,3 +1,4 @@
+import KafkaText
 import ConnectCore
 import ConnectWorker
 import Foundation
@@ -106,7 +107,9 @@ extension ConnectAPI {
                 config, resolved: resolved, plugin.kind, own: plugin.keys,
                 catalog: environment.catalog, worker: environment.settings.properties,
                 together: { config in
-                    plugin.check(config) + exactlyOnceErrors(plugin, config)
+                    let forbidden = environment.settings.overridePolicy.violations(in: config)
+                    guard forbidden.isEmpty else { return forbidden }
+                    return plugin.check(config) + exactlyOnceErrors(plugin, config)
                 })
         } catch { throw APIError(400, error.description) }
     }
@@ -184,7 +187,7 @@ extension ConnectAPI.Request {
             return
         }
         if name.isEmpty { name = given }
-        guard given == name else {
+        guard given.hasSameBytes(as: name) else {
             throw APIError(
                 400,
                 "Connector name configuration (\(given)) doesn't match connector name in the URL "

@@ -67,9 +67,10 @@ extension ConnectAPI {
         }
     }
 
-    private func group(of name: String) -> String {
+    private func group(of name: String) throws -> String {
         let environment = worker.environment
         let config = worker.update { $0.config(of: name) } ?? [:]
+        try environment.settings.overridePolicy.enforce(on: config)
         return ClientConfigs(
             worker: environment.settings.properties, connector: config, log: environment.log
         ).group(of: name)
@@ -99,7 +100,7 @@ extension ConnectAPI {
     /// Where the offsets of a source are.
     private func storage(of name: String) async throws -> any OffsetStorage {
         let config = worker.update { $0.config(of: name) } ?? [:]
-        return try await worker.offsets(for: try worker.environment.variables.resolve(config))
+        return try await worker.offsets(for: try worker.environment.resolve(config))
     }
 
     /// Has no task of an exactly-once source write offsets after those that a person sets.
@@ -134,7 +135,7 @@ extension ConnectAPI {
     }
 
     private func deleteGroup(of name: String) async throws {
-        let group = group(of: name)
+        let group = try group(of: name)
         do throws(ClientError) { try await admin.deleteGroups([group])[group]?.get() } catch {
             // Nothing was committed, or it was deleted before.
             guard error.kafkaError == .groupIDNotFound else { throw error }

@@ -8,7 +8,7 @@ import NIOCore
 import Synchronization
 
 /// Answers HTTP requests by the API of a worker; 503 until there is one that has started.
-final class APIResponder: HTTPResponder {
+final class APIResponder: Sendable {
     /// Bytes of the largest body.
     static let bodyLimit = 4 << 20
 
@@ -23,28 +23,26 @@ final class APIResponder: HTTPResponder {
     /// The connectors of the command line have been started.
     func setReady() { isReady.withLock { $0 = true } }
 
-    func respond(to request: Request, context: BasicRequestContext) async throws -> Response {
+    /// Handles a request that `RESTGuard` has let through.
+    func response(to request: Request, _ route: APIRoute) async -> Response {
         do {
-            let answer = try await answer(request)
-            return Self.response(answer, isHead: request.method == .head)
+            return Self.response(try await answer(request, route), isHead: request.method == .head)
         } catch {
-            let refusal = error as? APIError ?? APIError(500, "\(error)")
-            if refusal.status >= 500 {
-                log.error("\(request.method) \(request.uri.path) failed: \(refusal.message)")
-            }
-            return Self.response(
-                ConnectAPI.Answer(status: refusal.status, body: APIBody.error(refusal)),
-                isHead: request.method == .head)
+            return response(to: request, failing: error as? APIError ?? APIError(500, "\(error)"))
         }
     }
 
-    private func answer(_ request: Request) async throws -> ConnectAPI.Answer {
-        let path = request.uri.path.split(separator: "/").map { part in
-            part.removingPercentEncoding ?? String(part)
+    /// Returns the response for an error, and logs a server error.
+    func response(to request: Request, failing error: APIError) -> Response {
+        if error.status >= 500 {
+            log.error("\(request.method) \(request.uri.path) failed: \(error.message)")
         }
-        let query = APIRoute.Query(
-            request.uri.queryParameters.map { (String($0.key), String($0.value)) })
-        let route = try APIRoute(request.method.rawValue, path, query)
+        return Self.response(
+            ConnectAPI.Answer(status: error.status, body: APIBody.error(error)),
+            isHead: request.method == .head)
+    }
+
+    private func answer(_ request: Request, _ route: APIRoute) async throws -> ConnectAPI.Answer {
         guard let api = api.withLock({ $0 }), route != .health || isReady.withLock({ $0 }) else {
             guard route == .health else { throw APIError(503, "The worker is still starting.") }
             return ConnectAPI.Answer(
@@ -53,20 +51,21 @@ final class APIResponder: HTTPResponder {
         }
         let bytes = try await Self.bytes(request, route)
         if let cluster = api.cluster {
-            // As Kafka has it: no value, then true, then false.
-            let hops = query["forward"].map { $0 == "true" ? 1 : 0 } ?? 2
-            if let url = try await cluster.target(of: route, hops: hops) {
-                return try await cluster.forward(
-                    request.method.rawValue, request.uri.path,
-                    request.uri.queryParameters.map { (String($0.key), String($0.value)) }, bytes,
-                    to: url, hops: hops)
-            }
-            switch route {
-            case .setTasks, .fence:
+            if route.isInternal {
                 try cluster.checkSignature(
                     Self.header(WorkerRequest.signatureHeader, request),
                     Self.header(WorkerRequest.algorithmHeader, request), bytes)
-            default: break
+            }
+            // As Kafka has it: no value, then true, then false.
+            let hops = request.connectQuery["forward"].map { $0 == "true" ? 1 : 0 } ?? 2
+            if let url = try await cluster.target(of: route, hops: hops) {
+                let credentials = WorkerRequest.credentialHeaders.compactMap { name in
+                    Self.header(name, request).map { (name, $0) }
+                }
+                return try await cluster.forward(
+                    request.method.rawValue, request.uri.path,
+                    request.uri.queryParameters.map { (String($0.key), String($0.value)) }, bytes,
+                    credentials: credentials, to: url, hops: hops)
             }
         }
         return try await api.answer(route, try Self.body(bytes, route))

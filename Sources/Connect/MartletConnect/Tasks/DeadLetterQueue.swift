@@ -1,5 +1,6 @@
 import ConnectWorker
 import MartletClient
+import Synchronization
 
 /// The topic that gets the records which a sink leaves out: key, value, headers and time as they
 /// were.
@@ -8,6 +9,8 @@ final class DeadLetterQueue: Sendable {
     private let topic: String
     private let hasContext: Bool
     private let producer: Producer
+    /// The first failed write. It is never cleared, so no later commit can pass the lost record.
+    private let writeError = Mutex<ClientError?>(nil)
 
     /// Nil where the config names no topic for them.
     init?(_ task: TaskRun) throws {
@@ -46,15 +49,33 @@ final class DeadLetterQueue: Sendable {
             ? DeadLetter.contextHeaders(
                 topic: record.topic, partition: record.partition, offset: record.offset.rawValue,
                 task: task.id, failure) : []
-        try await producer.enqueue(
-            ProducerRecord(
-                topic: topic, key: record.key, value: record.value,
-                headers: record.headers + context,
-                timestamp: record.timestamp < 0 ? nil : record.timestamp))
+        let letter = ProducerRecord(
+            topic: topic, key: record.key, value: record.value, headers: record.headers + context,
+            timestamp: record.timestamp < 0 ? nil : record.timestamp)
+        do throws(ClientError) {
+            try await producer.enqueue(letter) { [self] result in
+                if case .failure(let error) = result { fail(error) }
+            }
+        } catch { fail(error) }
+        try checkWrites()
     }
 
     /// Returns once Kafka has all that was sent: offsets are committed only then.
-    func flush() async throws { try await producer.flush() }
+    ///
+    /// - Throws: `RunFailure` if any write has failed since the task started.
+    func flush() async throws {
+        try await producer.flush()
+        try checkWrites()
+    }
+
+    private func fail(_ error: ClientError) { writeError.withLock { $0 = $0 ?? error } }
+
+    private func checkWrites() throws(RunFailure) {
+        guard let error = writeError.withLock({ $0 }) else { return }
+        throw RunFailure(
+            "cannot write to the dead letter queue \(topic): \(error). The record's offset was not "
+                + "committed; fix the topic and restart the task")
+    }
 
     func close() async {
         if case .failure(let error) = await result({ try await producer.close() }) {

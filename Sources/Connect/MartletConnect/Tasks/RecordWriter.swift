@@ -20,18 +20,20 @@ struct RecordWriter: Sendable {
     func send(
         _ record: KafkaRecord, isLost: () -> Bool = { false },
         whenDone: @escaping @Sendable (Result<RecordMetadata, ClientError>) -> Void
-    ) async throws(RecordFailure) {
+    ) async throws(ProduceFailure) {
         let outgoing = ProducerRecord(
             topic: record.topic, partition: record.partition, key: record.key,
             value: record.value, headers: record.headers, timestamp: record.timestamp)
         while true {
+            var hasTopic = false
             do throws(ClientError) {
                 try await topics?.create(record.topic)
+                hasTopic = true
                 try await producer.enqueue(outgoing, whenDone: whenDone)
                 return
             } catch {
                 guard error.isRetriable, !Task.isCancelled, !isLost() else {
-                    throw RecordFailure(producing: record.topic, error)
+                    throw ProduceFailure(record.topic, error, isTopicCreation: !hasTopic)
                 }
                 task.log.warning(
                     "task \(task.id) cannot write to \(record.topic), and goes on trying: \(error)")
@@ -40,12 +42,4 @@ struct RecordWriter: Sendable {
     }
 
     func close() async { await topics?.close() }
-}
-
-extension RecordFailure {
-    init(producing topic: String, _ error: ClientError) {
-        self.init(
-            .produce, "org.apache.kafka.clients.producer.KafkaProducer",
-            exception: "org.apache.kafka.common.KafkaException", "to topic \(topic): \(error)")
-    }
 }

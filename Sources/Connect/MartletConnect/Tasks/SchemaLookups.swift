@@ -9,13 +9,22 @@ final class SchemaLookups: Sendable {
     /// By the properties that say where a registry is.
     private let clients = Mutex<[[String: String]: HTTPCalls]>([:])
 
-    /// - Throws: `RetriableError` while no registry answers, `DataError` for what it refuses.
+    /// The registry's rejection of the schema, or the schema id, of one record.
+    private struct SchemaRejection: Error {
+        /// The registry's error codes: schema not found, incompatible schema, invalid schema.
+        static let codes: Set<Int> = [40403, 409, 40901, 42201]
+        let reason: String
+    }
+
+    /// - Throws: `RetriableError` while no registry responds, `DataError` if it rejects the
+    ///   record's schema or id, and `RunFailure` for any other error, which is never tolerated.
     func answer(_ lookup: SchemaLookup) async throws -> SchemaAnswer {
         let requests = try requests(lookup.registry)
         do {
             switch lookup.question {
             case .schema(let id, let withVersions):
                 let found = try await requests.schema(id: id)
+                guard !found.text.isEmpty else { throw DataError("no schema for id \(id)") }
                 return SchemaAnswer(
                     id: id, text: found.text, imports: found.imports,
                     versions: withVersions ? try await requests.versions(id: id) : [:])
@@ -28,7 +37,27 @@ final class SchemaLookups: Sendable {
                         of: new.text, new.language, under: new.subject,
                         registers: new.isRegistered, normalizes: new.isNormalized))
             }
-        } catch let error as RegistryAway { throw RetriableError(error.description) }
+        } catch let error as RegistryAway {
+            throw RetriableError(error.description)
+        } catch let error as SchemaRejection {
+            throw DataError(error.reason)
+        } catch let error as DataError {
+            throw RunFailure(
+                "schema lookup failed: \(error). Check the converter's schema.registry.url, its "
+                    + "credentials and the subject")
+        }
+    }
+
+    /// Throws for a response that is retried, or that rejects one record's schema.
+    private static func check(_ response: HTTPCalls.Answer, _ method: String, _ url: String) throws
+    {
+        guard [404, 408, 409, 422].contains(response.status) else { return }
+        let reason = "the schema registry rejects \(method) \(url): \(response.text)"
+        if response.status == 408 { throw RegistryAway(reason) }
+        let code = PlainJSON.value(response.body)?.map?["error_code"]?.integer
+        if let code, SchemaRejection.codes.contains(Int(code)) {
+            throw SchemaRejection(reason: reason)
+        }
     }
 
     private func requests(_ registry: [String: String]) throws -> SchemaRequests {
@@ -43,6 +72,7 @@ final class SchemaLookups: Sendable {
         ) { method, url, headers, body in
             do {
                 let answer = try await calls.send(method, url, headers: headers, body: body)
+                try Self.check(answer, method, url)
                 return (answer.status, answer.body)
             } catch let error as RetriableError { throw RegistryAway(error.description) }
         }

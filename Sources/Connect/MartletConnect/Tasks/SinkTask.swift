@@ -109,8 +109,9 @@ final class SinkTask<Sink: SinkConnector>: Sendable {
             return try consumer.subscribe(to: topics, onRebalance: rebalance)
         }
         let pattern = task.config["topics.regex"] ?? ""
+        let regex = try JavaPattern(pattern, of: "topics.regex")
         try consumer.subscribe(
-            pattern: pattern, matching: { $0.isMatched(by: pattern) }, onRebalance: rebalance)
+            pattern: pattern, matching: { regex.matches($0) }, onRebalance: rebalance)
     }
 
     private func handle(_ event: RebalanceEvent, _ sink: Sink) async {
@@ -216,7 +217,7 @@ final class SinkTask<Sink: SinkConnector>: Sendable {
         guard task.errors.toleratesErrors else {
             throw RunFailure("a record of \(place) failed: \(failure)")
         }
-        task.note(failure, "\(place), timestamp \(record.timestamp)")
+        task.skip(failure, "\(place), timestamp \(record.timestamp)")
     }
 
     /// Writes records, which are then delivered; returns why they have to be written again.

@@ -19,18 +19,45 @@ final class SourceTask<Source: SourceConnector>: Sendable {
     private let storing = Turns()
     /// Frees what waits for a Kafka that does not answer, once the task is cancelled.
     private let rescue = Mutex<Task<Void, Never>?>(nil)
-    /// Why the task cannot go on: what became of a record that was sent earlier.
-    private let failures = AsyncStream<RecordFailure>.makeStream(
+    /// The first failure of a record in flight that is not tolerated. It ends the run.
+    private let failure = Mutex<ProduceFailure?>(nil)
+    /// Delivers that failure while the source is idle.
+    private let failures = AsyncStream<ProduceFailure>.makeStream(
         bufferingPolicy: .bufferingOldest(1))
+    /// Topics whose records are sent one at a time, so that a rejection identifies its record.
+    private let unbatchedTopics: Set<String>
 
-    init(_ task: TaskRun) throws {
+    private init(_ task: TaskRun, unbatchedTopics: Set<String>) throws {
         self.task = task
+        self.unbatchedTopics = unbatchedTopics
         producer = try Producer(task.clients.producer(task.id), logger: task.log)
         writer = try RecordWriter(task, producer)
     }
 
-    /// Runs until the task is cancelled, or throws why it cannot go on.
-    func run() async throws {
+    /// Runs a task until it is cancelled or fails.
+    ///
+    /// A broker rejects a whole batch for one invalid record. To skip only that record, the source
+    /// restarts from its stored offsets, which keeps the order, and stops batching for that topic.
+    static func run(_ task: TaskRun) async throws {
+        var unbatchedTopics: Set<String> = []
+        while true {
+            do {
+                return try await SourceTask(task, unbatchedTopics: unbatchedTopics).run()
+            } catch let failure as ProduceFailure
+                where failure.cause == .batch && task.errors.toleratesErrors
+            {
+                try Task.checkCancellation()
+                unbatchedTopics.insert(failure.topic)
+                task.log.warning(
+                    """
+                    task \(task.id) restarts, and sends one record at a time to \(failure.topic) \
+                    to find the invalid ones: \(failure)
+                    """)
+            }
+        }
+    }
+
+    private func run() async throws {
         let outcome = await withTaskCancellationHandler {
             await result {
                 let source = try await task.connector(Source.self)
@@ -88,7 +115,7 @@ final class SourceTask<Source: SourceConnector>: Sendable {
                 if !Task.isCancelled { try await finish() }
             } catch let error as RetriableError {
                 // The source begins where the offsets say.
-                try await producer.flush()
+                try await flush()
                 try await storeOffsets()
                 try await task.wait(&delays, after: error)
             }
@@ -97,7 +124,7 @@ final class SourceTask<Source: SourceConnector>: Sendable {
 
     /// The source has ended: the task stays, and has nothing to do.
     private func finish() async throws {
-        try await producer.flush()
+        try await flush()
         try await storeOffsets()
         task.log.info("task \(task.id) has read all that there is")
         task.finished()
@@ -110,50 +137,68 @@ final class SourceTask<Source: SourceConnector>: Sendable {
         let ticket = submitted.withLock {
             $0.submit(record.sourcePartition, record.sourceOffset)
         }
+        var converted: KafkaRecord?
         do {
-            let converted = try await task.convert(with: &pipeline) {
-                pipeline throws(RecordFailure) in
+            converted = try await task.convert(with: &pipeline) { pipeline throws(RecordFailure) in
                 try pipeline.toKafka(record.record)
             }
-            guard let converted else {
-                source.leftOut(record)
-                submitted.withLock { $0.acknowledge(ticket) }
-                return
-            }
-            try await writer.send(converted) { [self] result in
-                if case .success(let place) = result {
-                    source.delivered(record, at: place)
-                } else if task.errors.toleratesErrors, result != .failure(.closed) {
-                    source.leftOut(record)
-                }
-                end(ticket, converted.topic, result)
-            }
-        } catch let error as RecordFailure {
-            guard task.errors.toleratesErrors else { throw error }
-            task.note(error, "from \(record.sourcePartition) at \(record.sourceOffset)")
-            source.leftOut(record)
-            submitted.withLock { $0.acknowledge(ticket) }
+        } catch let error as RecordFailure where task.errors.toleratesErrors {
+            task.skip(error, record.location)
         }
+        guard let converted else { return drop(record, ticket, of: source) }
+        let topic = converted.topic
+        do throws(ProduceFailure) {
+            try await writer.send(converted) { [self] result in
+                switch result {
+                case .success(let metadata):
+                    source.delivered(record, at: metadata)
+                    task.usesTopic(topic)
+                    submitted.withLock { $0.acknowledge(ticket) }
+                case .failure(let error):
+                    handle(ProduceFailure(topic, error), record, ticket, of: source)
+                }
+            }
+        } catch {
+            guard isTolerated(error) else { throw error }
+            handle(error, record, ticket, of: source)
+        }
+        if unbatchedTopics.contains(topic) { try await flush() }
     }
 
     private typealias Ticket = SubmittedRecords<ConnectMap, ConnectMap>.Ticket
 
-    /// A record that was sent has come to its end. Called on an event loop.
-    private func end(
-        _ ticket: Ticket, _ topic: String, _ result: Result<RecordMetadata, ClientError>
-    ) {
-        if case .failure(let error) = result {
-            let failure = RecordFailure(producing: topic, error)
-            // Of what was cut off by the end of the task nobody knows; it comes again.
-            guard task.errors.toleratesErrors, error != .closed else {
-                failures.continuation.yield(failure)
-                return
-            }
-            task.note(failure, "to \(topic)")
-        } else {
-            task.usesTopic(topic)
-        }
+    /// Lets the offsets advance past a record that is not written to Kafka.
+    private func drop(_ record: SourceRecord, _ ticket: Ticket, of source: Source) {
+        source.leftOut(record)
         submitted.withLock { $0.acknowledge(ticket) }
+    }
+
+    private func isTolerated(_ failure: ProduceFailure) -> Bool {
+        guard task.errors.toleratesErrors else { return false }
+        switch failure.cause {
+        case .record: return true
+        case .batch: return unbatchedTopics.contains(failure.topic)
+        case .environment: return false
+        }
+    }
+
+    /// Skips the record, or ends the run without storing its offset. May run on an event loop.
+    private func handle(
+        _ error: ProduceFailure, _ record: SourceRecord, _ ticket: Ticket, of source: Source
+    ) {
+        guard isTolerated(error) else {
+            failure.withLock { $0 = $0 ?? error }
+            failures.continuation.yield(error)
+            return
+        }
+        task.skip(error.recordFailure, record.location)
+        drop(record, ticket, of: source)
+    }
+
+    /// Waits for all records in flight. Throws if one of them failed and was not skipped.
+    private func flush() async throws {
+        try await producer.flush()
+        if let failure = failure.withLock({ $0 }) { throw failure }
     }
 
     // MARK: Offsets

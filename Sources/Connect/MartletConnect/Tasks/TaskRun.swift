@@ -1,3 +1,4 @@
+import ConnectCore
 import ConnectWorker
 import KafkaConfig
 import Logging
@@ -17,7 +18,7 @@ struct TaskRun: Sendable {
     let takeover: TaskTakeover?
     let gate: PauseGate
     let schemas = SchemaLookups()
-    let log: Logger
+    let context: TaskContext
     /// Called once the task is ready to move records.
     let started: @Sendable () -> Void
     /// Called for each topic that the task has written to or read from.
@@ -27,12 +28,13 @@ struct TaskRun: Sendable {
     /// False once the worker goes on without the task, which did not end in time.
     let isCurrent: @Sendable () -> Bool
 
-    var context: TaskContext { TaskContext(id: id, log: log) }
+    var log: Logger { context.log }
 
-    /// Tells the log of a record that is left out.
-    func note(_ failure: RecordFailure, _ place: @autoclosure () -> String) {
+    /// Counts a record that `errors.tolerance` skips, and logs why if `errors.log.enable` is set.
+    func skip(_ failure: RecordFailure, _ location: @autoclosure () -> String) {
+        context.countSkipped("\(failure.stage.rawValue), \(location())")
         guard errors.logsFailures else { return }
-        let record = errors.logsRecords ? " (\(place()))" : ""
+        let record = errors.logsRecords ? " (\(location()))" : ""
         log.error("task \(id) leaves out a record\(record): \(failure)")
     }
 }
@@ -55,6 +57,14 @@ extension TaskRun {
         let delay = delays.delay(using: &random)
         log.warning("task \(id) tries again in \(delay) ms: \(error)")
         try await Task.sleep(for: .milliseconds(delay))
+    }
+}
+
+extension SourceRecord {
+    /// The source partition and offset as JSON, for messages.
+    var location: String {
+        let json = { String(decoding: PlainJSON.bytes(.map($0)), as: UTF8.self) }
+        return "from \(json(sourcePartition)) at \(json(sourceOffset))"
     }
 }
 

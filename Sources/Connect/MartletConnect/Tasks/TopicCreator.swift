@@ -1,3 +1,4 @@
+import KafkaText
 import ConnectWorker
 import MartletClient
 import Synchronization
@@ -7,7 +8,7 @@ import Synchronization
 final class TopicCreator: Sendable {
     private let rules: TopicRules
     private let admin: Admin
-    private let known = Mutex<Set<String>>([])
+    private let known = Mutex(UTF8Set())
 
     /// Nil where the config has no rules: then brokers create topics, if they may.
     init?(_ task: TaskRun) throws {
@@ -25,7 +26,15 @@ final class TopicCreator: Sendable {
                 topic, partitions: rule.partitions, replicationFactor: rule.replicationFactor,
                 configs: rule.configs)
         } catch {
-            guard error.kafkaError == .topicAlreadyExists else { throw error }
+            switch error.kafkaError {
+            case .topicAlreadyExists: break
+            case .topicAuthorizationFailed, .clusterAuthorizationFailed:
+                // Writing to a topic that exists needs no Create ACL.
+                guard try await admin.listTopics().contains(where: { $0.name == topic }) else {
+                    throw error
+                }
+            default: throw error
+            }
         }
         known.withLock { _ = $0.insert(topic) }
     }

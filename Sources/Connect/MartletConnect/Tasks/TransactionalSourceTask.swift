@@ -15,7 +15,7 @@ final class TransactionalSourceTask<Source: SourceConnector>: Sendable {
         var transaction: SourceTransaction<ConnectMap, ConnectMap, Ended>
         var isOpen = false
         /// Why Kafka does not get a record, so that the transaction must not be committed.
-        var failure: RecordFailure?
+        var failure: ProduceFailure?
     }
 
     private let task: TaskRun
@@ -167,7 +167,7 @@ final class TransactionalSourceTask<Source: SourceConnector>: Sendable {
             }
         } catch let error as RecordFailure {
             guard task.errors.toleratesErrors else { throw error }
-            task.note(error, "from \(record.sourcePartition) at \(record.sourceOffset)")
+            task.skip(error, record.location)
             converted = nil
         }
         if converted != nil { try await begin() }
@@ -177,14 +177,14 @@ final class TransactionalSourceTask<Source: SourceConnector>: Sendable {
                 (record, nil), of: record.sourcePartition, at: record.sourceOffset, now: now)
         }
         guard let converted else { return }
-        do throws(RecordFailure) {
+        do throws(ProduceFailure) {
             try await writer.send(converted, isLost: { state.withLock { $0.failure != nil } }) {
                 [self] result in
                 switch result {
                 case .success(let found):
                     state.withLock { $0.transaction.records[place].place = found }
                     task.usesTopic(converted.topic)
-                case .failure(let error): lose(RecordFailure(producing: converted.topic, error))
+                case .failure(let error): lose(ProduceFailure(converted.topic, error))
                 }
             }
         } catch {
@@ -193,7 +193,7 @@ final class TransactionalSourceTask<Source: SourceConnector>: Sendable {
         }
     }
 
-    private func lose(_ failure: RecordFailure) {
+    private func lose(_ failure: ProduceFailure) {
         state.withLock { $0.failure = $0.failure ?? failure }
     }
 

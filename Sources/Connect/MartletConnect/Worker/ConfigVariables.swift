@@ -19,7 +19,8 @@ struct ConfigVariables: Sendable {
         worker: [String: String], files: any ConfigFiles, environment: [String: String]
     ) {
         let given = worker.filter { Self.isProvider($0.key) }
-        providers = given[Self.key] == nil ? Self.builtIn : given
+        // Restrictions such as `allowed.paths` also apply to the default providers.
+        providers = given[Self.key] == nil ? Self.builtIn.merging(given) { $1 } : given
         self.files = files
         self.environment = environment
     }

@@ -78,8 +78,8 @@ public final class StandaloneWorker: Sendable {
         // Both converters are there.
         _ = try RecordPipeline([:], worker: settings.properties, environment.catalog)
         let responder = APIResponder(log)
-        let listeners = try WorkerStart.listen(
-            hasAPI ? try settings.listeners() : [], settings, responder, log)
+        let listeners =
+            hasAPI ? try WorkerStart.listen(settings, .standalone, responder, log) : RESTListeners()
         do {
             let clients = ClientConfigs(worker: settings.properties, connector: [:], log: log)
             let admin = try Admin(try clients.admin(clientID: "connect-worker"), logger: log)

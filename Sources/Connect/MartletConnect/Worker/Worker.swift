@@ -1,3 +1,4 @@
+import KafkaText
 import ConnectCore
 import ConnectWorker
 import Foundation
@@ -151,7 +152,7 @@ final class Worker: Sendable {
     {
         var secrets = Secrets(config, resolved: config)
         let outcome = await result { () -> [[String: String]] in
-            let resolved = try environment.variables.resolve(config)
+            let resolved = try environment.resolve(config)
             secrets = Secrets(config, resolved: resolved)
             let plugin = try environment.plugins.connector(resolved)
             let count = resolved["tasks.max"].flatMap { Int($0) } ?? 1
@@ -208,11 +209,12 @@ final class Worker: Sendable {
     ) async -> RunFailure? {
         var secrets = Secrets(config, resolved: config)
         let outcome = await result {
-            let resolved = try environment.variables.resolve(config)
+            let resolved = try environment.resolve(config)
             secrets = Secrets(config, resolved: resolved)
             let plugin = try environment.plugins.connector(resolved)
             let task = try await taskRun(id, plugin.kind, resolved, run, gate)
             let outcome = await result { try await plugin.run(task) }
+            task.context.skipped.logTotal()
             await task.schemas.close()
             try outcome.get()
         }
@@ -237,7 +239,7 @@ final class Worker: Sendable {
             errors: ErrorSettings(config),
             offsets: isSource ? try await offsets(for: config) : environment.offsets,
             takeover: isSource ? try await cluster?.takeover(id, run: run, config) : nil,
-            gate: gate, log: log,
+            gate: gate, context: TaskContext(id: id, log: log),
             started: { self.update { $0.taskIsRunning(run: run, isPaused: gate.isPaused) } },
             usesTopic: TopicNotes(isOn: settings.tracksTopics) { topic in
                 self.noteTopic(topic, id)
@@ -285,12 +287,20 @@ struct WorkerEnvironment: Sendable {
     let log: Logger
     /// Called when a task has read all that its source will ever have.
     let sourceEnded: @Sendable (TaskID) -> Void
+
+    /// Returns a stored connector config ready for use, with its variables resolved.
+    ///
+    /// - Throws: `ConfigError` for a variable without a value, or a forbidden client override.
+    func resolve(_ config: [String: String]) throws(ConfigError) -> [String: String] {
+        try settings.overridePolicy.enforce(on: config)
+        return try variables.resolve(config)
+    }
 }
 
 /// Tells of each topic once: it is asked with each record.
 private final class TopicNotes: Sendable {
     private let isOn: Bool
-    private let seen = Mutex<Set<String>>([])
+    private let seen = Mutex(UTF8Set())
     private let tell: @Sendable (String) -> Void
 
     init(isOn: Bool, _ tell: @escaping @Sendable (String) -> Void) {

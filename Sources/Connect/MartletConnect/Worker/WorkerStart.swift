@@ -1,3 +1,4 @@
+import KafkaConfig
 import ConnectWorker
 import Foundation
 import HTTPListening
@@ -8,42 +9,49 @@ import ProcessSignals
 
 /// What workers begin with, whether they share connectors or not.
 enum WorkerStart {
-    /// Opens the listeners of the REST API.
+    /// Opens the listeners of the REST API, regular and admin.
     ///
-    /// - Throws: `RunFailure` for a port or a certificate that cannot be had.
+    /// - Throws: `ConfigError` for authentication that cannot be set up, `RunFailure` for a port or
+    ///   a certificate.
     static func listen(
-        _ addresses: [RESTAddress], _ settings: WorkerSettings, _ responder: APIResponder,
+        _ settings: WorkerSettings, _ mode: WorkerSettings.Mode, _ responder: APIResponder,
         _ log: Logger
-    ) throws(RunFailure) -> RESTListeners {
-        var context: (@Sendable () -> NIOSSLContext)?
-        if addresses.contains(where: \.isEncrypted) {
-            let tls = try tls(settings)
-            context = { tls.context(log) }
+    ) throws -> RESTListeners {
+        let authenticator = try authenticator(settings)
+        let admin = try settings.adminListeners()
+        func guarded(_ scope: RESTGuard.Scope) -> RESTGuard {
+            RESTGuard(
+                api: responder, scope: scope, authenticator: authenticator,
+                verifiesSignatures: mode == .distributed && settings.signsRequests,
+                headerRules: settings.responseHeaders)
         }
         var listeners = RESTListeners()
-        for address in addresses {
-            let place = address.listening(at: address.port)
-            do {
-                let listener = try HTTPListener(
-                    host: place.host, port: place.port, tls: address.isEncrypted ? context : nil,
-                    responder, logger: log
-                ) { log.warning("\($0) failed: \($1)") }
-                listeners.add(listener, address)
-            } catch {
-                listeners.close()
-                throw RunFailure(
-                    "the REST API cannot listen on \(place.name): \(error.reason). Set another "
-                        + "port in listeners")
-            }
+        do {
+            try listeners.open(
+                try settings.listeners(), of: "listeners", settings.restSecurity,
+                guarded(admin == nil ? .all : .regular), log)
+            try listeners.open(
+                admin ?? [], of: "admin.listeners", settings.adminSecurity, guarded(.admin), log)
+        } catch {
+            listeners.close()
+            throw error
         }
         return listeners
     }
 
-    /// The certificates of the REST API.
+    /// Loads the users of the REST API. Returns nil if it needs no authentication.
+    static func authenticator(
+        _ settings: WorkerSettings
+    ) throws(ConfigError) -> BasicAuthenticator? {
+        guard settings.usesBasicAuth else { return nil }
+        return try BasicAuthenticator(
+            environment: ProcessInfo.processInfo.environment, files: MachineFiles())
+    }
+
+    /// Loads the certificates that `ssl.*` properties name.
     ///
-    /// - Throws: `RunFailure` for those that cannot be had.
-    static func tls(_ settings: WorkerSettings) throws(RunFailure) -> ListenerTLS {
-        let security = settings.restSecurity
+    /// - Throws: `RunFailure` for those that cannot be read.
+    static func tls(_ security: [String: String]) throws(RunFailure) -> ListenerTLS {
         do throws(ListenerTLSFailure) { return try ListenerTLS { security[$0] } } catch {
             throw RunFailure("listeners of the REST API: \(error)")
         }
@@ -81,14 +89,37 @@ enum WorkerStart {
 /// The open listeners of a REST API.
 struct RESTListeners {
     private var listeners: [HTTPListener] = []
-    /// With the ports that they got.
+    /// Those of the regular listeners, with the ports that they got.
     private(set) var addresses: [RESTAddress] = []
 
-    mutating func add(_ listener: HTTPListener, _ address: RESTAddress) {
-        listeners.append(listener)
-        addresses.append(
-            RESTAddress(
-                isEncrypted: address.isEncrypted, host: address.host, port: listener.port))
+    /// Opens the listeners that the worker's `key` lists.
+    fileprivate mutating func open(
+        _ requested: [RESTAddress], of key: String, _ security: [String: String],
+        _ responder: RESTGuard, _ log: Logger
+    ) throws(RunFailure) {
+        var context: (@Sendable () -> NIOSSLContext)?
+        if requested.contains(where: \.isEncrypted) {
+            let tls = try WorkerStart.tls(security)
+            context = { tls.context(log) }
+        }
+        for address in requested {
+            let local = address.listening(at: address.port)
+            do {
+                let listener = try HTTPListener(
+                    host: local.host, port: local.port, tls: address.isEncrypted ? context : nil,
+                    responder, logger: log
+                ) { log.warning("\($0) failed: \($1)") }
+                listeners.append(listener)
+                guard responder.scope != .admin else { continue }
+                addresses.append(
+                    RESTAddress(
+                        isEncrypted: address.isEncrypted, host: address.host, port: listener.port))
+            } catch {
+                throw RunFailure(
+                    "the REST API cannot listen on \(local.name): \(error.reason). Set another "
+                        + "port in \(key)")
+            }
+        }
     }
 
     /// As people type them.

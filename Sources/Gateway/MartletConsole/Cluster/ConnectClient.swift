@@ -40,6 +40,13 @@ struct ConnectClient: Sendable {
                 503, "the Connect worker at \(worker) does not answer: \(error)",
                 remedy: "See whether it runs, and whether its listener can be reached from here.")
         }
+        // Not 401, which the page would take for a failure of its own user's credentials.
+        guard status != 401 else {
+            throw ConsoleError(
+                503, "the Connect worker at \(worker) requires a user and password",
+                remedy: "The console sends none. Call the worker's REST API directly: curl -u USER."
+            )
+        }
         let answer = PlainJSON.value(bytes) ?? .null
         guard (200..<300).contains(status) else {
             let reason = answer.map?["message"]?.string ?? "it answered \(status)"

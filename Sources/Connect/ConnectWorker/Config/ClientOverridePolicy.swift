@@ -1,0 +1,68 @@
+import ConnectCore
+public import KafkaConfig
+import KafkaText
+
+/// The client settings that a connector may override: `connector.client.config.override.policy`
+/// (KIP-458, KIP-1188).
+public struct ClientOverridePolicy: Sendable {
+    private static let policyKey = "connector.client.config.override.policy"
+    private static let allowlistKey = "connector.client.config.override.allowlist"
+    private static let prefixes = ["producer.override.", "consumer.override.", "admin.override."]
+
+    /// The worker's keys for the policy.
+    static let keys: [PluginKey] = [
+        .init(
+            policyKey, .string, default: "All",
+            "Client settings that connectors may override: All, None, Principal or Allowlist."),
+        .init(allowlistKey, .list, default: "", "The settings that Allowlist permits."),
+    ]
+
+    private let name: String
+    /// Nil if all settings may be overridden.
+    private let allowed: [String]?
+
+    /// Reads the policy from a worker's properties.
+    ///
+    /// - Throws: `ConfigError` for a custom policy class.
+    public init(worker: [String: String]) throws(ConfigError) {
+        let values = try PluginConfig(worker, Self.keys)
+        let given = values.text(Self.policyKey) ?? ""
+        let suffix = "ConnectorClientConfigOverridePolicy"
+        let simple = given.trimmingPrefix("org.apache.kafka.connect.connector.policy.")
+        name = simple.hasSuffix(suffix) ? String(simple.dropLast(suffix.count)) : given
+        switch name {
+        case "All": allowed = nil
+        case "None": allowed = []
+        case "Principal": allowed = ["security.protocol", "sasl.mechanism", "sasl.jaas.config"]
+        case "Allowlist": allowed = values.list(Self.allowlistKey)
+        default:
+            throw .invalidValue(
+                name: Self.policyKey, value: given,
+                reason: "Custom policies are not supported: use All, None, Principal or Allowlist")
+        }
+    }
+
+    /// Returns the overrides in a connector's config that the policy forbids, in key order.
+    public func violations(in config: [String: String]) -> [(key: String, error: String)] {
+        guard let allowed else { return [] }
+        return config.keys.sortedByBytes().compactMap { key in
+            guard let prefix = Self.prefixes.first(where: { key.hasBytePrefix($0) }) else {
+                return nil
+            }
+            let setting = String(decoding: key.utf8.dropFirst(prefix.utf8.count), as: UTF8.self)
+            guard !allowed.containsBytes(of: setting) else { return nil }
+            let error =
+                "The '\(name)' policy does not allow '\(setting)' to be overridden: remove \(key), "
+                + "or change the worker's \(Self.policyKey)"
+            return (key, error)
+        }
+    }
+
+    /// Checks a config that may have been stored under another policy.
+    ///
+    /// - Throws: `ConfigError` for the first forbidden override.
+    public func enforce(on config: [String: String]) throws(ConfigError) {
+        guard let violation = violations(in: config).first else { return }
+        throw .notAllowed(name: violation.key, reason: violation.error)
+    }
+}

@@ -1,0 +1,57 @@
+import ConnectCore
+public import KafkaConfig
+
+/// The worker's keys that protect its REST API.
+extension WorkerSettings {
+    /// Their definitions.
+    static let restSecurityKeys: [PluginKey] = [
+        .init(
+            "rest.extension.classes", .list, default: "", check: checkExtensions,
+            "BasicAuthSecurityRestExtension requires a user and password for the REST API."),
+        .init(
+            "admin.listeners", .list, default: nil,
+            "Separate addresses for /admin. Empty disables it; by default it is on the listeners."),
+        .init(
+            ResponseHeaderRule.key, .string, default: "", "Headers to add to every REST response."),
+    ]
+
+    private static func checkExtensions(_ value: ConfigValue) -> String? {
+        let known = [BasicAuthenticator.className, "BasicAuthSecurityRestExtension", ""]
+        guard let other = value.list?.first(where: { !known.contains($0) }) else { return nil }
+        return "The REST extension \(other) is not supported, and the worker would run without its "
+            + "protection: remove it, or use \(BasicAuthenticator.className)"
+    }
+
+    /// Whether REST requests need a user and password.
+    public var usesBasicAuth: Bool {
+        values.list("rest.extension.classes").contains { !$0.isEmpty }
+    }
+
+    /// Returns the addresses of the `/admin` endpoints: nil to serve them on the regular listeners,
+    /// empty to disable them.
+    ///
+    /// - Throws: `ConfigError` for a malformed address.
+    public func adminListeners() throws(ConfigError) -> [RESTAddress]? {
+        let key = "admin.listeners"
+        guard properties[key] != nil else { return nil }
+        var addresses: [RESTAddress] = []
+        for text in values.list(key) where !text.isEmpty {
+            addresses.append(try RESTAddress(text, of: key))
+        }
+        return addresses
+    }
+
+    /// `ssl.*` of the admin listeners. Any key under `admin.listeners.https.` hides all unprefixed
+    /// keys, as in Kafka.
+    public var adminSecurity: [String: String] { tlsProperties(under: "admin.listeners.https.") }
+
+    /// Rejects Basic authentication for workers that do not sign their internal requests. Those
+    /// carry no password, so their endpoints would have to stay open.
+    func checkInternalRequestsAreSigned() throws(ConfigError) {
+        guard usesBasicAuth, !signsRequests else { return }
+        throw .invalidValue(
+            name: "connect.protocol", value: workerProtocol.rawValue,
+            reason: "With rest.extension.classes, workers must sign their requests to each other: "
+                + "use sessioned")
+    }
+}

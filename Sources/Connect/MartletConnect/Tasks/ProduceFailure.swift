@@ -1,0 +1,51 @@
+import ConnectWorker
+import MartletClient
+
+/// A record of a source that was not written to Kafka.
+struct ProduceFailure: Error, CustomStringConvertible {
+    /// The cause of a failure, which decides whether `errors.tolerance` applies.
+    enum Cause {
+        /// The record itself.
+        case record
+        /// One of the records in the same batch. A broker rejects a batch as a whole.
+        case batch
+        /// The topic, the cluster, a permission or a timeout: any other record would fail too.
+        case environment
+    }
+
+    /// The topic that the record was sent to.
+    let topic: String
+    private let error: ClientError
+    private let isTopicCreation: Bool
+
+    /// - Parameter isTopicCreation: whether creating the topic failed, before the record was sent.
+    init(_ topic: String, _ error: ClientError, isTopicCreation: Bool = false) {
+        self.topic = topic
+        self.error = error
+        self.isTopicCreation = isTopicCreation
+    }
+
+    /// The cause, judged by the error. The producer splits a batch that is too large, so that error
+    /// concerns a single record.
+    var cause: Cause {
+        if isTopicCreation { return .environment }
+        switch error {
+        case .recordTooLarge, .broker(.messageTooLarge, _), .broker(.recordListTooLarge, _):
+            return .record
+        case .broker(.invalidRecord, _), .broker(.invalidTimestamp, _): return .batch
+        default: return .environment
+        }
+    }
+
+    /// The failure as `errors.log.enable` reports it.
+    var recordFailure: RecordFailure {
+        RecordFailure(
+            .produce, "org.apache.kafka.clients.producer.KafkaProducer",
+            exception: "org.apache.kafka.common.KafkaException", "to topic \(topic): \(error)")
+    }
+
+    var description: String {
+        guard isTopicCreation else { return recordFailure.description }
+        return "cannot create topic \(topic): \(error). Create it, or correct topic.creation.*"
+    }
+}
