@@ -9,6 +9,15 @@ import threading
 import urllib.parse
 
 
+# What OpenSearch 3.5 returns for every action on an index in these states.
+INDEX_ERRORS = {
+    "closed": (400, "index_closed_exception", "closed"),
+    "write block": (403, "cluster_block_exception", "index [i] blocked by: [FORBIDDEN/8/index write (api)];"),
+    "missing": (404, "index_not_found_exception", "no such index [i]"),
+    "missing pipeline": (400, "illegal_argument_exception", "pipeline with id [p] does not exist"),
+}
+
+
 class SearchServer:
     """`documents[index][id]` is a pair of version and document."""
 
@@ -23,6 +32,8 @@ class SearchServer:
         self.troubles = []
         # By id: errors of the next actions with the document.
         self.item_troubles = collections.defaultdict(list)
+        # By index: status, type and reason of the error that all its actions get. See `INDEX_ERRORS`.
+        self.index_errors = {}
         self.sizes = []
         outer = self
 
@@ -103,6 +114,9 @@ class SearchServer:
         return 200, {"errors": any("error" in answer for item in items for answer in item.values()), "items": items}
 
     def act(self, action, target, document):
+        if target["_index"] in self.index_errors:
+            status, kind, reason = self.index_errors[target["_index"]]
+            return {"status": status, "error": {"type": kind, "reason": reason}}
         index = self.documents[target["_index"]]
         key = target.get("_id") or f"made-{len(index)}"
         if self.item_troubles[key]:

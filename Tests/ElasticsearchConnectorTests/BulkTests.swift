@@ -129,9 +129,90 @@ private func lines(
         let items = try items([:], ["a", "b", "c", "d", "e"])
         #expect(
             try outcomes(items, [201, 409, 429, 400, 404]) == [
-                .done, .done, .later("429 t: r"), .refused("400 t: r"), .failed("404 t: r"),
+                .done, .done, .later("429 t: r"), .failed("400 t: r"), .failed("404 t: r"),
             ])
         #expect(throws: DataError.self) { try outcomes(items, [201]) }
+    }
+
+    /// The errors are those of OpenSearch 3.5, with their reasons shortened.
+    @Test(arguments: [
+        (
+            400, "mapper_parsing_exception", "failed to parse field [n] of type [long] in docume",
+            "refused"
+        ),
+        (
+            400, "mapper_parsing_exception", "object mapping for [o] tried to parse field [o] as",
+            "refused"
+        ),
+        (
+            400, "mapper_parsing_exception", "Could not dynamically add mapping for field [n.a].",
+            "refused"
+        ),
+        (
+            400, "illegal_argument_exception", "Document contains at least one immense term in fie",
+            "refused"
+        ),
+        (400, "mapper_parsing_exception", "failed to parse", "refused"),
+        (
+            400, "illegal_argument_exception", "mapper [m] cannot be changed from type [long] to [",
+            "refused"
+        ),
+        (
+            400, "strict_dynamic_mapping_exception",
+            "mapping set to strict, dynamic introduction of [n]", "refused"
+        ),
+        (
+            400, "illegal_argument_exception", "Limit of total fields [2] has been exceeded",
+            "refused"
+        ),
+        (400, "index_closed_exception", "closed", "later"),
+        (
+            403, "cluster_block_exception", "index [bwrite] blocked by: [FORBIDDEN/8/index writ",
+            "later"
+        ),
+        (
+            403, "cluster_block_exception", "index [bread_only] blocked by: [FORBIDDEN/5/index",
+            "later"
+        ),
+        (
+            429, "cluster_block_exception", "index [bread_only_allow_delete] blocked by: [TOO_M",
+            "later"
+        ),
+        (
+            400, "illegal_argument_exception", "pipeline with id [none-such] does not exist",
+            "failed"
+        ),
+        (
+            400, "illegal_argument_exception", "no write index is defined for alias [al]. The writ",
+            "failed"
+        ),
+        (400, "routing_missing_exception", "routing is required for [r]/[1]", "failed"),
+        (400, "document_source_missing_exception", "[1]: document source missing", "failed"),
+        (
+            400, "illegal_argument_exception", "only write ops with an op_type of create are allow",
+            "failed"
+        ),
+        (
+            400, "invalid_index_name_exception",
+            "Invalid index name [A B], must not contain the fol", "failed"
+        ),
+        (404, "index_not_found_exception", "no such index [gone]", "failed"),
+        (
+            400, "validation_exception", "Validation Failed: 1: this action would add [2] to",
+            "failed"
+        ),
+    ])
+    func onlyErrorsOfTheDocumentRejectIt(
+        status: Int, type: String, reason: String, expected: String
+    ) throws {
+        let item = #"{"status":\#(status),"error":{"type":"\#(type)","reason":"\#(reason)"}}"#
+        let body = #"{"errors":true,"items":[{"index":\#(item)}]}"#
+        let text = "\(status) \(type): \(reason)"
+        let outcomes: [String: BulkOutcome] = [
+            "refused": .refused(text), "later": .later(text), "failed": .failed(text),
+        ]
+        let found = try BulkAnswer.outcomes(Array(body.utf8), of: try items([:], ["a"])[...])
+        #expect(found.first == outcomes[expected])
     }
 
     /// Updates have no version that would keep an older one from coming last.

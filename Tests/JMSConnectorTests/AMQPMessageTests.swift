@@ -7,6 +7,17 @@ import Testing
 @Suite struct AMQPMessageTests {
     private let queue = JMSDestination(.queue, "orders")
 
+    @Test func onlyAnInvalidMessageCountsAsRejected() throws {
+        func rejection(_ condition: String?) throws -> String {
+            try AMQPWriter.rejection(condition.map { Failure(condition: $0, description: "why") })
+        }
+        #expect(try rejection("amqp:decode-error").contains("why"))
+        #expect(try rejection("shop:no-such-article").contains("why"))
+        #expect(throws: RetriableError.self) { try rejection("amqp:resource-limit-exceeded") }
+        #expect(throws: RetriableError.self) { try rejection(nil) }
+        #expect(throws: RunFailure.self) { try rejection("amqp:unauthorized-access") }
+    }
+
     private func names(_ properties: [String: String] = [:]) -> AMQPNames {
         var open = Performative.Open(container: "server")
         open.properties = properties.map { .init(.symbol($0.key), .string($0.value)) }

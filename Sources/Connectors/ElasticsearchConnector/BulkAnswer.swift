@@ -28,7 +28,7 @@ enum BulkAnswer {
         }
         var outcomes = zip(items, answers).map { outcome($0, $1.object?.members.first?.value) }
         // An older change must not come after a newer one of the same document.
-        var waiting: Set<String> = []
+        var waiting = UTF8Set()
         for (index, item) in items.enumerated() where !item.isVersioned {
             guard let document = item.document else { continue }
             if case .later = outcomes[index] {
@@ -48,15 +48,38 @@ enum BulkAnswer {
         let reason = "\(status) \(type): \(error?["reason"]?.string ?? "")\(cause)"
         switch status {
         case 200..<300: return .done
-        case 404 where item.action == .delete: return .done
+        case 404 where item.action == .delete && error == nil: return .done
         // The document is there in this version or a newer one.
         case 409 where item.isVersioned || item.action == .create: return .done
         case 409, 429, 500...: return .later(reason)
         // Such as an index that is read-only while the disk is full.
         case 403 where type == "cluster_block_exception": return .later(reason)
-        case 400: return .refused(reason)
+        case 400 where type == "index_closed_exception": return .later(reason)
+        case 400 where isCausedByDocument(type, error?["reason"]?.string ?? ""):
+            return .refused(reason)
         default: return .failed(reason)
         }
+    }
+
+    /// Error types that always concern the document's content.
+    private static let documentErrors: Set<String> = [
+        "mapper_parsing_exception", "document_parsing_exception",
+        "strict_dynamic_mapping_exception", "action_request_validation_exception",
+    ]
+
+    /// How the reason of an `illegal_argument_exception` starts if it concerns the document. The
+    /// same type reports a missing pipeline or an alias without a write index.
+    private static let documentReasons = [
+        "Limit of ", "mapper [", "Mapper for [", "can't merge ", "failed to parse",
+        "Document contains at least one immense term", "DocValuesField ", "cannot parse ",
+        "field name ", "object field ", "object mapping ", "data stream timestamp field ",
+        "the document timestamp ", "startOffset must be ", "cannot change field ",
+        "Inconsistency of field data structures",
+    ]
+
+    private static func isCausedByDocument(_ type: String, _ reason: String) -> Bool {
+        guard type == "illegal_argument_exception" else { return documentErrors.contains(type) }
+        return documentReasons.contains { reason.hasBytePrefix($0) }
     }
 }
 

@@ -133,7 +133,7 @@ struct BulkItems {
 
     private func version(_ record: SinkRecord) throws(DataError) -> Int64 {
         guard let name = settings.versionHeader, !name.isEmpty else { return record.offset }
-        let value = record.headers.last { $0.key == name }?.content.value
+        let value = record.headers.last { $0.key.hasSameBytes(as: name) }?.content.value
         guard let value, let version = value.integer ?? value.string.flatMap({ Int64($0) }) else {
             throw DataError("the header \(name) (external.version.header) has no whole number")
         }

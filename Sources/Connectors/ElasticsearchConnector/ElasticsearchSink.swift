@@ -13,9 +13,9 @@ public actor ElasticsearchSink: SinkConnector {
     private var items: BulkItems
     private let client: SearchClient
     /// Indices and data streams that are there.
-    private var existing: Set<String> = []
+    private var existing = UTF8Set()
     /// Indices that have a mapping.
-    private var mapped: Set<String> = []
+    private var mapped = UTF8Set()
     /// Of a write that has to come again: the records that need nothing more, and why those among
     /// them were refused that were.
     private var settled: [RecordPlace: String?] = [:]
@@ -70,6 +70,7 @@ public actor ElasticsearchSink: SinkConnector {
             return
         }
         settled[place] = .some(nil)
+        task.countSkipped(place.description)
         if settings.onMalformed.lowercased() != "ignore" {
             task.log.warning("task \(task.id) leaves out \(place): \(reason)")
         }

@@ -58,6 +58,8 @@ final class SearchClient: Sendable {
         case 429, 500...:
             current.store((node + 1) % urls.count, ordering: .relaxed)
             throw RetriableError("\(method) \(url): \(answer.status) \(answer.text)")
+        case 403 where answer.text.contains("cluster_block_exception"):
+            throw RetriableError("\(method) \(url): \(answer.status) \(answer.text)")
         case 401, 403:
             throw RunFailure(
                 "\(method) \(url): \(answer.status) \(answer.text); see connection.username, "

@@ -60,7 +60,7 @@ final class Unacknowledged: Sendable {
     }
     private struct State {
         var reader: (any JMSReader)?
-        var byID: [String: Pending] = [:]
+        var byID: [[UInt8]: Pending] = [:]
     }
     private let state = Mutex(State())
 
@@ -68,13 +68,13 @@ final class Unacknowledged: Sendable {
 
     func note(_ received: ReceivedMessage) {
         state.withLock {
-            $0.byID[received.message.id, default: Pending()].messages.append(received)
+            $0.byID[Array(received.message.id.utf8), default: Pending()].messages.append(received)
         }
     }
 
     /// Tells the server that it may forget a message.
     func acknowledge(_ record: SourceRecord) {
-        guard let id = JMSMessage.id(of: record) else { return }
+        guard let id = JMSMessage.id(of: record).map({ Array($0.utf8) }) else { return }
         let messages = state.withLock { state -> [ReceivedMessage] in
             guard var pending = state.byID[id] else { return [] }
             pending.delivered += 1

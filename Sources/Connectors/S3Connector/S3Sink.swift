@@ -1,3 +1,4 @@
+import KafkaText
 import Foundation
 public import MartletConnect
 
@@ -12,7 +13,7 @@ public actor S3Sink: SinkConnector {
     private final class OpenFiles {
         var rotation: Rotation
         /// By folder.
-        var objects: [String: PendingObject] = [:]
+        var objects = UTF8Dictionary<PendingObject>()
         /// They are to be finished, which has not worked yet.
         var isEnding = false
 
@@ -156,7 +157,7 @@ public actor S3Sink: SinkConnector {
     /// Finishes all files of a partition.
     private func end(_ open: OpenFiles) async throws {
         open.isEnding = true
-        for (place, object) in open.objects.sorted(by: { $0.key < $1.key }) {
+        for (place, object) in open.objects.sortedByKey() {
             try change(object) { try object.finish() }
             if let upload = object.upload {
                 if object.size > 0 { try await sendPart(object) }

@@ -33,6 +33,8 @@ public actor HTTPSink: SinkConnector {
     /// Failures in a row of the request that is next, and when to try it again.
     private var attempts = 0
     private var nextAttempt: ContinuousClock.Instant?
+    /// A batch of the current write was rejected, so its remaining records are sent one at a time.
+    private var isUnbatched = false
 
     public init(_ settings: HTTPSinkSettings, _ task: TaskContext) async throws {
         self.settings = settings
@@ -61,7 +63,10 @@ public actor HTTPSink: SinkConnector {
     }
 
     /// Reports are there before their records count as delivered.
-    public func flush() async { await report { try await $0.flush() } }
+    public func flush() async throws {
+        await report { try await $0.flush() }
+        try reports?.checkErrorReports()
+    }
 
     private func report(_ body: (ResponseReports) async throws -> Void) async {
         guard let reports else { return }
@@ -73,19 +78,30 @@ public actor HTTPSink: SinkConnector {
     public func write(_ records: [SinkRecord]) async throws {
         if let nextAttempt { try await Task.sleep(until: nextAttempt, clock: .continuous) }
         nextAttempt = nil
-        var plan = RequestPlan(settings)
-        for record in records where settled[Place(record)] == nil {
-            do throws(DataError) { try add(record, to: &plan) } catch {
-                giveUp([record], error.description)
-            }
-        }
-        for request in plan.requests { try await send(request) }
+        try reports?.checkErrorReports()
+        try await sendUnsettled(records)
+        isUnbatched = false
         var reasons: [Int: String] = [:]
         for (index, record) in records.enumerated() {
             if let reason = settled[Place(record)] ?? nil { reasons[index] = reason }
         }
         settled = [:]
         if !reasons.isEmpty { throw RejectedRecords(reasons) }
+    }
+
+    private func sendUnsettled(_ records: [SinkRecord]) async throws {
+        var plan = RequestPlan(settings, isUnbatched: isUnbatched)
+        for record in records where settled[Place(record)] == nil {
+            do throws(DataError) { try add(record, to: &plan) } catch {
+                reject(record, error.description)
+            }
+        }
+        for request in plan.requests {
+            guard try await send(request) else {
+                isUnbatched = true
+                return try await sendUnsettled(records)
+            }
+        }
     }
 
     private func add(_ record: SinkRecord, to plan: inout RequestPlan) throws(DataError) {
@@ -112,7 +128,8 @@ public actor HTTPSink: SinkConnector {
 
     // MARK: Requests
 
-    private func send(_ request: PlannedRequest) async throws {
+    /// Returns false if the server rejected several records at once; none is settled then.
+    private func send(_ request: PlannedRequest) async throws -> Bool {
         let payload = request.contents.isEmpty ? [] : body.joined(request.contents)
         var answer: HTTPCalls.Answer?
         let reason: String
@@ -123,7 +140,7 @@ public actor HTTPSink: SinkConnector {
                 attempts = 0
                 await report { try await $0.succeeded(request, found) }
                 for record in request.records { settled[Place(record)] = .some(nil) }
-                return
+                return true
             }
             answer = found
             reason = "\(request.method) \(request.url): \(found.status) \(found.text)"
@@ -137,8 +154,26 @@ public actor HTTPSink: SinkConnector {
             throw RetriableError("\(reason) (attempt \(attempts) of \(settings.retries + 1))")
         }
         attempts = 0
-        await report { try await $0.failed(request, payload, answer, reason) }
-        giveUp(request.records, reason)
+        let isRecordError = answer.map { isCausedByRecord($0.status, request) } ?? false
+        if isRecordError, request.records.count > 1 { return false }
+        await reports?.failed(request, payload, answer, reason)
+        guard isRecordError else {
+            throw RunFailure(
+                "\(reason). The record did not cause this, so it is not skipped: restart the task "
+                    + "once the server accepts requests, or raise max.retries")
+        }
+        for record in request.records { reject(record, reason) }
+        return true
+    }
+
+    /// Whether a status rejects the content of a request, and not every request.
+    private func isCausedByRecord(_ status: Int, _ request: PlannedRequest) -> Bool {
+        switch status {
+        case 400, 409, 413, 422: true
+        // These concern the URL, which must then depend on the record.
+        case 404, 410, 414: url.identifiesRecord || request.method == "DELETE"
+        default: false
+        }
     }
 
     private func allHeaders() async throws -> [(String, String)] {
@@ -152,15 +187,14 @@ public actor HTTPSink: SinkConnector {
         return all
     }
 
-    /// Leaves records out, or has the worker decide what becomes of them.
-    private func giveUp(_ records: [SinkRecord], _ reason: String) {
+    /// Skips a record, or passes it to the worker's `errors.tolerance`.
+    private func reject(_ record: SinkRecord, _ reason: String) {
         let behavior = settings.onError.lowercased()
-        for record in records {
-            settled[Place(record)] = behavior == "fail" ? .some(reason) : .some(nil)
+        settled[Place(record)] = behavior == "fail" ? .some(reason) : .some(nil)
+        if behavior != "fail" { task.countSkipped(Self.name(record)) }
+        if behavior == "log" {
+            task.log.error("task \(task.id) skips \(Self.name(record)): \(reason)")
         }
-        guard behavior == "log", let first = records.first else { return }
-        let place = "\(records.count) records from \(Self.name(first)) on"
-        task.log.error("task \(task.id) leaves out \(place): \(reason)")
     }
 
     private static func name(_ record: SinkRecord) -> String {

@@ -23,8 +23,8 @@ extension HTTPSinkSettings {
         .init(
             "behavior.on.error", default: "fail",
             allowed: .oneOfIgnoringCase(["IGNORE", "LOG", "FAIL"]), importance: .low,
-            "What records do that the server does not take: end the task or go to the dead "
-                + "letters, or be left out."),
+            "Handling of a record that the server rejects for its content: fail applies "
+                + "errors.tolerance, log and ignore skip it."),
     ]
 
     private static let login: [SettingText] = [

@@ -32,6 +32,11 @@ struct RecordTemplate {
         parts.contains { if case .key = $0 { true } else { false } }
     }
 
+    /// Whether the text depends on the record's key or value.
+    var identifiesRecord: Bool {
+        hasKey || parts.contains { if case .field = $0 { true } else { false } }
+    }
+
     /// - Parameter encode: applied to what comes from the record.
     /// - Throws: `DataError` for a record without the key or field.
     func text(

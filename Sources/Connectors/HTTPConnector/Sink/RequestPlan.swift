@@ -11,18 +11,19 @@ struct PlannedRequest {
 /// Puts the records of a write into requests, as many together as the config allows.
 struct RequestPlan {
     private(set) var requests: [PlannedRequest] = []
-    /// Requests that have room, by their URL and batch key.
-    private var open: [String: Int] = [:]
+    /// Requests that have room, by the bytes of their URL and batch key.
+    private var open: [[UInt8]: Int] = [:]
     private let method: String
     private let size: Int
 
-    init(_ settings: HTTPSinkSettings) {
+    /// - Parameter isUnbatched: each record gets its own request, whatever `batch.max.size` is.
+    init(_ settings: HTTPSinkSettings, isUnbatched: Bool = false) {
         method = settings.method.uppercased()
-        size = settings.batchSize
+        size = isUnbatched ? 1 : settings.batchSize
     }
 
     mutating func add(_ record: SinkRecord, _ content: [UInt8], url: String, key: String) {
-        let batch = "\(url)\n\(key)"
+        let batch = Array("\(url)\n\(key)".utf8)
         if let index = open[batch], requests[index].records.count < size {
             requests[index].records.append(record)
             requests[index].contents.append(content)

@@ -1,5 +1,6 @@
 import MartletClient
 import MartletConnect
+import Synchronization
 
 /// Tells in two topics what became of each record (`reporter.*`): what the server answered, and
 /// what went wrong.
@@ -32,6 +33,8 @@ final class ResponseReports: Sendable {
     private let results: Topic?
     private let errors: Topic?
     private let producer: Producer
+    /// The first failed write to the error topic, which may hold a record's only copy.
+    private let errorTopicFailure = Mutex<ClientError?>(nil)
 
     /// Nil where the config names no servers, or no topic.
     ///
@@ -80,7 +83,8 @@ final class ResponseReports: Sendable {
     func succeeded(_ request: PlannedRequest, _ answer: HTTPCalls.Answer) async throws {
         guard let results else { return }
         for record in request.records {
-            try await send(String(decoding: answer.body, as: UTF8.self), [], record, results)
+            let text = String(decoding: answer.body, as: UTF8.self)
+            try await producer.enqueue(report(text, [], record, results))
         }
     }
 
@@ -90,7 +94,7 @@ final class ResponseReports: Sendable {
     func failed(
         _ request: PlannedRequest, _ payload: [UInt8], _ answer: HTTPCalls.Answer?,
         _ reason: String
-    ) async throws {
+    ) async {
         guard let errors else { return }
         let headers = [
             ("error_message", reason), ("url", request.url),
@@ -98,12 +102,26 @@ final class ResponseReports: Sendable {
             ("response_content", answer?.text ?? ""),
             ("payload", String(decoding: payload.prefix(Self.headerLimit), as: UTF8.self)),
         ]
-        for record in request.records { try await send(reason, headers, record, errors) }
+        for record in request.records {
+            do throws(ClientError) {
+                try await producer.enqueue(report(reason, headers, record, errors)) { [self] in
+                    if case .failure(let error) = $0 { fail(error) }
+                }
+            } catch { fail(error) }
+        }
     }
 
-    private func send(
+    private func fail(_ error: ClientError) { errorTopicFailure.withLock { $0 = $0 ?? error } }
+
+    /// - Throws: `RunFailure` if any error report was lost, so that no offset passes its record.
+    func checkErrorReports() throws(RunFailure) {
+        guard let errors, let error = errorTopicFailure.withLock({ $0 }) else { return }
+        throw RunFailure("cannot write to reporter.error.topic.name=\(errors.name): \(error)")
+    }
+
+    private func report(
         _ text: String, _ headers: [(String, String)], _ record: SinkRecord, _ topic: Topic
-    ) async throws {
+    ) -> ProducerRecord {
         let all =
             headers + [
                 ("input_record_topic", record.originalTopic),
@@ -111,11 +129,10 @@ final class ResponseReports: Sendable {
                 ("input_record_offset", String(record.offset)),
                 ("input_record_timestamp", record.timestamp.map { String($0) } ?? ""),
             ]
-        try await producer.enqueue(
-            ProducerRecord(
-                topic: topic.name,
-                value: topic.isJSON ? PlainJSON.bytes(.string(text)) : Array(text.utf8),
-                headers: all.map { RecordHeader(key: $0, value: Array($1.utf8)) }))
+        return ProducerRecord(
+            topic: topic.name,
+            value: topic.isJSON ? PlainJSON.bytes(.string(text)) : Array(text.utf8),
+            headers: all.map { RecordHeader(key: $0, value: Array($1.utf8)) })
     }
 
     /// Waits until Kafka has all reports.

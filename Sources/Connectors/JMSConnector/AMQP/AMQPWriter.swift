@@ -86,11 +86,34 @@ final class AMQPWriter: JMSWriter {
         case .accepted, .other: return nil
         // Nobody listens to the topic, which is not the sender's fault.
         case .released where destination.kind == .topic: return nil
-        case .rejected(let failure):
-            let reason = failure.map { ": \($0.description) (\($0.condition))" } ?? ""
-            return "the server rejects the message\(reason)"
+        case .rejected(let failure): return try Self.rejection(failure)
         case .released, .modified:
             throw RetriableError("\(destination.name) takes no messages now")
+        }
+    }
+
+    /// Returns the reason for a rejection that the message itself caused.
+    ///
+    /// - Throws: `RetriableError` or `RunFailure` if the server would reject any message.
+    static func rejection(_ failure: Failure?) throws -> String {
+        // RabbitMQ gives no condition when a queue is full.
+        guard let failure else {
+            throw RetriableError("the server rejects a message without a reason")
+        }
+        let reason = "the server rejects the message: \(failure.description) (\(failure.condition))"
+        switch failure.condition {
+        case "amqp:decode-error", "amqp:invalid-field", "amqp:link:message-size-exceeded",
+            "com.microsoft:argument-error", "com.microsoft:argument-out-of-range":
+            return reason
+        case "amqp:resource-limit-exceeded", "amqp:resource-locked", "amqp:internal-error",
+            "com.microsoft:server-busy", "com.microsoft:timeout":
+            throw RetriableError(reason)
+        // Artemis reports every other exception of its own as "failed".
+        case let name
+        where name == "failed" || ["amqp:", "com.microsoft:"].contains(where: name.hasPrefix):
+            throw RunFailure(reason)
+        // An application's own condition: by the specification, the message is invalid.
+        default: return reason
         }
     }
 

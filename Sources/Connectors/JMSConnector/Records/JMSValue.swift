@@ -67,9 +67,9 @@ struct JMSProperty: Sendable, Equatable {
 extension [JMSProperty] {
     /// Where a name comes twice, the first counts.
     var connectMap: ConnectMap {
-        var names: Set<String> = []
+        var names: Set<ConnectValue> = []
         return ConnectMap(
-            uniqueEntries: filter { names.insert($0.name).inserted }
+            uniqueEntries: filter { names.insert(.string($0.name)).inserted }
                 .map { .init(.string($0.name), $0.value.connectValue) })
     }
 }

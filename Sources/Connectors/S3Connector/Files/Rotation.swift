@@ -1,3 +1,4 @@
+import KafkaText
 import MartletConnect
 
 /// When the open files of a partition are finished.
@@ -43,7 +44,7 @@ struct Rotation {
     private var firstTime: Int64 = 0
     /// The latest record.
     private var latest: (time: Int64, folder: String)?
-    private var schemas: [String: ConnectSchema?] = [:]
+    private var schemas = UTF8Dictionary<ConnectSchema?>()
     private var scheduled: Int64?
 
     init(_ rules: Rules) { self.rules = rules }
@@ -73,7 +74,7 @@ struct Rotation {
         if entry.time - firstTime >= interval { return true }
         guard rules.isByTime, let latest else { return false }
         // A late record opens its folder again, but ends nothing.
-        return entry.time > latest.time && entry.folder != latest.folder
+        return entry.time > latest.time && !entry.folder.hasSameBytes(as: latest.folder)
     }
 
     /// A record was written.

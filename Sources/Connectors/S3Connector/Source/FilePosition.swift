@@ -1,3 +1,4 @@
+import KafkaText
 import MartletConnect
 
 /// How far files that follow each other were read. The names are those of the original, whose
@@ -33,7 +34,7 @@ struct FilePosition: Equatable {
 
     /// Records of a file that were read; nil when there is nothing more to read in it.
     func done(of key: String) -> Int? {
-        if key == file { return isComplete ? nil : count }
+        if key.hasSameBytes(as: file) { return isComplete ? nil : count }
         // The list of a bucket is in the order of the names' bytes.
         return file.utf8.lexicographicallyPrecedes(key.utf8) ? 0 : nil
     }

@@ -1,3 +1,4 @@
+import KafkaText
 import KafkaRecords
 public import MartletConnect
 
@@ -79,7 +80,7 @@ public struct S3Records: AsyncSequence {
         private var nextPage: String?
         private var hasListed = false
         /// By the lanes of the files.
-        private var positions: [String: FilePosition] = [:]
+        private var positions = UTF8Dictionary<FilePosition>()
 
         init(source: S3Records) { self.source = source }
 

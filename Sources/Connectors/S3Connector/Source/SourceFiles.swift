@@ -37,14 +37,14 @@ struct SourceFiles {
 
     private static func pattern(
         _ text: String, of key: String
-    ) throws(SettingError) -> Regex<AnyRegexOutput> {
-        do { return try Regex(text) } catch {
+    ) throws(SettingError) -> JavaPattern {
+        do throws(DataError) { return try JavaPattern(text) } catch {
             throw SettingError(key, text, "it is no regular expression: \(error)")
         }
     }
 
-    private func topicPatterns() throws(SettingError) -> [(topic: String, Regex<AnyRegexOutput>)] {
-        var found: [(topic: String, Regex<AnyRegexOutput>)] = []
+    private func topicPatterns() throws(SettingError) -> [(topic: String, JavaPattern)] {
+        var found: [(topic: String, JavaPattern)] = []
         for entry in settings.topicPatterns ?? [] where !entry.isEmpty {
             guard let colon = entry.firstIndex(of: ":"), colon > entry.startIndex else {
                 throw SettingError("topic.regex.list", entry, "write TOPIC:PATTERN")
@@ -69,9 +69,9 @@ struct SourceFiles {
 
     /// Files of any names may come in any order: offsets are stored of each.
     private static func file(
-        _ object: StoredObject, _ topics: [(topic: String, Regex<AnyRegexOutput>)]
+        _ object: StoredObject, _ topics: [(topic: String, JavaPattern)]
     ) -> SourceFile? {
-        guard let topic = topics.first(where: { object.key.wholeMatch(of: $0.1) != nil })?.topic
+        guard let topic = topics.first(where: { $0.1.matches(object.key) })?.topic
         else { return nil }
         return SourceFile(
             object: object, topic: topic, partition: nil,
@@ -80,14 +80,14 @@ struct SourceFiles {
 
     /// A file that the sink wrote: the first folder is the topic, the name has the partition.
     private func restored(
-        _ object: StoredObject, _ pattern: Regex<AnyRegexOutput>
+        _ object: StoredObject, _ pattern: JavaPattern
     ) -> SourceFile? {
         let path = object.key.dropFirst(prefix.count)
         let isOfFormat = [fileExtension, fileExtension + ".gz"].contains { path.hasSuffix($0) }
         guard isOfFormat, let topicEnd = path.firstRange(of: settings.folderDelimiter),
             let nameStart = path.ranges(of: settings.folderDelimiter).last?.upperBound,
-            let parts = String(path[nameStart...]).wholeMatch(of: pattern)?.output,
-            parts.count > 2, let partition = parts[2].substring.flatMap({ Int32($0) })
+            let parts = pattern.groups(in: String(path[nameStart...])),
+            parts.count > 2, let partition = parts[2].flatMap({ Int32($0) })
         else { return nil }
         let folder = String(object.key[..<nameStart])
         var place: ConnectMap = ["folder": .string(folder)]
