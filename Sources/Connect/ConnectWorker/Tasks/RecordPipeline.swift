@@ -94,6 +94,7 @@ public struct RecordPipeline: Sendable {
     ///
     /// - Throws: `RecordFailure`.
     public mutating func toKafka(_ record: ConnectRecord) throws(RecordFailure) -> KafkaRecord? {
+        if record.isOffsetOnly { return nil }
         var record = record
         guard try transform(&record) else { return nil }
         let topic = record.topic
