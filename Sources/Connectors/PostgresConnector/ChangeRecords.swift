@@ -20,18 +20,19 @@ struct ChangeRecords {
 
     /// One change of a row: `r` and `c` have a row after it, `d` one before it, `u` may have both.
     func change(
-        _ operation: String, _ format: TableFormat, before: ConnectStruct?, after: ConnectStruct?,
+        _ operation: String, _ format: TableFormat, before: TableFormat.Row?,
+        after: TableFormat.Row?,
         _ source: SourceFields, headers: [ConnectHeader] = []
     ) -> ConnectRecord {
         let now = WallClock.microseconds
         let envelope = ConnectStruct(
             format.envelope,
             [
-                before.map { .struct($0) } ?? .null, after.map { .struct($0) } ?? .null,
+                before.map { .struct($0.value) } ?? .null, after.map { .struct($0.value) } ?? .null,
                 source.value, .null, .string(operation), .int64(now / 1000), .int64(now),
                 .int64(now * 1000),
             ])
-        let key = (after ?? before).map { format.key(of: $0) } ?? .null
+        let key = (after ?? before)?.key ?? .null
         return ConnectRecord(
             topic: format.topic, key: key, value: .init(format.envelope, .struct(envelope)),
             headers: headers)
@@ -39,23 +40,23 @@ struct ChangeRecords {
 
     /// The changes of an update: where the key is another, the old row goes and a new one comes.
     func update(
-        _ format: TableFormat, old: ConnectStruct?, isOldWhole: Bool, new: ConnectStruct,
+        _ format: TableFormat, old: TableFormat.Row?, isOldWhole: Bool, new: TableFormat.Row,
         _ source: SourceFields
     ) -> [ConnectRecord] {
-        let (oldKey, newKey) = (old.map { format.key(of: $0) }, format.key(of: new))
-        guard let old, let oldKey, oldKey != newKey else {
+        guard let old, old.key != new.key else {
+            if settings.skipsUnchanged, isOldWhole, old?.value == new.value { return [] }
             return [change("u", format, before: isOldWhole ? old : nil, after: new, source)]
         }
-        return delete(format, old, source, headers: [.init("__debezium.newkey", newKey)]) + [
+        return delete(format, old, source, headers: [.init("__debezium.newkey", new.key)]) + [
             change(
                 "c", format, before: nil, after: new, source,
-                headers: [.init("__debezium.oldkey", oldKey)])
+                headers: [.init("__debezium.oldkey", old.key)])
         ]
     }
 
     /// A delete and the null record that lets compaction forget the key.
     func delete(
-        _ format: TableFormat, _ old: ConnectStruct, _ source: SourceFields,
+        _ format: TableFormat, _ old: TableFormat.Row, _ source: SourceFields,
         headers: [ConnectHeader] = []
     ) -> [ConnectRecord] {
         let record = change("d", format, before: old, after: nil, source, headers: headers)

@@ -1,6 +1,7 @@
 import ConnectCore
 import ConnectWorker
 import KafkaConfig
+import KafkaText
 import Logging
 import MartletConnect
 import PostgresWire
@@ -12,6 +13,16 @@ enum ConfluentJDBCSink: ClassName {
 }
 enum AivenJDBCSink: ClassName { static let text = "io.aiven.connect.jdbc.JdbcSinkConnector" }
 
+extension PostgresError {
+    /// Whether a row's own values caused the error: they are out of range, have another type, or
+    /// violate a constraint. Only such errors may be tolerated.
+    var isCausedByRow: Bool {
+        guard let code else { return false }
+        // An exhausted sequence (2200H) rejects valid rows, too.
+        return (code.hasPrefix("22") || code.hasPrefix("23")) && code != "2200H"
+    }
+}
+
 /// Writes records as rows, in order, and each batch as one transaction.
 actor JDBCSink<Name: ClassName>: SinkConnector {
     typealias Settings = JDBCSinkSettings
@@ -19,16 +30,20 @@ actor JDBCSink<Name: ClassName>: SinkConnector {
 
     private let settings: JDBCSinkSettings
     private let address: PostgresAddress
+    private let zones: SQLText.Zones
     private let log: Logger
     private var connection: PostgresConnection?
     /// Statements that the server keeps for this connection, with their names.
-    private var statements: [String: String] = [:]
+    private var statements: UTF8Dictionary<String> = [:]
     /// Columns that are known to be there.
-    private var tables: [TableName: Set<String>] = [:]
+    private var tables: [TableName: UTF8Set] = [:]
 
     init(_ settings: JDBCSinkSettings, _ task: TaskContext) throws {
+        try requireValidConfig(Self.check(settings))
         self.settings = settings
         address = try settings.address()
+        address.warnOfIgnoredOptions(task.log)
+        zones = try settings.zones()
         log = task.log
     }
 
@@ -40,8 +55,9 @@ actor JDBCSink<Name: ClassName>: SinkConnector {
         var rejected: [Int: String] = [:]
         var rows: [(place: Int, row: RowStatement)] = []
         for (place, record) in records.enumerated() {
-            do throws(DataError) { rows.append((place, try RowStatement(record, settings))) } catch
-            {
+            do throws(DataError) {
+                rows.append((place, try RowStatement(record, settings, zones)))
+            } catch {
                 rejected[place] = error.description
             }
         }
@@ -72,10 +88,7 @@ actor JDBCSink<Name: ClassName>: SinkConnector {
             for (_, row) in rows { append(row, to: &messages) }
             let (done, failure) = try await connection.run(messages)
             guard let failure else { return }
-            // Values that are out of range, of another type, or against a rule of the table.
-            guard let code = failure.code, code.hasPrefix("22") || code.hasPrefix("23"),
-                done < rows.count
-            else { throw failure }
+            guard failure.isCausedByRow, done < rows.count else { throw failure }
             rejected[rows.remove(at: done).place] = failure.description
             // The server has not seen the statements behind the failure.
             try await connection.query("DEALLOCATE ALL")
@@ -111,14 +124,14 @@ actor JDBCSink<Name: ClassName>: SinkConnector {
     private func prepare(_ row: RowStatement, _ connection: PostgresConnection) async throws {
         let wanted = row.keys + (row.columns ?? [])
         if let known = tables[row.table], wanted.allSatisfy({ known.contains($0.name) }) { return }
-        var found = Set(try await TableColumns(row.table, connection).columns.map(\.name))
+        var found = UTF8Set(try await TableColumns(row.table, connection).columns.map(\.name))
         if found.isEmpty {
             guard settings.creates else {
                 throw RunFailure(
                     "there is no table \(row.table): make it, or set auto.create=true")
             }
             try await create(row, wanted, connection)
-            found = Set(wanted.map(\.name))
+            found = UTF8Set(wanted.map(\.name))
         }
         let missing = wanted.filter { !found.contains($0.name) }
         if !missing.isEmpty {

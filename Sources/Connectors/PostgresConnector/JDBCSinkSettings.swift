@@ -23,6 +23,15 @@ struct JDBCSinkSettings: ConnectorSettings {
     var deletes: Bool
     var batch: Int
     var fields: [String]
+    var quoting: String
+    var isQuoting: Bool
+    var zoneName: String
+    var dateZoneName: String
+    var replacesNullWithDefault: Bool
+    var trimsErrors: Bool
+
+    private var driverOptions = DriverOptions()
+    private var unsupportedKeyErrors: [(key: String, error: String)] = []
 
     enum CodingKeys: String, CodingKey {
         case url = "connection.url"
@@ -37,13 +46,36 @@ struct JDBCSinkSettings: ConnectorSettings {
         case deletes = "delete.enabled"
         case batch = "batch.size"
         case fields = "fields.whitelist"
+        case quoting = "quote.sql.identifiers"
+        case isQuoting = "sql.quote.identifiers"
+        case zoneName = "db.timezone"
+        case dateZoneName = "date.timezone"
+        case replacesNullWithDefault = "replace.null.with.default"
+        case trimsErrors = "trim.sensitive.log"
+    }
+
+    private static let unsupported: [UnsupportedKey] =
+        JDBCConnectionKeys.unsupported + [
+            .init(
+                "timestamp.fields.list", "Use the TimestampConverter transform"),
+            .init("topics.to.tables.mapping", "Rename topics with the RegexRouter transform"),
+            .init(
+                "table.name.normalize", accepts: ["false"],
+                "Rename topics with the RegexRouter transform"),
+        ]
+
+    mutating func take(_ config: [String: String]) {
+        quoting = quoting.lowercased()
+        driverOptions = DriverOptions(config, prefixes: [JDBCConnectionKeys.driverPrefix])
+        unsupportedKeyErrors = Self.unsupported.errors(in: config)
     }
 
     /// Keys that change nothing here: retries are the worker's.
-    static let prefixes = [
-        "max.retries", "retry.backoff.ms", "dialect.name", "connection.attempts",
-        "connection.backoff.ms", "quote.sql.identifiers", "table.types", "db.timezone",
-    ]
+    static let prefixes =
+        [
+            "max.retries", "retry.backoff.ms", "dialect.name", "connection.attempts",
+            "connection.backoff.ms", "table.types",
+        ] + JDBCConnectionKeys.names + unsupported.map(\.name)
 
     static let documentation: [SettingText] = [
         .init("connection.url", importance: .high, "jdbc:postgresql://host:port/database"),
@@ -61,16 +93,68 @@ struct JDBCSinkSettings: ConnectorSettings {
         .init(
             "batch.size", default: "3000", allowed: .atLeast(1), "The most rows of a transaction."),
         .init("fields.whitelist", default: "", "Fields of the value to write; all without any."),
+        .init(
+            "quote.sql.identifiers", default: "always",
+            "With never, table and column names are folded to lowercase, as unquoted names are."),
+        .init("sql.quote.identifiers", default: "true", "The same key in Aiven's connector."),
+        .init("db.timezone", default: "UTC", "Time zone of columns that do not store one."),
+        .init("date.timezone", default: "DB_TIMEZONE", "Time zone of dates: DB_TIMEZONE or UTC."),
+        .init(
+            "replace.null.with.default", default: "true",
+            "Whether a null field is written as its schema's default value."),
+        .init(
+            "trim.sensitive.log", default: "false",
+            "Whether errors omit the server's detail, which can quote whole rows."),
     ]
 
-    func address() throws -> PostgresAddress {
-        try PostgresAddress(jdbc: url, user: user, password: password.map { Secret($0.text) })
+    /// - Throws: `JDBCError` for an invalid URL or driver option.
+    func address() throws(JDBCError) -> PostgresAddress {
+        var address = try PostgresAddress(
+            jdbc: url, user: user, password: password.map { Secret($0.text) },
+            options: driverOptions)
+        if trimsErrors { address.reportsErrorDetail = false }
+        return address
+    }
+
+    /// - Throws: `JDBCError` for an unknown time zone.
+    func zones() throws(JDBCError) -> SQLText.Zones {
+        guard let zone = DatabaseZone(zoneName) else {
+            throw JDBCError(
+                "unknown time zone '\(zoneName)': give a name such as Europe/Berlin or +01:00",
+                key: CodingKeys.zoneName.rawValue)
+        }
+        let dates = dateZoneName.uppercased()
+        guard dates == "DB_TIMEZONE" || dates == "UTC" else {
+            throw JDBCError(
+                "expected DB_TIMEZONE or UTC, got '\(dateZoneName)'",
+                key: CodingKeys.dateZoneName.rawValue)
+        }
+        return SQLText.Zones(zone: zone, appliesToDates: dates != "UTC")
+    }
+
+    /// Returns the database's name for a table or field. PostgreSQL folds the ASCII letters of
+    /// unquoted names to lowercase.
+    func identifier(_ name: String) -> String {
+        guard quoting == "never" || !isQuoting else { return name }
+        let capitals = UInt8(ascii: "A")...UInt8(ascii: "Z")
+        return String(
+            decoding: name.utf8.map { capitals.contains($0) ? $0 + 32 : $0 }, as: UTF8.self)
     }
 
     static func check(_ settings: JDBCSinkSettings) -> [(key: String, error: String)] {
-        var errors: [(key: String, error: String)] = []
-        do { _ = try settings.address() } catch {
-            errors.append((CodingKeys.url.rawValue, "'\(settings.url)': \(error)"))
+        var errors = settings.unsupportedKeyErrors
+        do { _ = try settings.address() } catch { errors.append(error.validationError) }
+        do { _ = try settings.zones() } catch { errors.append(error.validationError) }
+        if settings.quoting != "always", settings.quoting != "never" {
+            let key = CodingKeys.quoting.rawValue
+            errors.append((key, "\(key): expected always or never, got '\(settings.quoting)'"))
+        }
+        if settings.keys == .kafka, ![0, 3].contains(settings.keyFields.count) {
+            errors.append(
+                (
+                    CodingKeys.keyFields.rawValue,
+                    "pk.fields must name three columns with pk.mode=kafka: topic, partition, offset"
+                ))
         }
         if settings.deletes, settings.keys != .recordKey {
             errors.append(

@@ -16,6 +16,14 @@ struct LogPosition: Sendable, Equatable {
     var visible: VisibleTransactions?
     /// Set while the tables are read; true for their last record.
     var isSnapshotDone: Bool?
+    /// The furthest position that may be confirmed to the slot once this offset is stored. A slot
+    /// beyond it was moved by another client. Nil in offsets of Debezium and of earlier releases.
+    var flushLimit: LSN?
+    /// Whether Debezium stored the offset.
+    private(set) var isFromDebezium = false
+
+    /// Every transaction that committed before this position has been processed.
+    var processed: LSN { max(lastCommit ?? LSN(0), flushLimit ?? LSN(0)) }
 
     init(lastCommit: LSN? = nil, place: LSN, transaction: UInt32? = nil, time: Int64) {
         self.lastCommit = lastCommit
@@ -29,6 +37,8 @@ struct LogPosition: Sendable, Equatable {
         guard let place = offset["lsn"]?.integer else { return nil }
         self.place = LSN(UInt64(bitPattern: place))
         lastCommit = offset["lsn_commit"]?.integer.map { LSN(UInt64(bitPattern: $0)) }
+        flushLimit = offset["lsn_flush_limit"]?.integer.map { LSN(UInt64(bitPattern: $0)) }
+        isFromDebezium = offset["messageType"] != nil
         transaction = offset["txId"]?.integer.map { UInt32(truncatingIfNeeded: $0) }
         time = offset["ts_usec"]?.integer ?? 0
         event = offset["event"]?.integer.map { Int($0) } ?? 0
@@ -44,6 +54,7 @@ struct LogPosition: Sendable, Equatable {
             .init("ts_usec", .int64(time)),
         ]
         if let lastCommit { entries.append(.init("lsn_commit", number(lastCommit))) }
+        if let flushLimit { entries.append(.init("lsn_flush_limit", number(flushLimit))) }
         if let transaction { entries.append(.init("txId", .int64(Int64(transaction)))) }
         if event > 0 { entries.append(.init("event", .int64(Int64(event)))) }
         if let visible { entries.append(.init("visible", .string(visible.description))) }

@@ -1,4 +1,5 @@
 import ConnectCore
+import ConnectWorker
 import Logging
 import MartletConnect
 import PostgresWire
@@ -9,7 +10,7 @@ final class StoredOffset: Sendable {
     private let offset = Mutex<ConnectMap?>(nil)
 
     var value: ConnectMap? { offset.withLock { $0 } }
-    func set(_ new: ConnectMap) { offset.withLock { $0 = new } }
+    func set(_ new: ConnectMap?) { offset.withLock { $0 = new } }
 }
 
 /// Follows the changes that a slot has.
@@ -20,8 +21,11 @@ struct LogReader {
     private let records: ChangeRecords
     private let partition: ConnectMap
     private let stored: StoredOffset
+    private let logger: Logger
     private var types: PostgresTypes
     private var formats: [UInt32: TableFormat] = [:]
+    /// Partitions whose changes are produced under the name of a partitioned table.
+    private var routedPartitions: Set<UInt32> = []
     private var snapshot: IncrementalSnapshot?
     /// The relation of the signal table, once the log has named it.
     private var signals: UInt32?
@@ -39,9 +43,16 @@ struct LogReader {
     /// The change that is being read was sent by the last process.
     private var isSent = false
     /// How far the server has looked, with all before it taken.
-    private var end: LSN
-    private var emitted: ConnectMap?
-    private var done: LSN
+    private var end: LSN {
+        get { position.processed }
+        set { position.flushLimit = newValue }
+    }
+    /// The value of `end` in the last offset that was handed to the worker.
+    private var emittedEnd: LSN?
+    /// The position that was confirmed to the slot.
+    private var done = LSN(0)
+    private var publication: Publication
+    private var nextPublicationCheck: ContinuousClock.Instant?
     private var nextStatus = ContinuousClock.now
     private var nextHeartbeat: ContinuousClock.Instant?
 
@@ -57,13 +68,17 @@ struct LogReader {
         self.records = records
         self.types = types
         self.stored = stored
+        self.logger = logger
+        self.publication = Publication(records.settings, control, logger)
         partition = records.partition
         self.position = position
         self.position.isSnapshotDone = nil
         begun = position.isSnapshotDone == nil && position.event > 0 ? position : nil
         // What the server has been told already is further on; it takes the later of the two.
         let start = position.lastCommit ?? LSN(0)
-        (end, done) = (start, start)
+        if records.settings.publicationCheckMs > 0 {
+            nextPublicationCheck = .now + .milliseconds(records.settings.publicationCheckMs)
+        }
         if records.settings.heartbeatMs > 0 { nextHeartbeat = .now }
         if records.settings.transactions { events = TransactionEvents() }
         let version = try await control.query("SHOW server_version_num").first?[0].string
@@ -82,7 +97,12 @@ struct LogReader {
     /// The records of what has come; none where nothing was of interest.
     mutating func next() async throws -> [SourceRecord] {
         var found: [SourceRecord] = []
+        var isReplyRequested = false
         try snapshot?.checkRun()
+        if let due = nextPublicationCheck, due <= .now {
+            try await publication.checkWhileStreaming()
+            nextPublicationCheck = .now + .milliseconds(settings.publicationCheckMs)
+        }
         let messages = early.isEmpty ? try await log.receive() : early
         early = []
         for message in messages {
@@ -92,7 +112,7 @@ struct LogReader {
                 case .data(let start, let change): try await take(change, at: start, &found)
                 case .keepalive(let end, let wantsAnswer):
                     if !isInTransaction { self.end = max(self.end, end) }
-                    if wantsAnswer { nextStatus = .now }
+                    if wantsAnswer { isReplyRequested = true }
                 }
             case .errorResponse: throw message.error
             case .copyDone, .readyForQuery:
@@ -101,8 +121,10 @@ struct LogReader {
             }
         }
         if let due = nextHeartbeat, due <= .now, !isInTransaction { try await beat(&found) }
-        if let last = found.last { emitted = last.sourceOffset }
-        if nextStatus <= .now { sendStatus() }
+        if nextStatus <= .now || isReplyRequested {
+            recordProgress(&found)
+            sendStatus(isReply: isReplyRequested)
+        }
         return found
     }
 
@@ -127,21 +149,30 @@ struct LogReader {
                     sourceOffset: tables.isEmpty
                         ? place : ConnectMap(uniqueEntries: place.entries + tables)))
         }
-        snapshot?.save()
+        if !made.isEmpty { emittedEnd = end }
     }
 
-    /// Tells the server what it may forget: all that Kafka has, together with its offsets.
-    private mutating func sendStatus() {
-        if let stored = stored.value.flatMap({ LogPosition($0) })?.lastCommit {
-            done = max(done, stored)
+    /// Stores progress that no record carries, so that the slot can advance while only other tables
+    /// change.
+    private mutating func recordProgress(_ found: inout [SourceRecord]) {
+        guard !isInTransaction, emittedEnd != end else { return }
+        position.place = max(position.place, end)
+        send([.offsetOnly], &found)
+    }
+
+    /// Confirms the stored offset to the slot. The slot never passes that offset, which is how the
+    /// next start detects a slot that was recreated or advanced.
+    private mutating func sendStatus(isReply: Bool) {
+        if let stored = stored.value.flatMap({ LogPosition($0) }) {
+            done = max(done, stored.flushLimit ?? LSN(0))
         }
-        let isStored = emitted == nil || emitted == stored.value
-        if !isInTransaction, isStored, !(snapshot?.needsLog ?? false) { done = max(done, end) }
         nextStatus = .now + .seconds(1)
-        log.send(
-            ClientMessage.standbyStatus(
-                received: max(end, done), done: done,
-                clock: WallClock.microseconds - WallClock.postgresEpoch))
+        let clock = WallClock.microseconds - WallClock.postgresEpoch
+        log.send(ClientMessage.standbyStatus(received: end, done: done, clock: clock))
+        guard isReply, done < end else { return }
+        // A server that is shutting down waits until all is flushed, or, if the client reports no
+        // flush position, until all is received.
+        log.send(ClientMessage.standbyStatus(received: end, done: LSN(0), clock: clock))
     }
 
     // MARK: Changes
@@ -162,9 +193,9 @@ struct LogReader {
             }
         case .update(let id, let old, let row):
             guard isNew(place), let format = wanted("u", id) else { return }
-            let before = old.map { $0.isWhole ? format.row($0.row) : format.keyRow($0.row) }
+            let before = old.map { format.row($0.row) }
             let isWhole = old?.isWhole ?? false
-            let after = format.row(row, old: isWhole ? before : nil)
+            let after = format.row(row, old: old?.row)
             add(&found, format.table) {
                 $0.update(format, old: before, isOldWhole: isWhole, new: after, $1)
             }
@@ -172,12 +203,13 @@ struct LogReader {
             guard isNew(place) else { return }
             if id == signals { try await takeSignal(old.row, isDeleted: true, &found) }
             guard let format = wanted("d", id) else { return }
-            let before = old.isWhole ? format.row(old.row) : format.keyRow(old.row)
+            let before = format.row(old.row)
             add(&found, format.table) { $0.delete(format, before, $1) }
         case .truncate(let ids):
             guard isNew(place) else { return }
-            for format in ids.compactMap({ formats[$0] }) { snapshot?.noteTruncated(format.table) }
-            for format in ids.compactMap({ wanted("t", $0) }) {
+            for format in try await truncatedTables(ids) {
+                snapshot?.noteTruncated(format.table)
+                guard !settings.skips("t") else { continue }
                 add(&found, format.table) {
                     [$0.change("t", format, before: nil, after: nil, $1)]
                 }
@@ -190,7 +222,7 @@ struct LogReader {
                 position.place = place
                 isSent = false
             }
-            guard !settings.skipped.contains("m") else { return }
+            guard settings.wants(messagePrefix: prefix) else { return }
             add(&found, nil) { [$0.message(prefix, content, $1)] }
         case .other: break
         }
@@ -254,7 +286,7 @@ struct LogReader {
     }
 
     private func wanted(_ operation: String, _ relation: UInt32) -> TableFormat? {
-        settings.skipped.contains(operation) ? nil : formats[relation]
+        settings.skips(operation) ? nil : formats[relation]
     }
 
     /// - Parameter table: nil for a message.
@@ -273,20 +305,44 @@ struct LogReader {
         send(made, &found)
     }
 
+    /// A partitioned table counts as truncated only if all of its partitions were.
+    private func truncatedTables(_ ids: [UInt32]) async throws -> [TableFormat] {
+        var tables: [TableFormat] = []
+        var parents: Set<TableName> = []
+        for id in ids {
+            guard let format = formats[id] else { continue }
+            if routedPartitions.contains(id) {
+                guard parents.insert(format.table).inserted,
+                    Set(try await control.leafPartitions(of: format.table)).isSubset(of: ids)
+                else { continue }
+            }
+            tables.append(format)
+        }
+        return tables
+    }
+
     private mutating func learn(_ relation: LogicalMessage.Relation) async throws {
-        let table = TableName(schema: relation.schema, name: relation.name)
-        if table == settings.signalTable { signals = relation.id }
-        guard settings.wants(table) else {
+        let name = TableName(schema: relation.schema, name: relation.name)
+        if name == settings.signalTable { signals = relation.id }
+        let ancestors =
+            settings.wants(name) ? [] : try await control.ancestors(ofRelation: relation.id)
+        routedPartitions.remove(relation.id)
+        guard let table = settings.destination(of: [name] + ancestors) else {
             formats[relation.id] = nil
             return
         }
+        if table != name { routedPartitions.insert(relation.id) }
         if !relation.columns.allSatisfy({ types.has($0.type) }) {
             types = try await PostgresTypes(control)
         }
         let known = try await TableColumns(table, control)
         let marked = relation.columns.filter(\.isKey).map(\.name)
-        let key = settings.messageKey(of: table) ?? (known.columns.isEmpty ? marked : known.key)
-        formats[relation.id] = try TableFormat(
-            table, settings, types, rows: relation.columns, known: known, key: key)
+        let format = try TableFormat(
+            table, settings, types, rows: relation.columns, known: known,
+            primaryKey: known.columns.isEmpty ? marked : known.key)
+        if formats[relation.id]?.envelope != format.envelope {
+            format.warnOfUnmaskedColumns(logger)
+        }
+        formats[relation.id] = format
     }
 }

@@ -1,4 +1,5 @@
 import NIOCore
+import NIOSSL
 import PostgresWire
 import Synchronization
 
@@ -94,13 +95,28 @@ final class MessageHandler: ChannelDuplexHandler {
     }
 
     func errorCaught(context: ChannelHandlerContext, error: any Error) {
-        inbox.end(error as? PostgresError ?? PostgresError.disconnected("\(error)"))
+        inbox.end(error as? PostgresError ?? PostgresError(channelError: error))
         context.close(promise: nil)
     }
 
     func channelInactive(context: ChannelHandlerContext) {
         inbox.end(PostgresError.disconnected("the server closed the connection"))
         context.fireChannelInactive()
+    }
+}
+
+extension PostgresError {
+    /// A certificate that fails verification is a permanent error. Other I/O errors are retried.
+    fileprivate init(channelError error: any Error) {
+        let text = "\(error)"
+        let isUntrusted =
+            error as? NIOSSLExtraError == .failedToValidateHostname
+            || text.contains("CERTIFICATE_VERIFY_FAILED")
+        self =
+            isUntrusted
+            ? .login(
+                "cannot verify the server's certificate; check sslrootcert and the host: \(text)")
+            : .disconnected(text)
     }
 }
 

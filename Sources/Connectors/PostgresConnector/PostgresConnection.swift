@@ -10,6 +10,7 @@ final class PostgresConnection: Sendable {
     private let channel: any Channel
     private let inbox: MessageInbox
     private let clock: RepeatedTask
+    private let reportsErrorDetail: Bool
 
     /// How often `receive` returns though nothing has come.
     private static let pause = TimeAmount.seconds(5)
@@ -19,7 +20,8 @@ final class PostgresConnection: Sendable {
         ("extra_float_digits", "3"), ("bytea_output", "hex"), ("lc_monetary", "C"),
     ]
 
-    private init(_ channel: any Channel, _ inbox: MessageInbox) {
+    private init(_ channel: any Channel, _ inbox: MessageInbox, reportsErrorDetail: Bool) {
+        self.reportsErrorDetail = reportsErrorDetail
         self.channel = channel
         self.inbox = inbox
         clock = channel.eventLoop.scheduleRepeatedTask(
@@ -46,7 +48,7 @@ final class PostgresConnection: Sendable {
         let channel: any Channel
         do {
             channel = try await ClientBootstrap(group: group)
-                .connectTimeout(.seconds(10))
+                .connectTimeout(.seconds(address.connectTimeoutSeconds))
                 .channelOption(.socketOption(.tcp_nodelay), value: 1)
                 .channelOption(.socketOption(.so_keepalive), value: 1)
                 .channelInitializer { channel in
@@ -64,8 +66,10 @@ final class PostgresConnection: Sendable {
         do {
             let inbox = try await encrypt(
                 channel, address, agreed: try await answer.futureResult.get())
-            let connection = PostgresConnection(channel, inbox)
+            let connection = PostgresConnection(
+                channel, inbox, reportsErrorDetail: address.reportsErrorDetail)
             try await connection.logIn(address, isReplication)
+            if !isReplication { try await connection.prepareSession(address) }
             return connection
         } catch {
             channel.close(promise: nil)
@@ -103,7 +107,8 @@ final class PostgresConnection: Sendable {
         var random = SystemRandomNumberGenerator()
         let secret = (0..<24).map { _ in UInt8.random(in: .min ... .max, using: &random) }
         var nonces = Nonces(secret: secret)
-        var parameters = Self.session + [("application_name", "martlet")]
+        var parameters =
+            address.parameters + Self.session + [("application_name", address.applicationName)]
         if isReplication { parameters.append(("replication", "database")) }
         var login = PostgresLogin(
             user: address.user, password: address.password, database: address.database,
@@ -120,7 +125,30 @@ final class PostgresConnection: Sendable {
         }
     }
 
+    private func prepareSession(_ address: PostgresAddress) async throws {
+        if let requiresPrimary = address.requiresPrimary {
+            // The option readOnly makes the session read-only on a primary, too.
+            let rows = try await query(
+                """
+                SELECT pg_is_in_recovery() OR (setting = 'on' AND source <> 'client')
+                FROM pg_settings WHERE name = 'default_transaction_read_only'
+                """)
+            guard rows.first?.isTrue(0) == !requiresPrimary else {
+                throw PostgresError.disconnected(
+                    "\(address.host):\(address.port) does not match targetServerType")
+            }
+        }
+        if let statements = address.initialStatements { try await query(statements) }
+    }
+
     // MARK: Messages
+
+    private func error(in message: ServerMessage) -> PostgresError {
+        guard !reportsErrorDetail, case .server(let code, let text, _, _) = message.error else {
+            return message.error
+        }
+        return .server(code: code, message: text, detail: nil, hint: nil)
+    }
 
     func send(_ bytes: [UInt8]) {
         channel.writeAndFlush(ByteBuffer(bytes: bytes), promise: nil)
@@ -149,7 +177,7 @@ final class PostgresConnection: Sendable {
                 case .rowDescription:
                     columns = try ResultColumn.columns(rowDescription: message.body)
                 case .dataRow: rows.append(try RowText(dataRow: message.body))
-                case .errorResponse: failure = message.error
+                case .errorResponse: failure = error(in: message)
                 case .readyForQuery:
                     if let failure { throw failure }
                     return (columns, rows)
@@ -169,7 +197,7 @@ final class PostgresConnection: Sendable {
             for message in try await receive() {
                 switch message.kind {
                 case .commandComplete: done += 1
-                case .errorResponse: failure = message.error
+                case .errorResponse: failure = error(in: message)
                 case .readyForQuery: return (done, failure)
                 default: break
                 }
@@ -193,9 +221,25 @@ final class PostgresConnection: Sendable {
     }
 }
 
+extension RowText {
+    /// Whether a boolean column is true.
+    func isTrue(_ index: Int) -> Bool { self[index].string == "t" }
+}
+
 extension String {
     /// As a name in a statement.
-    var asName: String { "\"" + replacing("\"", with: "\"\"") + "\"" }
+    var asName: String { enclosed(in: UInt8(ascii: "\"")) }
     /// As a text in a statement.
-    var asText: String { "'" + replacing("'", with: "''") + "'" }
+    var asText: String { enclosed(in: UInt8(ascii: "'")) }
+
+    /// Works on bytes: a quote followed by a combining mark is not a quote `Character`.
+    private func enclosed(in quote: UInt8) -> String {
+        var bytes = [quote]
+        for byte in utf8 {
+            if byte == quote { bytes.append(quote) }
+            bytes.append(byte)
+        }
+        bytes.append(quote)
+        return String(decoding: bytes, as: UTF8.self)
+    }
 }

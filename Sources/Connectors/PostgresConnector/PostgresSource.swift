@@ -26,10 +26,21 @@ struct PostgresSource: SourceConnector {
     private let settings: PostgresSourceSettings
     private let task: TaskContext
     private let offset = StoredOffset()
+    private let contention = SlotContention()
 
-    init(_ settings: PostgresSourceSettings, _ task: TaskContext) {
+    init(_ settings: PostgresSourceSettings, _ task: TaskContext) async throws {
+        try requireValidConfig(Self.check(settings))
         self.settings = settings
         self.task = task
+        // A table that was added to the lists must be published before the task reports RUNNING.
+        guard settings.publications == .filtered else { return }
+        do {
+            let control = try await PostgresConnection.open(settings.address())
+            try await Publication(settings, control, task.log).update()
+        } catch {
+            // `SlotSession` repeats the update, and then retries or fails the task.
+            task.log.warning("cannot update the publication yet: \(error)")
+        }
     }
 
     static func check(_ settings: Settings) -> [(key: String, error: String)] {
@@ -39,10 +50,10 @@ struct PostgresSource: SourceConnector {
     func batches(after offsets: SourceOffsets) -> PostgresChanges {
         let records = ChangeRecords(settings: settings)
         let stored = offsets[records.partition]
-        if let stored { offset.set(stored) }
+        offset.set(stored)
         return PostgresChanges(
             records: records, start: stored.flatMap { LogPosition($0) }, stored: offset,
-            log: task.log)
+            contention: contention, log: task.log)
     }
 
     func stored(_ offsets: [(partition: ConnectMap, offset: ConnectMap)]) {
@@ -63,6 +74,7 @@ struct PostgresChanges: AsyncSequence {
     let records: ChangeRecords
     let start: LogPosition?
     let stored: StoredOffset
+    let contention: SlotContention
     let log: Logger
 
     func makeAsyncIterator() -> Iterator { Iterator(changes: self) }
@@ -103,7 +115,7 @@ struct PostgresChanges: AsyncSequence {
                     phase = .done
                     return nil
                 }
-                phase = .log(try await session.follow(after: reader.position, changes.stored))
+                phase = .log(try await session.follow(after: reader.position))
                 return []
             case .new:
                 let session = try await SlotSession(changes)
@@ -112,8 +124,7 @@ struct PostgresChanges: AsyncSequence {
                 } else {
                     phase = .log(
                         try await session.follow(
-                            after: changes.start ?? LogPosition(place: LSN(0), time: 0),
-                            changes.stored))
+                            after: changes.start ?? LogPosition(place: LSN(0), time: 0)))
                 }
                 return []
             }

@@ -1,6 +1,7 @@
 import ConnectWorker
 import KafkaConfig
 import KafkaSecurity
+import KafkaText
 import MartletConnect
 
 /// The config of Debezium's connector for PostgreSQL.
@@ -33,6 +34,8 @@ struct PostgresSourceSettings: ConnectorSettings {
     var certificateKey: String?
     var prefix: String
     var slot: String
+    var slotRetries: Int
+    var slotRetryDelayMs: Int
     var dropsSlot: Bool
     var failsOver: Bool
     var publication: String
@@ -65,6 +68,21 @@ struct PostgresSourceSettings: ConnectorSettings {
     var watermarks: Watermarks
     var unknownTypes: Bool
     var delimiter: String
+    var publishesViaRoot: Bool
+    var publicationCheckMs: Int
+    var mismatchStrategy: String
+    var snapshotTables: [String]
+    var overriddenTables: [String]
+    var messagePrefixes: [String]
+    var messagePrefixesExclude: [String]
+    var skipsUnchanged: Bool
+    var initialStatements: String?
+
+    /// The statement for each entry of `overriddenTables`.
+    private(set) var snapshotStatements: UTF8Dictionary<String> = [:]
+    private(set) var masks = ColumnMaskRules()
+    private var driverOptions = DriverOptions()
+    private var unsupportedKeyErrors: [(key: String, error: String)] = []
 
     enum CodingKeys: String, CodingKey {
         case host = "database.hostname"
@@ -78,6 +96,8 @@ struct PostgresSourceSettings: ConnectorSettings {
         case certificateKey = "database.sslkey"
         case prefix = "topic.prefix"
         case slot = "slot.name"
+        case slotRetries = "slot.max.retries"
+        case slotRetryDelayMs = "slot.retry.delay.ms"
         case dropsSlot = "slot.drop.on.stop"
         case failsOver = "slot.failover"
         case publication = "publication.name"
@@ -110,18 +130,70 @@ struct PostgresSourceSettings: ConnectorSettings {
         case watermarks = "incremental.snapshot.watermarking.strategy"
         case unknownTypes = "include.unknown.datatypes"
         case delimiter = "topic.delimiter"
+        case publishesViaRoot = "publish.via.partition.root"
+        case publicationCheckMs = "martlet.publication.check.interval.ms"
+        case mismatchStrategy = "offset.mismatch.strategy"
+        case snapshotTables = "snapshot.include.collection.list"
+        case overriddenTables = "snapshot.select.statement.overrides"
+        case messagePrefixes = "message.prefix.include.list"
+        case messagePrefixesExclude = "message.prefix.exclude.list"
+        case skipsUnchanged = "skip.messages.without.change"
+        case initialStatements = "database.initial.statements"
     }
 
+    private static let driverPrefixes = ["database.", "driver."]
+    private static let statementPrefix = CodingKeys.overriddenTables.rawValue + "."
+
     /// Keys that change nothing here: the log is always read by pgoutput, and nothing is queued.
-    static let prefixes = [
-        "plugin.name", "slot.max.retries", "slot.retry.delay.ms",
-        "slot.stream.params", "status.update.interval.ms", "max.batch.size", "max.queue.size",
-        "poll.interval.ms", "snapshot.max.threads", "snapshot.locking.mode",
-        "xmin.fetch.interval.ms",
-        "database.tcpKeepAlive", "schema.name.adjustment.mode", "field.name.adjustment.mode",
-        "topic.naming.strategy", "extended.headers.enabled", "schema.refresh.mode",
+    private static let ignored = [
+        "plugin.name", "status.update.interval.ms",
+        "max.batch.size", "max.queue.size", "poll.interval.ms", "snapshot.max.threads",
+        "snapshot.locking.mode", "xmin.fetch.interval.ms", "schema.name.adjustment.mode",
+        "field.name.adjustment.mode", "extended.headers.enabled", "schema.refresh.mode",
         "signal.poll.interval.ms", "incremental.snapshot.allow.schema.changes",
     ]
+
+    private static let unsupported: [UnsupportedKey] = [
+        .init("converters", "Use column.mask.*, column.exclude.list or a transform"),
+        .init("post.processors", "Use REPLICA IDENTITY FULL to capture unchanged large values"),
+        .init("replica.identity.autoset.values", "Run ALTER TABLE … REPLICA IDENTITY"),
+        .init("slot.stream.params", "Select tables with table.include.list"),
+        .init(
+            "snapshot.query.mode", accepts: ["select_all"],
+            "Use snapshot.select.statement.overrides"),
+        .init(
+            "topic.naming.strategy", accepts: ["io.debezium.schema.SchemaTopicNamingStrategy"],
+            "Rename topics with the RegexRouter transform"),
+        .init(
+            "lsn.flush.mode", accepts: ["connector", "connector_and_driver"],
+            "Use a second slot to retain WAL"),
+        .init("flush.lsn.source", accepts: ["true"], "Use a second slot to retain WAL"),
+    ]
+
+    static let prefixes: [String] =
+        [ignored, unsupported.map(\.name), ColumnMaskRules.prefixes, [statementPrefix]].flatMap {
+            $0
+        }
+        + driverPrefixes.flatMap { prefix in DriverOptions.names.map { prefix + $0 } }
+
+    mutating func take(_ config: [String: String]) {
+        skipped = skipped.map { $0.lowercased() }
+        masks = ColumnMaskRules(config)
+        driverOptions = DriverOptions(config, prefixes: Self.driverPrefixes)
+        unsupportedKeyErrors = Self.unsupported.errors(in: config)
+        if signalTable != nil {
+            let readOnly = UnsupportedKey(
+                "read.only", accepts: ["false"], "Incremental snapshots write to the signal table")
+            unsupportedKeyErrors += [readOnly].errors(in: config)
+        }
+        for table in overriddenTables {
+            guard var statement = config[Self.statementPrefix + table]?.javaTrimmed else {
+                continue
+            }
+            if statement.hasSuffix(";") { statement.removeLast() }
+            if !statement.isEmpty { snapshotStatements[table] = statement }
+        }
+    }
 
     static let documentation: [SettingText] = [
         .init("database.hostname", importance: .high, "Address of the database server."),
@@ -140,6 +212,12 @@ struct PostgresSourceSettings: ConnectorSettings {
             olderNames: ["database.server.name"],
             "Beginning of all topics, and the name of the stored position. Never change it."),
         .init("slot.name", default: "debezium", "Replication slot to read from."),
+        .init(
+            "slot.max.retries", default: "6", allowed: .between(0, 2_147_483_647),
+            "The task fails once another client has consumed the slot for this many retry delays."),
+        .init(
+            "slot.retry.delay.ms", default: "10000", allowed: .between(0, 2_147_483_647),
+            "The length of one such delay, in milliseconds."),
         .init("slot.drop.on.stop", default: "false", "Not supported: drop the slot yourself."),
         .init(
             "slot.failover", default: "false",
@@ -205,6 +283,35 @@ struct PostgresSourceSettings: ConnectorSettings {
             "Whether the mark behind a chunk is a row of its own, or deletes the first one."),
         .init("include.unknown.datatypes", default: "false", "Not supported yet."),
         .init("topic.delimiter", default: ".", "What stands between the parts of topics."),
+        .init(
+            "publish.via.partition.root", default: "false",
+            "Whether a new publication sends changes of partitions under the root table's name."),
+        .init(
+            "martlet.publication.check.interval.ms", default: "10000", allowed: .atLeast(0),
+            "How often to check the publication for missing tables; 0 for only at start."),
+        .init(
+            "offset.mismatch.strategy", default: "no_validation",
+            "If the slot is ahead of the stored offset, trust_slot and trust_greater_lsn skip the "
+                + "missing changes; no_validation and trust_offset fail the task."),
+        .init(
+            "snapshot.include.collection.list", default: "",
+            "Patterns of the captured tables that the initial snapshot reads; empty for all."),
+        .init(
+            "snapshot.select.statement.overrides", default: "",
+            "Tables whose snapshot runs the SELECT in this key followed by .schema.table."),
+        .init(
+            "message.prefix.include.list", default: "",
+            "Patterns of the logical decoding message prefixes to capture."),
+        .init(
+            "message.prefix.exclude.list", default: "",
+            "Patterns of the logical decoding message prefixes to skip."),
+        .init(
+            "skip.messages.without.change", default: "false",
+            "Whether to skip updates that change no captured column; needs REPLICA IDENTITY FULL."),
+        .init(
+            "database.initial.statements",
+            "Statements to run on each new connection, separated by ; (write ;; for a literal one)."
+        ),
     ]
 }
 
@@ -234,24 +341,66 @@ extension PostgresSourceSettings {
         refuse(
             .slot, when: !isName || settings.slot.isEmpty,
             "Slots have names of a to z, 0 to 9 and _, not '\(settings.slot)'")
+        refuse(
+            .mismatchStrategy,
+            when: mismatchStrategies[settings.mismatchStrategy.lowercased()] == nil,
+            "offset.mismatch.strategy: expected one of "
+                + "\(mismatchStrategies.keys.sorted().joined(separator: ", ")), got "
+                + "'\(settings.mismatchStrategy)'")
+        do { _ = try settings.address() } catch { errors.append(error.validationError) }
+        return errors + settings.filterErrors + settings.masks.errors
+            + settings.unsupportedKeyErrors
+    }
+
+    /// Errors in the keys that select tables, columns, rows and operations.
+    private var filterErrors: [(key: String, error: String)] {
         let lists: [(CodingKeys, [String])] = [
-            (.tables, settings.tables), (.tablesExclude, settings.tablesExclude),
-            (.schemas, settings.schemas), (.schemasExclude, settings.schemasExclude),
-            (.columns, settings.columns), (.columnsExclude, settings.columnsExclude),
+            (.tables, tables), (.tablesExclude, tablesExclude), (.schemas, schemas),
+            (.schemasExclude, schemasExclude), (.columns, columns),
+            (.columnsExclude, columnsExclude),
+            (.snapshotTables, snapshotTables), (.messagePrefixes, messagePrefixes),
+            (.messagePrefixesExclude, messagePrefixesExclude),
+            (.messageKeys, messageKeyEntries.flatMap { [$0.table] + $0.columns }),
         ]
-        for (key, patterns) in lists {
-            for pattern in patterns where (try? Regex(pattern)) == nil {
-                errors.append((key.rawValue, "'\(pattern)' is no regular expression"))
+        var errors = lists.flatMap { NamePattern.errors(in: $1, key: $0.rawValue) }
+        func reject(_ key: CodingKeys, _ reason: String) {
+            errors.append((key.rawValue, "\(key.rawValue): \(reason)"))
+        }
+        for entry in messageKeyEntries where entry.columns.isEmpty {
+            reject(.messageKeys, "expected table:column,column, got '\(entry.table)'")
+        }
+        for operation in skipped where !["c", "u", "d", "t", "m", "r", "none"].contains(operation) {
+            reject(.skipped, "expected c, u, d, t or none, got '\(operation)'")
+        }
+        for table in overriddenTables {
+            if TableName(table).schema.isEmpty {
+                reject(.overriddenTables, "expected schema.table, got '\(table)'")
+            } else if snapshotStatements[table] == nil {
+                reject(.overriddenTables, "set \(Self.statementPrefix + table) to a SELECT")
             }
         }
         return errors
     }
 
-    var address: PostgresAddress {
-        PostgresAddress(
+    /// For each `offset.mismatch.strategy`, whether it accepts a slot that is ahead of the offset.
+    private static let mismatchStrategies = [
+        "no_validation": false, "trust_offset": false, "trust_slot": true,
+        "trust_greater_lsn": true,
+    ]
+
+    /// Whether streaming continues from a slot that is ahead of the stored offset.
+    var trustsSlot: Bool { Self.mismatchStrategies[mismatchStrategy.lowercased()] ?? false }
+
+    /// - Throws: `JDBCError` for an unsupported or invalid driver option.
+    func address() throws(JDBCError) -> PostgresAddress {
+        var address = PostgresAddress(
             host: host, port: port, database: database, user: user,
             password: password.map { Secret($0.text) }, encryption: encryption,
             rootCertificate: rootCertificate, certificate: certificate, key: certificateKey)
+        // The server splits the statements itself.
+        address.initialStatements = initialStatements?.replacing(";;", with: ";")
+        try driverOptions.apply(to: &address)
+        return address
     }
 
     var forms: ValueForms {
@@ -267,49 +416,12 @@ extension PostgresSourceSettings {
 
     /// A topic of these parts; what Kafka does not allow in names becomes `_`.
     func topic(_ parts: [String]) -> String {
-        String(
-            parts.joined(separator: delimiter).map { character in
-                let isFit = character.isASCII && (character.isLetter || character.isNumber)
-                return isFit || "._-".contains(character) ? character : "_"
-            })
-    }
-
-    func wants(_ table: TableName) -> Bool {
-        Self.passes(table.schema, schemas, schemasExclude)
-            && Self.passes(table.description, tables, tablesExclude)
-    }
-
-    func wants(column: String, of table: TableName) -> Bool {
-        Self.passes("\(table).\(column)", columns, columnsExclude)
-    }
-
-    private static func passes(_ name: String, _ wanted: [String], _ unwanted: [String]) -> Bool {
-        (wanted.isEmpty || wanted.contains { name.matches($0) })
-            && !unwanted.contains { name.matches($0) }
-    }
-
-    /// Columns of another key than the primary one; nil without.
-    func messageKey(of table: TableName) -> [String]? {
-        for entry in messageKeys?.split(separator: ";") ?? [] {
-            let parts = entry.split(separator: ":")
-            if parts.count == 2, table.description.matches(String(parts[0])) {
-                return parts[1].split(separator: ",").map { $0.trimmingSpaces }
-            }
+        let units = parts.joined(separator: delimiter).utf16.map { unit -> UInt8 in
+            guard let byte = UInt8(exactly: unit), byte < 0x80 else { return UInt8(ascii: "_") }
+            let character = Character(Unicode.Scalar(byte))
+            let isLegal = character.isLetter || character.isNumber || "._-".contains(character)
+            return isLegal ? byte : UInt8(ascii: "_")
         }
-        return nil
-    }
-}
-
-extension String {
-    /// Whether all of it matches a pattern, in any case.
-    func matches(_ pattern: String) -> Bool {
-        guard let regex = try? Regex(pattern).ignoresCase() else { return false }
-        return (try? regex.wholeMatch(in: self)) != nil
-    }
-}
-
-extension Substring {
-    fileprivate var trimmingSpaces: String {
-        String(drop { $0 == " " }.reversed().drop { $0 == " " }.reversed())
+        return String(decoding: units, as: UTF8.self)
     }
 }

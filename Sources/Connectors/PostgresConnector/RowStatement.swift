@@ -1,9 +1,10 @@
 import ConnectCore
+import KafkaText
 import PostgresWire
 
 /// What a record does to a table: a statement and its values.
 struct RowStatement {
-    struct Column: Hashable {
+    struct Column {
         let name: String
         let schema: ConnectSchema
     }
@@ -14,10 +15,15 @@ struct RowStatement {
     /// All others; nil deletes the row.
     var columns: [Column]? = []
     var values: [[UInt8]?] = []
+    private let zones: SQLText.Zones
 
     /// - Throws: why the record is no row.
-    init(_ record: SinkRecord, _ settings: JDBCSinkSettings) throws(DataError) {
-        let parts = settings.table.replacing("${topic}", with: record.topic).split(separator: ".")
+    init(_ record: SinkRecord, _ settings: JDBCSinkSettings, _ zones: SQLText.Zones)
+        throws(DataError)
+    {
+        self.zones = zones
+        let parts = settings.identifier(settings.table.replacing("${topic}", with: record.topic))
+            .split(separator: ".")
         table = TableName(
             schema: parts.count > 1 ? String(parts[parts.count - 2]) : "",
             name: parts.last.map(String.init) ?? "")
@@ -36,11 +42,30 @@ struct RowStatement {
                     + "with schemas.enable=true")
         }
         try takeKey(record, settings)
-        for field in fields.schema.fields where !keys.contains(where: { $0.name == field.name }) {
-            guard settings.fields.isEmpty || settings.fields.contains(field.name) else { continue }
-            columns?.append(Column(name: field.name, schema: field.schema))
-            values.append(try SQLText.value(fields.value(of: field), field.schema))
+        for field in fields.schema.fields
+        where settings.fields.isEmpty || settings.fields.containsBytes(of: field.name) {
+            let column = try Self.column(field.name, field.schema, settings)
+            guard !keys.contains(where: { $0.name.hasSameBytes(as: column.name) }) else { continue }
+            columns?.append(column)
+            try append(field, of: fields, settings)
         }
+    }
+
+    private static func column(
+        _ field: String, _ schema: ConnectSchema, _ settings: JDBCSinkSettings
+    ) throws(DataError) -> Column {
+        guard !field.utf8.contains(0) else {
+            throw DataError("a field name contains a NUL character")
+        }
+        return Column(name: settings.identifier(field), schema: schema)
+    }
+
+    private mutating func append(
+        _ field: ConnectField, of fields: ConnectStruct, _ settings: JDBCSinkSettings
+    ) throws(DataError) {
+        let keepsNull = !settings.replacesNullWithDefault && field.schema.isOptional
+        let value = keepsNull ? fields.values[field.index] : fields.value(of: field)
+        values.append(try SQLText.value(value, field.schema, zones))
     }
 
     private mutating func takeKey(
@@ -53,22 +78,22 @@ struct RowStatement {
             let places =
                 names.isEmpty
                 ? ["__connect_topic", "__connect_partition", "__connect_offset"] : names
-            guard places.count == 3 else { throw DataError("pk.fields needs three names") }
             keys = zip(places, [ConnectSchema.string, .int32, .int64]).map {
-                Column(name: $0, schema: $1)
+                Column(name: settings.identifier($0), schema: $1)
             }
             values = [
                 Array(record.originalTopic.utf8), Array("\(record.originalPartition)".utf8),
                 Array("\(record.offset)".utf8),
             ]
-        case .recordKey: try takeKey(of: record.key, names, "key")
-        case .recordValue: try takeKey(of: record.value, names, "value")
+        case .recordKey: try takeKey(of: record.key, settings, "key")
+        case .recordValue: try takeKey(of: record.value, settings, "value")
         }
     }
 
     private mutating func takeKey(
-        of part: SchemaAndValue, _ names: [String], _ what: String
+        of part: SchemaAndValue, _ settings: JDBCSinkSettings, _ what: String
     ) throws(DataError) {
+        let names = settings.keyFields
         guard let schema = part.schema, !part.value.isNull else {
             throw DataError("the record's \(what) has no schema, or is null: there is no key")
         }
@@ -76,16 +101,16 @@ struct RowStatement {
             guard names.count == 1 else {
                 throw DataError("the record's \(what) is one value: name its column in pk.fields")
             }
-            keys = [Column(name: names[0], schema: schema)]
-            values = [try SQLText.value(part.value, schema)]
+            keys = [try Self.column(names[0], schema, settings)]
+            values = [try SQLText.value(part.value, schema, zones)]
             return
         }
         for name in names.isEmpty ? schema.fields.map(\.name) : names {
             guard let field = schema.field(name) else {
                 throw DataError("pk.fields has \(name), which the record's \(what) has not")
             }
-            keys.append(Column(name: name, schema: field.schema))
-            values.append(try SQLText.value(fields.value(of: field), field.schema))
+            keys.append(try Self.column(name, field.schema, settings))
+            try append(field, of: fields, settings)
         }
     }
 

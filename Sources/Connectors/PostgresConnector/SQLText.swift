@@ -2,9 +2,16 @@ import ConnectCore
 
 /// Values as PostgreSQL reads them, and the columns that hold them.
 enum SQLText {
+    /// The time zone in which dates and times are written.
+    struct Zones: Sendable {
+        let zone: DatabaseZone
+        /// False writes dates in UTC.
+        let appliesToDates: Bool
+    }
+
     /// Nil for null.
     static func value(
-        _ value: ConnectValue, _ schema: ConnectSchema
+        _ value: ConnectValue, _ schema: ConnectSchema, _ zones: Zones
     ) throws(DataError) -> [UInt8]? {
         switch value {
         case .null: return nil
@@ -18,7 +25,7 @@ enum SQLText {
             return Array("\\x".utf8)
                 + value.flatMap { [digits[Int($0 >> 4)], digits[Int($0 & 15)]] }
         case .decimal(let value): return Array("\(value)".utf8)
-        case .date(let milliseconds): return Array(time(milliseconds, schema).utf8)
+        case .date(let milliseconds): return Array(time(milliseconds, schema, zones).utf8)
         case .array(let elements):
             guard let items = schema.valueSchema else {
                 throw DataError("an array of unknown type")
@@ -26,7 +33,7 @@ enum SQLText {
             var text = [UInt8(ascii: "{")]
             for element in elements {
                 if text.count > 1 { text.append(UInt8(ascii: ",")) }
-                text += try quoted(try Self.value(element, items))
+                text += try quoted(try Self.value(element, items, zones))
             }
             return text + [UInt8(ascii: "}")]
         case .map, .struct:
@@ -56,15 +63,21 @@ enum SQLText {
         return text + [UInt8(ascii: "\"")]
     }
 
-    /// In UTC.
-    private static func time(_ milliseconds: Int64, _ schema: ConnectSchema) -> String {
+    /// The local time with its offset, which columns without a time zone ignore.
+    private static func time(_ moment: Int64, _ schema: ConnectSchema, _ zones: Zones) -> String {
+        let isUTC = schema.logicalType == .date && !zones.appliesToDates
+        let offset = isUTC ? 0 : zones.zone.local(moment &* 1000).offset
+        let milliseconds = moment &+ offset / 1000
+        let offsetText =
+            offset == 0
+            ? "" : (offset < 0 ? "-" : "+") + ISOTime.text(ofDay: abs(offset), digits: 0)
         let day: Int64 = 86_400_000
         let rest = ((milliseconds % day) + day) % day
         let date = CivilDate(days: (milliseconds - rest) / day)
         let year = date.year > 0 ? date.year : 1 - date.year
         let suffix = date.year > 0 ? "" : " BC"
         let dateText = ISOTime.text(CivilDate(year: year, month: date.month, day: date.day))
-        let timeText = ISOTime.text(ofDay: rest * 1000, digits: 3)
+        let timeText = ISOTime.text(ofDay: rest * 1000, digits: 3) + offsetText
         switch schema.logicalType {
         case .date?: return dateText.drop { $0 == "+" } + suffix
         case .time?: return timeText

@@ -1,4 +1,6 @@
 import ConnectCore
+import KafkaText
+import Logging
 import MartletConnect
 import PostgresWire
 
@@ -7,6 +9,7 @@ struct SnapshotReader {
     private let connection: PostgresConnection
     private let records: ChangeRecords
     private let types: PostgresTypes
+    private let log: Logger
     private var tables: [TableName]
     private(set) var position: LogPosition
     /// Of all records but the last.
@@ -24,10 +27,12 @@ struct SnapshotReader {
     ///
     /// - Parameter snapshot: the name of one that the slot was made with; nil takes a new one, and
     ///   leaves out of the log what it shows.
+    /// - Parameter slotPosition: the slot's confirmed position.
     init(
         _ connection: PostgresConnection, _ records: ChangeRecords, _ types: PostgresTypes,
-        snapshot: String?
+        snapshot: String?, slotPosition: LSN, _ log: Logger
     ) async throws {
+        self.log = log
         self.connection = connection
         self.records = records
         self.types = types
@@ -51,9 +56,11 @@ struct SnapshotReader {
             time: row[3].string.flatMap { Int64($0) } ?? 0)
         position.visible = VisibleTransactions(snapshot: row[0].string ?? "", end: end)
         position.isSnapshotDone = false
+        position.flushLimit = slotPosition
         offset = position.offset
         partition = records.partition
-        tables = try await records.settings.capturedTables(connection)
+        tables = try await records.settings.coverage(connection).captured
+            .filter(records.settings.wantsSnapshot)
     }
 
     /// The next records; nil when all were read.
@@ -84,11 +91,30 @@ struct SnapshotReader {
         guard !tables.isEmpty else { return nil }
         let table = tables.removeFirst()
         let known = try await TableColumns(table, connection)
-        let names = known.columns.map(\.name.asName).joined(separator: ", ")
-        let rows = try await table.fromClause(connection)
+        let format = try TableFormat(selecting: table, known, settings, types)
+        format.warnOfUnmaskedColumns(log)
+        let (rows, available) = try await source(of: table, known)
+        // Excluded columns are not read, so they need no privilege.
+        let list = known.columns.enumerated().map { place, column in
+            format.usesColumn(at: place) && available.contains(column.name)
+                ? column.name.asName : "NULL"
+        }
         try await connection.query(
-            "DECLARE rows NO SCROLL CURSOR FOR SELECT \(names) FROM \(rows)")
-        return try TableFormat(selecting: table, known, settings, types)
+            "DECLARE rows NO SCROLL CURSOR FOR SELECT \(list.joined(separator: ", ")) FROM \(rows)")
+        return format
+    }
+
+    /// Returns the FROM clause for a table, which may be an override, and the columns that it has.
+    private func source(
+        of table: TableName, _ known: TableColumns
+    ) async throws -> (rows: String, columns: UTF8Set) {
+        guard let statement = settings.snapshotStatement(for: table) else {
+            return (try await table.fromClause(connection), UTF8Set(known.columns.map(\.name)))
+        }
+        // The line break ends a trailing comment.
+        let rows = "(\(statement)\n) AS selected"
+        let columns = try await connection.select("SELECT * FROM \(rows) LIMIT 0").columns
+        return (rows, UTF8Set(columns.map(\.name)))
     }
 
     private mutating func take(_ rows: [RowText], _ format: TableFormat) -> [SourceRecord] {

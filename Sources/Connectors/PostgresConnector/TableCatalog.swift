@@ -1,6 +1,7 @@
+import KafkaText
 import PostgresWire
 
-/// A table by its schema and name.
+/// A table by its schema and name, which compare by their bytes.
 struct TableName: Hashable, Comparable, Sendable, CustomStringConvertible {
     let schema: String
     let name: String
@@ -10,8 +11,24 @@ struct TableName: Hashable, Comparable, Sendable, CustomStringConvertible {
     /// As statements name it; without a schema, where `search_path` finds it.
     var quoted: String { schema.isEmpty ? name.asName : schema.asName + "." + name.asName }
 
+    static func == (a: TableName, b: TableName) -> Bool {
+        a.name.hasSameBytes(as: b.name) && a.schema.hasSameBytes(as: b.schema)
+    }
+
     static func < (a: TableName, b: TableName) -> Bool {
-        (a.schema, a.name) < (b.schema, b.name)
+        (UTF8Key(a.schema), UTF8Key(a.name)) < (UTF8Key(b.schema), UTF8Key(b.name))
+    }
+
+    func hash(into hasher: inout Hasher) {
+        hasher.combine(UTF8Key(schema))
+        hasher.combine(UTF8Key(name))
+    }
+}
+
+extension TableName {
+    /// Reads the schema and the name from two adjacent columns of a catalog query.
+    init(_ row: RowText, at index: Int = 0) {
+        self.init(schema: row[index].string ?? "", name: row[index + 1].string ?? "")
     }
 }
 
@@ -55,6 +72,9 @@ struct TableColumns: Sendable {
 }
 
 extension TableColumns {
+    /// Returns the position of a column in `columns`.
+    func index(of name: String) -> Int? { columns.firstIndex { $0.name.hasSameBytes(as: name) } }
+
     /// The columns of the primary key, in its order.
     var key: [String] {
         columns.filter { $0.keyPlace != nil }
@@ -69,18 +89,5 @@ extension TableName {
         let rows = try await connection.query(
             "SELECT relkind = 'p' FROM pg_class WHERE oid = to_regclass(\(quoted.asText))")
         return rows.first?[0].string == "t" ? quoted : "ONLY \(quoted)"
-    }
-}
-
-extension PostgresSourceSettings {
-    /// The tables whose changes are sent, of those that the publication has.
-    func capturedTables(_ connection: PostgresConnection) async throws -> [TableName] {
-        try await connection.query(
-            """
-            SELECT schemaname, tablename FROM pg_publication_tables
-            WHERE pubname = \(publication.asText)
-            """
-        ).map { TableName(schema: $0[0].string ?? "", name: $0[1].string ?? "") }
-            .filter(wants).sorted()
     }
 }

@@ -1,4 +1,6 @@
 import ConnectCore
+import KafkaText
+import Logging
 import PostgresWire
 
 /// The form that a table's changes have in records: schemas, made once, and how to fill them.
@@ -9,14 +11,24 @@ struct TableFormat: Sendable {
         let name: String
         let type: ColumnType
         let isRequired: Bool
-        let schema: ConnectSchema
+        var schema: ConnectSchema
+        /// Nil in keys, which are never masked.
+        var mask: (rule: ColumnMask, type: DeclaredType)?
+    }
+
+    /// A row as it appears in records.
+    struct Row: Sendable {
+        let key: SchemaAndValue
+        /// Without excluded columns, and with masks applied.
+        let value: ConnectStruct
     }
 
     let table: TableName
     let topic: String
-    let columns: [Column]
-    /// Places among `columns`.
-    private let key: [Int]
+    private let columns: [Column]
+    private let keyColumns: [Column]
+    /// Columns that a mask matches, but whose type it cannot change.
+    private let unmaskedColumns: [String]
     private let keySchema: ConnectSchema?
     private let rowSchema: ConnectSchema
     let envelope: ConnectSchema
@@ -25,38 +37,39 @@ struct TableFormat: Sendable {
     /// - Parameters:
     ///   - columns: as rows will have them, with the columns that the database knows under their
     ///     names.
-    ///   - key: names of the columns that make the key; none for no key.
+    ///   - primaryKey: the key's columns, unless `message.key.columns` selects others.
     init(
         _ table: TableName, _ settings: PostgresSourceSettings, _ types: PostgresTypes,
-        rows columns: [LogicalMessage.Relation.Column], known: TableColumns, key: [String]
+        rows columns: [LogicalMessage.Relation.Column], known: TableColumns, primaryKey: [String]
     ) throws(DataError) {
         self.table = table
         placeholder = settings.placeholder
         let name = settings.recordName(of: table)
         topic = name
-        var found: [Column] = []
-        for (place, column) in columns.enumerated() {
-            guard settings.wants(column: column.name, of: table),
-                let type = ColumnType(column.type, column.modifier, types, settings.forms)
-            else { continue }
-            let known = known.columns.first { $0.name == column.name }
-            let isRequired = known?.isRequired ?? column.isKey
-            var schema = type.schema
-            schema.isOptional = !isRequired
-            if let expression = known?.defaultValue {
-                schema.defaultValue = type.defaultValue(expression)
+        let all = try Self.columns(columns, known, types, settings.forms)
+        let key = settings.messageKey(of: table, columns: all.map(\.name)) ?? primaryKey
+        keyColumns = key.compactMap { name in all.first { $0.name.hasSameBytes(as: name) } }
+        var found = all.filter { settings.wants(column: $0.name, of: table) }
+        var unmasked: [String] = []
+        for (index, column) in found.enumerated() {
+            guard let mask = settings.masks.mask(column: column.name, of: table) else { continue }
+            let type = DeclaredType(
+                columns[column.place].type, columns[column.place].modifier, types)
+            var schema = SchemaBuilder(column.schema)
+            if let parameter = mask.parameter(for: type) { schema.parameters.append(parameter) }
+            found[index].schema = try schema.build()
+            if mask.supports(type, column.schema) {
+                found[index].mask = (mask, type)
+            } else {
+                unmasked.append(column.name)
             }
-            found.append(
-                Column(
-                    place: place, name: column.name, type: type, isRequired: isRequired,
-                    schema: try schema.build()))
         }
         self.columns = found
-        self.key = key.compactMap { name in found.firstIndex { $0.name == name } }
+        unmaskedColumns = unmasked
         var keyBuilder = SchemaBuilder(.struct)
         keyBuilder.name = name + ".Key"
-        for index in self.key { keyBuilder.field(found[index].name, found[index].schema) }
-        keySchema = self.key.isEmpty ? nil : try keyBuilder.build()
+        for column in keyColumns { keyBuilder.field(column.name, column.schema) }
+        keySchema = keyColumns.isEmpty ? nil : try keyBuilder.build()
         var rowBuilder = SchemaBuilder(.struct)
         rowBuilder.name = name + ".Value"
         rowBuilder.isOptional = true
@@ -80,34 +93,82 @@ struct TableFormat: Sendable {
             LogicalMessage.Relation.Column(
                 isKey: $0.keyPlace != nil, name: $0.name, type: $0.type, modifier: $0.modifier)
         }
-        try self.init(
-            table, settings, types, rows: columns, known: known,
-            key: settings.messageKey(of: table) ?? known.key)
+        try self.init(table, settings, types, rows: columns, known: known, primaryKey: known.key)
     }
 
-    /// A row's values; those that the log does not have are taken from the old row, if that is
-    /// there.
-    func row(_ text: RowText, old: ConnectStruct? = nil) -> ConnectStruct {
-        let values = columns.enumerated().map { index, column -> ConnectValue in
-            guard column.place < text.count else { return missing(column) }
-            switch text[column.place] {
-            case .text(let bytes): return column.type.read(bytes).fitted(to: column.schema)
-            case .null: return .null
-            case .unchanged: return old?.values[index] ?? unavailable(column)
+    /// The columns whose types have a form in records.
+    private static func columns(
+        _ columns: [LogicalMessage.Relation.Column], _ known: TableColumns, _ types: PostgresTypes,
+        _ forms: ValueForms
+    ) throws(DataError) -> [Column] {
+        var found: [(column: Column, index: Int?)] = []
+        for (place, column) in columns.enumerated() {
+            guard let type = ColumnType(column.type, column.modifier, types, forms) else {
+                continue
             }
+            let index = known.index(of: column.name)
+            let isRequired = index.map { known.columns[$0].isRequired } ?? column.isKey
+            var schema = type.schema
+            schema.isOptional = !isRequired
+            if let expression = index.flatMap({ known.columns[$0].defaultValue }) {
+                schema.defaultValue = type.defaultValue(expression)
+            }
+            let built = Column(
+                place: place, name: column.name, type: type, isRequired: isRequired,
+                schema: try schema.build())
+            found.append((built, index))
         }
-        return ConnectStruct(rowSchema, values)
+        // A partition can order its columns differently from the table whose name it is sent under.
+        if found.allSatisfy({ $0.index != nil }) {
+            found.sort { ($0.index ?? 0) < ($1.index ?? 0) }
+        }
+        return found.map(\.column)
     }
 
-    /// A deleted row of which the log has the key alone.
-    func keyRow(_ text: RowText) -> ConnectStruct {
-        let values = columns.enumerated().map { index, column -> ConnectValue in
-            guard key.contains(index), column.place < text.count,
-                case .text(let bytes) = text[column.place]
-            else { return missing(column) }
-            return column.type.read(bytes).fitted(to: column.schema)
+    /// Whether records contain the column at this position of a row, in the key or the value.
+    func usesColumn(at place: Int) -> Bool {
+        columns.contains { $0.place == place } || keyColumns.contains { $0.place == place }
+    }
+
+    /// Logs the columns that match a mask and are nevertheless sent unchanged, as in Debezium.
+    func warnOfUnmaskedColumns(_ log: Logger) {
+        for column in unmaskedColumns {
+            log.warning(
+                """
+                \(table).\(column) is sent unchanged because its mask does not apply to its type: \
+                use column.exclude.list to keep it out of Kafka
+                """)
         }
-        return ConnectStruct(rowSchema, values)
+    }
+
+    /// Converts a row. Unchanged large values are taken from `old`, if it has them.
+    func row(_ text: RowText, old: RowText? = nil) -> Row {
+        func values(_ columns: [Column]) -> [ConnectValue] {
+            columns.map { masked(value(of: $0, in: text, old: old), $0) }
+        }
+        let key = keySchema.map {
+            SchemaAndValue($0, .struct(ConnectStruct($0, values(keyColumns))))
+        }
+        return Row(key: key ?? .null, value: ConnectStruct(rowSchema, values(columns)))
+    }
+
+    private func value(of column: Column, in text: RowText, old: RowText?) -> ConnectValue {
+        guard column.place < text.count else { return missing(column) }
+        switch text[column.place] {
+        case .text(let bytes): return column.type.read(bytes).fitted(to: column.schema)
+        case .null: return missing(column)
+        case .unchanged:
+            guard let old, column.place < old.count, case .text = old[column.place] else {
+                return unavailable(column)
+            }
+            return value(of: column, in: old, old: nil)
+        }
+    }
+
+    private func masked(_ value: ConnectValue, _ column: Column) -> ConnectValue {
+        guard let (rule, type) = column.mask else { return value }
+        let usesDefault = value.isNull && column.isRequired
+        return rule.apply(to: usesDefault ? column.schema.defaultValue : value, of: type)
     }
 
     private func missing(_ column: Column) -> ConnectValue {
@@ -123,12 +184,5 @@ struct TableFormat: Sendable {
             .array([.string(placeholder)])
         default: missing(column)
         }
-    }
-
-    /// The key of a row.
-    func key(of row: ConnectStruct) -> SchemaAndValue {
-        guard let keySchema else { return .null }
-        return SchemaAndValue(
-            keySchema, .struct(ConnectStruct(keySchema, key.map { row.values[$0] })))
     }
 }

@@ -7,6 +7,9 @@ public enum PostgresError: Error, Sendable {
     /// Who may log in is not settled: a password, or a mechanism that is not known here.
     case login(String)
     case malformed(String)
+    /// A partitioned table has no partition for a row. The server reports this with the SQLSTATE of
+    /// a check violation, although the row violates no constraint.
+    case missingPartition(String)
 
     /// The SQLSTATE.
     public var code: String? { if case .server(let code, _, _, _) = self { code } else { nil } }
@@ -15,7 +18,7 @@ public enum PostgresError: Error, Sendable {
     public var isRetriable: Bool {
         switch self {
         case .disconnected: true
-        case .login, .malformed: false
+        case .login, .malformed, .missingPartition: false
         case .server(let code, _, _, _):
             // Connections, transactions that met another, resources, an operator's doing, and a
             // slot whose last reader has not gone yet.
@@ -30,6 +33,10 @@ public enum PostgresError: Error, Sendable {
         while let kind = try? reader.integer(UInt8.self), kind != 0, let text = try? reader.text() {
             fields[kind] = text
         }
+        guard fields[UInt8(ascii: "R")] != "ExecFindPartition" else {
+            self = .missingPartition(fields[UInt8(ascii: "M")] ?? "")
+            return
+        }
         self = .server(
             code: fields[UInt8(ascii: "C")] ?? "", message: fields[UInt8(ascii: "M")] ?? "",
             detail: fields[UInt8(ascii: "D")], hint: fields[UInt8(ascii: "H")])
@@ -42,6 +49,7 @@ extension PostgresError: CustomStringConvertible {
         case .server(let code, let message, let detail, let hint):
             ["PostgreSQL says: \(message) (\(code))", detail, hint].compactMap { $0 }
                 .joined(separator: "; ")
+        case .missingPartition(let message): "\(message): create the partition"
         case .disconnected(let reason): "no connection to PostgreSQL: \(reason)"
         case .login(let reason): "PostgreSQL's login: \(reason)"
         case .malformed(let reason): "PostgreSQL sent what cannot be read: \(reason)"

@@ -1,4 +1,3 @@
-import Crypto
 public import KafkaSecurity
 
 /// Logs in: what the server says goes in, what to answer comes out.
@@ -50,8 +49,8 @@ public struct PostgresLogin: Sendable {
             return .send(ClientMessage.password(bytes))
         case 5:
             let salt = reader.rest()
-            let inner = Self.hash(Array((try known().text + user).utf8))
-            var bytes = Array("md5".utf8) + Self.hash(inner + salt)
+            let inner = MessageDigest.md5.hexDigits(of: Array((try known().text + user).utf8))
+            var bytes = Array("md5".utf8) + MessageDigest.md5.hexDigits(of: inner + salt)
             bytes.append(0)
             return .send(ClientMessage.password(bytes))
         case 10:
@@ -86,13 +85,5 @@ public struct PostgresLogin: Sendable {
         do throws(SaslError) {
             return ClientMessage.saslInitial(mechanism, try client.begin())
         } catch { throw .login("\(error)") }
-    }
-
-    /// MD5 as lower-case hexadecimal digits.
-    private static func hash(_ bytes: [UInt8]) -> [UInt8] {
-        let digits = Array("0123456789abcdef".utf8)
-        return Insecure.MD5.hash(data: bytes).flatMap {
-            [digits[Int($0 >> 4)], digits[Int($0 & 15)]]
-        }
     }
 }

@@ -1,6 +1,7 @@
 import ConnectWorker
 import KafkaConfig
 import KafkaSecurity
+import KafkaText
 
 /// The config of the JDBC source connectors.
 struct PollingSettings: ConnectorSettings {
@@ -66,6 +67,8 @@ struct PollingSettings: ConnectorSettings {
 
     /// The tables of one task, which the connector gives it.
     var ownTables: [TableName] = []
+    private var driverOptions = DriverOptions()
+    private var unsupportedKeyErrors: [(key: String, error: String)] = []
 
     enum CodingKeys: String, CodingKey {
         case url = "connection.url"
@@ -109,14 +112,17 @@ struct PollingSettings: ConnectorSettings {
     static let ownTablesKey = "tables"
 
     /// Keys that change nothing here: what a failed query needs is the worker's business.
-    static let prefixes = [
-        "dialect.name", "max.buffer.size", "poll.linger.ms", "query.retry.attempts",
-        "table.monitoring.startup.polling.limit.ms", "table.names.qualify",
-        "transaction.isolation.mode", "date.calendar.system",
-    ]
+    static let prefixes =
+        [
+            "dialect.name", "max.buffer.size", "poll.linger.ms", "query.retry.attempts",
+            "table.monitoring.startup.polling.limit.ms", "table.names.qualify",
+            "transaction.isolation.mode", "date.calendar.system",
+        ] + JDBCConnectionKeys.names
 
     mutating func take(_ config: [String: String]) {
         ownTables = TableName.list(config[Self.ownTablesKey] ?? "")
+        driverOptions = DriverOptions(config, prefixes: [JDBCConnectionKeys.driverPrefix])
+        unsupportedKeyErrors = JDBCConnectionKeys.unsupported.errors(in: config)
     }
 
     static let documentation: [SettingText] = [
@@ -207,12 +213,14 @@ extension PollingSettings {
         quoted(table.schema) + "." + quoted(table.name)
     }
 
-    func address() throws -> PostgresAddress {
-        try PostgresAddress(jdbc: url, user: user, password: password.map { Secret($0.text) })
+    func address() throws(JDBCError) -> PostgresAddress {
+        try PostgresAddress(
+            jdbc: url, user: user, password: password.map { Secret($0.text) },
+            options: driverOptions)
     }
 
     static func check(_ settings: PollingSettings) -> [(key: String, error: String)] {
-        var errors: [(key: String, error: String)] = []
+        var errors = settings.unsupportedKeyErrors
         func refuse(_ key: CodingKeys, when isWrong: Bool, _ reason: String) {
             if isWrong { errors.append((key.rawValue, reason)) }
         }
@@ -220,9 +228,9 @@ extension PollingSettings {
             let database = try settings.address().database
             let catalog = settings.catalog ?? ""
             refuse(
-                .catalog, when: !catalog.isEmpty && catalog != database,
+                .catalog, when: !catalog.isEmpty && !catalog.hasSameBytes(as: database),
                 "'\(catalog)' is not \(database), the database of connection.url: leave it out")
-        } catch { errors.append((CodingKeys.url.rawValue, "'\(settings.url)': \(error)")) }
+        } catch { errors.append(error.validationError) }
         let mode = settings.mode
         refuse(
             .timestampColumns, when: mode.hasTimes && settings.timeColumns.isEmpty,

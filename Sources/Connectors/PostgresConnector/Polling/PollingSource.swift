@@ -22,6 +22,8 @@ struct PollingSource<Name: ClassName>: SourceConnector {
     private let start: PollOffset
 
     init(_ settings: PollingSettings, _ task: TaskContext) async throws {
+        try requireValidConfig(Self.check(settings))
+        try settings.address().warnOfIgnoredOptions(task.log)
         guard let zone = DatabaseZone(settings.zone) else {
             throw RunFailure("db.timezone: there is no time zone '\(settings.zone)'")
         }
@@ -54,6 +56,7 @@ struct PollingSource<Name: ClassName>: SourceConnector {
     static func tasks(
         _ settings: PollingSettings, atMost count: Int
     ) async throws -> [[String: String]] {
+        try requireValidConfig(check(settings))
         guard settings.statement == nil else { return [[:]] }
         let log = Logger(label: "martlet.connect.jdbc")
         let tables = try await TableSearch(settings: settings, log: log).tables()

@@ -1,5 +1,6 @@
 import ConnectCore
 import ConnectWorker
+import KafkaText
 import MartletConnect
 import PostgresWire
 
@@ -128,7 +129,7 @@ struct TablePoll {
         let names = columns.map(\.name)
         func place(_ column: String) throws -> Int? {
             let name = try TrackedColumns.find(column, in: names, "the result of \(name)")
-            return names.firstIndex(of: name)
+            return names.firstIndex { $0.hasSameBytes(as: name) }
         }
         let tracked = self.columns ?? TrackedColumns(settings)
         return (try tracked.number.flatMap(place), try tracked.times.compactMap(place))

@@ -1,3 +1,4 @@
+import KafkaText
 import Logging
 import MartletConnect
 import PostgresWire
@@ -58,24 +59,25 @@ struct TableSearch {
         return rows.compactMap { row in
             let kinds = row[3].string == "t" ? Self.systemKinds : Self.kinds
             guard let type = kinds[row[2].string ?? ""], types.contains(type) else { return nil }
-            return TableName(schema: row[0].string ?? "", name: row[1].string ?? "")
+            return TableName(row)
         }.sorted()
     }
 
     /// Those that the lists name.
     func wanted(_ tables: [TableName]) throws -> [TableName] {
         func isNamed(_ table: TableName, in list: [String]) -> Bool {
-            [table.name, table.description, table.quoted].contains { list.contains($0) }
+            [table.name, table.description, table.quoted].contains { list.containsBytes(of: $0) }
         }
         let tables = tables.filter {
             (settings.tables.isEmpty || isNamed($0, in: settings.tables))
                 && !isNamed($0, in: settings.tablesExclude)
         }
-        for (name, same) in Dictionary(grouping: tables, by: \.name) where same.count > 1 {
+        for (name, same) in Dictionary(grouping: tables, by: { UTF8Key($0.name) })
+        where same.count > 1 {
             let names = same.map(\.description).joined(separator: " and ")
             throw JDBCError(
-                "\(names) would share the topic \(settings.prefix + name): choose one of them with "
-                    + "table.whitelist or schema.pattern")
+                "\(names) would share the topic \(settings.prefix + name.string): choose one "
+                    + "of them with table.whitelist or schema.pattern")
         }
         return tables
     }
@@ -85,7 +87,7 @@ extension TableName {
     /// Tables as `quoted` has them, with commas between them.
     static func list(_ text: String) -> [TableName] {
         var names: [[String]] = [[]]
-        var rest = text[...]
+        var rest = text.unicodeScalars[...]
         while let next = rest.popFirst() {
             if next == "," { names.append([]) }
             guard next == "\"" else { continue }
@@ -95,7 +97,7 @@ extension TableName {
                     guard rest.first == "\"" else { break }
                     rest.removeFirst()
                 }
-                name.append(character)
+                name.unicodeScalars.append(character)
             }
             names[names.count - 1].append(name)
         }

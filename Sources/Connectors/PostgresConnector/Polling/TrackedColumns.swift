@@ -1,4 +1,5 @@
 import ConnectWorker
+import KafkaText
 import PostgresWire
 
 /// The columns that tell which rows are new.
@@ -28,13 +29,13 @@ struct TrackedColumns: Sendable, Equatable {
         number = try number.map { try Self.find($0, in: names, "the table \(table)") }
         times = try times.map { try Self.find($0, in: names, "the table \(table)") }
         guard settings.validates else { return }
-        let required = Set(columns.filter(\.isRequired).map(\.name))
+        let required = UTF8Set(columns.filter(\.isRequired).map(\.name))
         if let number, !required.contains(number) {
             throw RunFailure(
                 "the column \(number) of \(table) may be null, and rows without a number are never "
                     + "seen: make it NOT NULL, or set validate.non.null=false")
         }
-        if !times.isEmpty, required.isDisjoint(with: times) {
+        if !times.isEmpty, !times.contains(where: required.contains) {
             throw RunFailure(
                 "\(times.joined(separator: ", ")) of \(table) may be null, and rows without a time "
                     + "are never seen: make one NOT NULL, or set validate.non.null=false")
@@ -64,8 +65,8 @@ struct TrackedColumns: Sendable, Equatable {
 
     /// A name as it is spelled among others, where case alone may differ.
     static func find(_ name: String, in names: [String], _ what: String) throws -> String {
-        if names.contains(name) { return name }
-        let similar = names.filter { $0.lowercased() == name.lowercased() }
+        if names.containsBytes(of: name) { return name }
+        let similar = names.filter { $0.lowercased().hasSameBytes(as: name.lowercased()) }
         guard similar.count == 1 else {
             throw RunFailure(
                 "\(what) has no column \(name): there are \(names.joined(separator: ", "))")

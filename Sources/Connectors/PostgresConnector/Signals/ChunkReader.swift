@@ -5,7 +5,7 @@ import PostgresWire
 /// A piece of a table, as it was between two marks in the log.
 struct SnapshotChunk: Sendable {
     struct Row: Sendable {
-        let values: ConnectStruct
+        let values: TableFormat.Row
         let key: [JavaValue]
     }
 
@@ -46,7 +46,7 @@ actor ChunkReader {
         if let open = self.connection {
             connection = open
         } else {
-            connection = try await PostgresConnection.open(settings.address)
+            connection = try await PostgresConnection.open(settings.address())
             types = try await PostgresTypes(connection)
             self.connection = connection
         }
@@ -104,8 +104,9 @@ actor ChunkReader {
         try await connection.query("BEGIN ISOLATION LEVEL REPEATABLE READ")
         let moment = try await connection.query("SELECT txid_current_snapshot()")
         let known = try await TableColumns(table.name, connection)
-        let names = settings.messageKey(of: table.name) ?? known.key
-        let key = names.compactMap { name in known.columns.firstIndex { $0.name == name } }
+        let names =
+            settings.messageKey(of: table.name, columns: known.columns.map(\.name)) ?? known.key
+        let key = names.compactMap(known.index)
         guard !known.columns.isEmpty else { throw DataError("there is no such table") }
         guard !key.isEmpty, key.count == names.count else {
             throw DataError("it has no primary key, by which its rows could be read in order")

@@ -1,5 +1,6 @@
 import ConnectCore
 import ConnectWorker
+import KafkaText
 import Logging
 import MartletConnect
 import PostgresWire
@@ -27,10 +28,6 @@ struct IncrementalSnapshot {
     /// Set between the marks.
     private var changes: ChangesInWindow?
     private var recent = RecentTransactions()
-    /// There is something that no record's offset says yet.
-    private var isUnsaved = false
-    /// The last record's offset has tables to read.
-    private var isSavedRunning: Bool
 
     /// - Parameter stored: the offset to go on from.
     init(
@@ -41,7 +38,6 @@ struct IncrementalSnapshot {
         self.log = log
         reader = ChunkReader(settings, signals: signals)
         progress = stored.flatMap { SnapshotProgress($0) } ?? SnapshotProgress()
-        isSavedRunning = !progress.tables.isEmpty
         readNext()
     }
 
@@ -51,15 +47,6 @@ struct IncrementalSnapshot {
         guard !isPaused, !progress.tables.isEmpty else { return }
         run = ChunkRun(reader, progress, after: lastRun)
         lastRun = run
-    }
-
-    /// The log may not be forgotten: a signal in it has changed what no stored offset can say yet.
-    var needsLog: Bool { isUnsaved && (isSavedRunning || !progress.tables.isEmpty) }
-
-    /// A record has an offset with `progress`.
-    mutating func save() {
-        isUnsaved = false
-        isSavedRunning = !progress.tables.isEmpty
     }
 
     /// Ends a snapshot whose marks cannot be written: the log would never answer.
@@ -127,10 +114,10 @@ struct IncrementalSnapshot {
         _ patterns: [String], _ conditions: [Signal.Condition], signal: String,
         _ control: PostgresConnection
     ) async throws {
-        let captured = try await settings.capturedTables(control)
+        let captured = try await settings.coverage(control).captured
         var tables: [TableName] = []
         for pattern in patterns {
-            let exact = captured.filter { $0.description == pattern }
+            let exact = captured.filter { $0.description.hasSameBytes(as: pattern) }
             let found =
                 exact.isEmpty ? captured.filter { $0.description.matches(pattern) } : exact
             if found.isEmpty {
@@ -145,7 +132,6 @@ struct IncrementalSnapshot {
                 let condition = conditions.first { table.description.matches($0.tables) }
                 return .init(name: table, filter: condition?.filter, signal: signal)
             }, signal: signal)
-        isUnsaved = true
         log.info("an incremental snapshot reads \(tables.map(\.description))")
         if isIdle { readNext() }
     }
@@ -155,10 +141,9 @@ struct IncrementalSnapshot {
         progress.remove { table in
             patterns.isEmpty
                 || patterns.contains {
-                    table.description == $0 || table.description.matches($0)
+                    table.description.hasSameBytes(as: $0) || table.description.matches($0)
                 }
         }
-        isUnsaved = true
         log.info("the incremental snapshot goes on with \(progress.tables.map(\.name.description))")
         // A chunk on its way is given up: its marks are those of nobody now.
         if progress.tables.first != current { readNext() }
@@ -216,7 +201,7 @@ struct IncrementalSnapshot {
         _ records: ChangeRecords
     ) -> [SourceRecord] {
         let rows = chunk.rows.filter { row in
-            guard let key = chunk.format.key(of: row.values).value.struct else { return true }
+            guard let key = row.values.key.value.struct else { return true }
             return !changes.hasAll && !changes.keys.contains(key.values)
         }
         progress.maximumKey = chunk.maximumKey
@@ -235,7 +220,7 @@ struct IncrementalSnapshot {
                     sourcePartition: records.partition,
                     sourceOffset: ConnectMap(uniqueEntries: place + progress.entries)))
         }
-        if rows.isEmpty { finish(chunk) } else { save() }
+        if rows.isEmpty { finish(chunk) }
         return found
     }
 

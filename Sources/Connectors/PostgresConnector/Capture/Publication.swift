@@ -1,0 +1,255 @@
+import ConnectWorker
+import Logging
+import PostgresWire
+
+/// Creates and updates the publication, and fails the task if it omits captured changes.
+struct Publication {
+    private let settings: PostgresSourceSettings
+    private let control: PostgresConnection
+    private let log: Logger
+    /// The catalog as it was when a check last found every captured table published.
+    private var verifiedTables: [PublicationCoverage.Table]?
+
+    /// The row of `pg_publication`.
+    private struct Properties {
+        let isForAllTables: Bool
+        let isViaRoot: Bool
+        /// Whether the user owns the publication and no other slot in the database can read it.
+        let isExclusive: Bool
+        /// Operations that are neither published nor in `skipped.operations`.
+        let missingOperations: [String]
+    }
+
+    private static let operations = ["insert": "c", "update": "u", "delete": "d", "truncate": "t"]
+        .sorted { $0.key < $1.key }
+
+    /// - Parameter control: a connection outside any transaction.
+    init(_ settings: PostgresSourceSettings, _ control: PostgresConnection, _ log: Logger) {
+        self.settings = settings
+        self.control = control
+        self.log = log
+    }
+
+    private var name: String { settings.publication }
+
+    // MARK: Start
+
+    /// Creates the publication if it is missing. In mode `filtered`, also updates its tables.
+    ///
+    /// - Throws: `RunFailure` if the server or the mode does not allow that.
+    func update() async throws {
+        let level = try await control.query("SHOW wal_level").first?[0].string
+        guard level == "logical" else {
+            throw RunFailure(
+                "the server's wal_level is \(level ?? "not known"): set wal_level=logical in "
+                    + "postgresql.conf and restart it")
+        }
+        guard let properties = try await properties() else { return try await create() }
+        guard settings.publications == .filtered, !properties.isForAllTables else { return }
+        let coverage = try await settings.coverage(control)
+        let removed = properties.isExclusive ? coverage.surplus : []
+        let added = coverage.additions(after: removed)
+        try await alter(dropping: removed, adding: added)
+        for table in try await existing(added, onlyWritten: true) {
+            log.warning("\(table) is captured from now on: its rows need an incremental snapshot")
+        }
+    }
+
+    private func create() async throws {
+        let tables: String
+        switch settings.publications {
+        case .disabled:
+            throw RunFailure(
+                "there is no publication \(name), and publication.autocreate.mode is disabled: "
+                    + "run CREATE PUBLICATION \(name.asName) FOR ALL TABLES")
+        case .allTables: tables = " FOR ALL TABLES"
+        case .noTables: tables = ""
+        case .filtered:
+            let captured = try await settings.coverage(control).additions(after: [])
+            guard !captured.isEmpty else {
+                throw RunFailure("table.include.list and the other lists leave no table to read")
+            }
+            tables = " FOR TABLE \(Self.list(captured))"
+        }
+        let options = settings.publishesViaRoot ? " WITH (publish_via_partition_root = true)" : ""
+        try await control.query("CREATE PUBLICATION \(name.asName)\(tables)\(options)")
+    }
+
+    /// Checks, before streaming starts, that the publication sends every captured change.
+    ///
+    /// - Throws: `RunFailure` with the statement that corrects the publication.
+    func checkAtStart() async throws {
+        let (properties, coverage) = try await checkedState()
+        if settings.publishesViaRoot, !properties.isViaRoot {
+            log.warning(
+                """
+                publish.via.partition.root does not change the existing publication \(name): run \
+                ALTER PUBLICATION \(name.asName) SET (publish_via_partition_root = true)
+                """)
+        }
+        for table in coverage.unlogged {
+            log.warning("\(table) is not captured because it is unlogged")
+        }
+        let unpublished = coverage.unpublished
+        guard !unpublished.isEmpty else { return }
+        if requiresAllTables {
+            // In mode no_tables the user adds the tables after the connector has started.
+            let missed = try await existing(
+                unpublished, onlyWritten: settings.publications == .noTables)
+            guard missed.isEmpty else { throw failure(unpublished: missed) }
+        }
+        log.warning("the publication \(name) does not contain \(Self.names(unpublished))")
+    }
+
+    // MARK: Streaming
+
+    /// Checks the publication again, since tables can be created or removed from it at any time.
+    /// In mode `filtered`, adds new tables.
+    ///
+    /// - Throws: `RunFailure` if a captured table was written while it was not published.
+    mutating func checkWhileStreaming() async throws {
+        let (properties, coverage) = try await checkedState()
+        guard requiresAllTables, !properties.isForAllTables, coverage.tables != verifiedTables
+        else { return }
+        let unpublished = try await existing(coverage.unpublished, onlyWritten: false)
+        guard !unpublished.isEmpty else {
+            verifiedTables = coverage.tables
+            return
+        }
+        if settings.publications == .filtered {
+            let added = try await existing(coverage.additions(after: []), onlyWritten: false)
+            try await alter(dropping: [], adding: added)
+        }
+        let missed = try await existing(unpublished, onlyWritten: true)
+        guard !missed.isEmpty else { return }
+        guard settings.publications == .filtered else { throw failure(unpublished: missed) }
+        throw RunFailure(
+            "rows were written to \(Self.names(missed)) before the table was added to the "
+                + "publication \(name), and were not captured. Restart the task to capture further "
+                + "changes, and run an incremental snapshot for the existing rows")
+    }
+
+    // MARK: Checks
+
+    /// Without an include list, a publication that the user maintains selects the tables.
+    private var requiresAllTables: Bool {
+        settings.publications == .filtered || !settings.tables.isEmpty || !settings.schemas.isEmpty
+    }
+
+    private func checkedState() async throws -> (Properties, PublicationCoverage) {
+        guard let properties = try await properties() else {
+            throw RunFailure("the publication \(name) was dropped: restart the task")
+        }
+        guard properties.missingOperations.isEmpty else {
+            throw RunFailure(
+                "the publication \(name) does not publish "
+                    + "\(properties.missingOperations.joined(separator: ", ")): run ALTER "
+                    + "PUBLICATION \(name.asName) SET (publish = 'insert, update, delete, "
+                    + "truncate'), or list the operations in skipped.operations")
+        }
+        let coverage = try await settings.coverage(control)
+        if properties.isViaRoot, let (partition, root) = coverage.hiddenPartitions.first {
+            throw RunFailure(
+                "the publication \(name) sends the changes of \(partition) as changes of \(root), "
+                    + "which is not captured: capture \(root), or run ALTER PUBLICATION "
+                    + "\(name.asName) SET (publish_via_partition_root = false)")
+        }
+        return (properties, coverage)
+    }
+
+    private func failure(unpublished tables: [TableName]) -> RunFailure {
+        RunFailure(
+            "the publication \(name) does not contain \(Self.names(tables)), so changes would be "
+                + "missed: run ALTER PUBLICATION \(name.asName) ADD TABLE \(Self.list(tables)), "
+                + "set publication.autocreate.mode=filtered, or correct table.include.list")
+    }
+
+    // MARK: Statements
+
+    private func properties() async throws -> Properties? {
+        let rows = try await control.query(
+            """
+            SELECT puballtables, pubviaroot,
+                pg_has_role(pubowner, 'USAGE') AND NOT EXISTS (
+                    SELECT FROM pg_replication_slots WHERE database = current_database()
+                        AND plugin = 'pgoutput' AND slot_name <> \(settings.slot.asText)),
+                \(Self.operations.map { "pub" + $0.key }.joined(separator: ", "))
+            FROM pg_publication WHERE pubname = \(name.asText)
+            """)
+        guard let row = rows.first else { return nil }
+        let missing = Self.operations.enumerated()
+            .filter { !row.isTrue(3 + $0.offset) && !settings.skips($0.element.value) }
+        return Properties(
+            isForAllTables: row.isTrue(0), isViaRoot: row.isTrue(1), isExclusive: row.isTrue(2),
+            missingOperations: missing.map(\.element.key))
+    }
+
+    /// Returns the tables that still exist; with `onlyWritten`, only those that have data pages.
+    private func existing(_ tables: [TableName], onlyWritten: Bool) async throws -> [TableName] {
+        guard !tables.isEmpty else { return [] }
+        let rows = try await control.query(
+            """
+            SELECT n.nspname, c.relname, \(onlyWritten ? "pg_relation_size(c.oid) > 0" : "true")
+            FROM pg_class c
+            JOIN pg_namespace n ON n.oid = c.relnamespace
+            WHERE (n.nspname, c.relname) IN (VALUES \(Self.pairs(tables)))
+            """)
+        return rows.filter { $0.isTrue(2) }.map { TableName($0) }.sorted()
+    }
+
+    /// Changes the publication's tables in one transaction.
+    private func alter(dropping removed: [TableName], adding added: [TableName]) async throws {
+        let statements = [("DROP", removed), ("ADD", added)].filter { !$0.1.isEmpty }
+            .map { "ALTER PUBLICATION \(name.asName) \($0.0) TABLE \(Self.list($0.1))" }
+            .joined(separator: "; ")
+        guard !statements.isEmpty else { return }
+        do { try await control.query(statements) } catch let error as PostgresError
+            where !error.isRetriable
+        {
+            throw RunFailure(
+                "cannot update the publication \(name): \(error). As its owner, run \(statements)")
+        }
+        log.info("updated the publication: \(statements)")
+    }
+
+    private static func list(_ tables: [TableName]) -> String {
+        tables.map { "ONLY \($0.quoted)" }.joined(separator: ", ")
+    }
+
+    private static func pairs(_ tables: [TableName]) -> String {
+        tables.map { "(\($0.schema.asText), \($0.name.asText))" }.joined(separator: ", ")
+    }
+
+    private static func names(_ tables: [TableName]) -> String {
+        tables.map(\.description).joined(separator: ", ")
+    }
+}
+
+extension PostgresSourceSettings {
+    /// Reads the user tables of the database, and their relation to the publication.
+    func coverage(_ connection: PostgresConnection) async throws -> PublicationCoverage {
+        let rows = try await connection.query(
+            """
+            SELECT n.nspname, c.relname, pn.nspname, p.relname, c.relkind = 'p',
+                c.relpersistence = 'p',
+                (n.nspname, c.relname) IN (SELECT schemaname, tablename FROM pg_publication_tables
+                    WHERE pubname = \(publication.asText)),
+                c.oid IN (SELECT prrelid FROM pg_publication_rel r
+                    JOIN pg_publication b ON b.oid = r.prpubid
+                    WHERE pubname = \(publication.asText))
+            FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
+            LEFT JOIN pg_inherits i ON c.relispartition AND i.inhrelid = c.oid
+            LEFT JOIN pg_class p ON p.oid = i.inhparent
+            LEFT JOIN pg_namespace pn ON pn.oid = p.relnamespace
+            WHERE c.relkind IN ('r', 'p') AND c.relpersistence <> 't'
+                AND n.nspname NOT IN ('pg_catalog', 'information_schema')
+            """)
+        let tables = rows.map { row in
+            PublicationCoverage.Table(
+                name: TableName(row), parent: row[2] == .null ? nil : TableName(row, at: 2),
+                isPartitioned: row.isTrue(4), isLogged: row.isTrue(5), isPublished: row.isTrue(6),
+                isListed: row.isTrue(7))
+        }
+        return PublicationCoverage(tables, self)
+    }
+}

@@ -1,0 +1,102 @@
+/// Compares the tables that the config captures with those that a publication sends.
+struct PublicationCoverage {
+    /// A user table, with its relation to the publication.
+    struct Table: Equatable {
+        let name: TableName
+        /// The partitioned table of which this is a partition.
+        var parent: TableName?
+        var isPartitioned = false
+        /// False for an unlogged table, whose changes are not in the WAL.
+        var isLogged = true
+        /// Whether changes are sent under this name (`pg_publication_tables`).
+        var isPublished = false
+        /// Whether the publication names this table explicitly (`pg_publication_rel`).
+        var isListed = false
+    }
+
+    private let settings: PostgresSourceSettings
+    /// All user tables, sorted by name.
+    let tables: [Table]
+    private let tablesByName: [TableName: Table]
+
+    /// - Parameter tables: all user tables of the database.
+    init(_ tables: [Table], _ settings: PostgresSourceSettings) {
+        self.settings = settings
+        self.tables = tables.sorted { $0.name < $1.name }
+        tablesByName = Dictionary(tables.map { ($0.name, $0) }) { first, _ in first }
+    }
+
+    /// The table, then the partitioned tables above it.
+    private func lineage(_ table: Table) -> [Table] {
+        Array(sequence(first: table) { $0.parent.flatMap { tablesByName[$0] } })
+    }
+
+    private func destination(_ table: Table) -> TableName? {
+        settings.destination(of: lineage(table).map(\.name))
+    }
+
+    /// PostGIS installs `spatial_ref_sys` in a user schema; Debezium treats it as a system table.
+    private func isPublishable(_ table: Table) -> Bool {
+        table.isLogged && table.name.name != "spatial_ref_sys"
+    }
+
+    private var leaves: [Table] { tables.filter { !$0.isPartitioned && isPublishable($0) } }
+
+    /// Captured tables and partitions whose changes the publication does not send.
+    var unpublished: [TableName] {
+        leaves.filter { !lineage($0).contains(where: \.isPublished) && destination($0) != nil }
+            .map(\.name)
+    }
+
+    /// Captured partitions whose changes are sent under the name of a table that is not captured.
+    var hiddenPartitions: [(partition: TableName, root: TableName)] {
+        leaves.compactMap { leaf in
+            guard let root = lineage(leaf).dropFirst().last(where: \.isPublished),
+                destination(root) == nil, destination(leaf) != nil
+            else { return nil }
+            return (leaf.name, root.name)
+        }
+    }
+
+    /// Captured tables that no publication can send.
+    var unlogged: [TableName] { tables.filter { !$0.isLogged }.map(\.name).filter(settings.wants) }
+
+    /// Tables that the publication names although they are not captured.
+    var surplus: [TableName] {
+        tables.filter(\.isListed).map(\.name)
+            .filter { !settings.wants($0) && $0 != settings.signalTable }
+    }
+
+    /// Returns the tables that a filtered publication needs once `removed` are dropped from it.
+    func additions(after removed: [TableName]) -> [TableName] {
+        let removed = Set(removed)
+        return tables.filter { table in
+            let listed = lineage(table).filter(\.isListed)
+            let isCovered =
+                listed.isEmpty
+                ? lineage(table).contains(where: \.isPublished)
+                : listed.contains { !removed.contains($0.name) }
+            return !isCovered && isPublishable(table) && settings.wants(table.name)
+        }.map(\.name)
+    }
+
+    /// The tables that snapshots read, in order. As in Debezium, a partitioned table and its
+    /// partitions are each read if the lists select them.
+    var captured: [TableName] {
+        var above: Set<TableName> = []
+        var aboveExcluded: Set<TableName> = []
+        var destinations: Set<TableName> = []
+        for table in tables where table.parent != nil {
+            let ancestors = lineage(table).dropFirst().map(\.name)
+            if settings.excludes(table.name) { aboveExcluded.formUnion(ancestors) }
+            guard table.isPublished else { continue }
+            above.formUnion(ancestors)
+            if let destination = destination(table) { destinations.insert(destination) }
+        }
+        // Reading a parent would also read the rows of its excluded partitions.
+        let parents = above.subtracting(aboveExcluded).union(destinations)
+        return tables.filter {
+            parents.contains($0.name) || lineage($0).contains(where: \.isPublished)
+        }.map(\.name).filter(settings.wants)
+    }
+}

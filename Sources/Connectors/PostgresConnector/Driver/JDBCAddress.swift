@@ -1,0 +1,158 @@
+import KafkaSecurity
+import KafkaText
+import Logging
+
+extension PostgresAddress {
+    /// Parses `jdbc:postgresql://host:port/database?option=value&…`, in which every part is
+    /// optional. As in the driver, the URL's options override all other arguments.
+    ///
+    /// - Throws: `JDBCError`, which never quotes the URL.
+    init(
+        jdbc text: String, user: String?, password: Secret?,
+        options: DriverOptions = DriverOptions()
+    ) throws(JDBCError) {
+        let scheme = "jdbc:postgresql:"
+        guard text.hasBytePrefix(scheme) else {
+            throw JDBCError("the URL must start with \(scheme)//: only PostgreSQL works here")
+        }
+        let (location, query) = Self.split(text.utf8.dropFirst(scheme.utf8.count), at: "?")
+        self.init(host: "localhost", port: 5432, database: "", user: user ?? "", password: password)
+        var path = location
+        if location.starts(with: "//".utf8) {
+            let (server, rest) = Self.split(location.dropFirst(2), at: "/")
+            try setServer(Substring(server))
+            path = rest
+        }
+        database = try Self.withoutPassword(Self.decoded(path, plusIsSpace: false))
+        var options = options
+        try addOptions(of: query, to: &options)
+        try options.apply(to: &self)
+        guard !self.user.isEmpty else { throw JDBCError("no user is set: give connection.user") }
+        if database.isEmpty { database = self.user }
+    }
+
+    private mutating func setServer(_ server: Substring) throws(JDBCError) {
+        guard !server.contains("@") else {
+            throw JDBCError(
+                "credentials before the host are not supported: use connection.user and "
+                    + "connection.password")
+        }
+        guard !server.contains(",") else { throw JDBCError("give one server, not several") }
+        let colon = server.lastIndex(of: ":").flatMap { server.hasSuffix("]") ? nil : $0 }
+        let name = server[..<(colon ?? server.endIndex)]
+        if !name.isEmpty {
+            host = try Self.withoutPassword(
+                String(name.hasPrefix("[") ? name.dropFirst().dropLast() : name))
+        }
+        guard let colon else { return }
+        guard let number = UInt16(server[server.index(after: colon)...]) else {
+            throw JDBCError("the port is not a valid number")
+        }
+        port = Int(number)
+    }
+
+    private mutating func addOptions(
+        of query: Substring.UTF8View, to options: inout DriverOptions
+    ) throws(JDBCError) {
+        let aliases = ["host": "PGHOST", "port": "PGPORT", "dbname": "PGDBNAME"]
+        var followsPassword = false
+        for pair in query.split(separator: UInt8(ascii: "&")) {
+            let (nameBytes, valueBytes) = Self.split(pair, at: "=")
+            let given = String(decoding: nameBytes, as: UTF8.self)
+            let name = aliases[given.lowercased()] ?? given
+            guard DriverOptions.names.contains(name) else {
+                // After a password, this may be the part that follows an unescaped ampersand.
+                ignoredOptions.append(followsPassword ? "an option after the password" : name)
+                continue
+            }
+            let isPassword = name == "password" || name == "sslpassword"
+            followsPassword = followsPassword || isPassword
+            let value = Self.decoded(valueBytes, plusIsSpace: !isPassword)
+            guard !value.utf8.contains(0) else {
+                throw JDBCError("the driver option \(name) must not contain %00")
+            }
+            options.set(
+                name, to: isPassword ? value : try Self.withoutPassword(value),
+                key: JDBCError.urlKey
+            )
+        }
+    }
+
+    /// Logs the URL options that the driver does not define either.
+    func warnOfIgnoredOptions(_ log: Logger) {
+        for name in ignoredOptions {
+            log.warning("\(JDBCError.urlKey): ignoring \(name), which is not a driver option")
+        }
+    }
+
+    /// Rejects a password that a wrong separator has put into a part that errors can quote.
+    private static func withoutPassword(_ part: String) throws(JDBCError) -> String {
+        guard part.lowercased().contains("password=") else { return part }
+        throw JDBCError("the options must follow a ? and be separated by &")
+    }
+
+    /// Without a separator, the second part is empty.
+    private static func split(
+        _ bytes: some Collection<UInt8>, at separator: Unicode.Scalar
+    ) -> (Substring.UTF8View, Substring.UTF8View) {
+        let first = bytes.prefix { $0 != UInt8(ascii: separator) }
+        let second = bytes.dropFirst(first.count + 1)
+        return (
+            String(decoding: first, as: UTF8.self)[...].utf8,
+            String(decoding: second, as: UTF8.self)[...].utf8
+        )
+    }
+
+    private static func decoded(_ text: Substring.UTF8View, plusIsSpace: Bool) -> String {
+        var bytes: [UInt8] = []
+        var rest = Array(text)[...]
+        while let byte = rest.popFirst() {
+            let digits = String(decoding: rest.prefix(2), as: UTF8.self)
+            if byte == UInt8(ascii: "%"), digits.utf8.count == 2,
+                let value = UInt8(digits, radix: 16)
+            {
+                bytes.append(value)
+                rest = rest.dropFirst(2)
+            } else {
+                bytes.append(plusIsSpace && byte == UInt8(ascii: "+") ? UInt8(ascii: " ") : byte)
+            }
+        }
+        return String(decoding: bytes, as: UTF8.self)
+    }
+}
+
+/// An invalid JDBC URL, driver option or table selection.
+struct JDBCError: Error, CustomStringConvertible {
+    /// The config key of the URL.
+    static let urlKey = "connection.url"
+
+    let description: String
+    /// The config key that caused the error.
+    let key: String
+
+    /// - Parameter key: nil for the URL.
+    init(_ description: String, key: String? = nil) {
+        self.description = description
+        self.key = key ?? Self.urlKey
+    }
+
+    /// The error as validation reports it.
+    var validationError: (key: String, error: String) { (key, "\(key): \(description)") }
+}
+
+/// The keys that the JDBC sink and the JDBC source share.
+enum JDBCConnectionKeys {
+    /// The prefix of keys that are passed to the driver.
+    static let driverPrefix = "connection."
+
+    /// Shared keys that are rejected.
+    static let unsupported = [
+        UnsupportedKey(
+            "jdbc.credentials.provider.class",
+            accepts: ["io.confluent.connect.jdbc.util.DefaultJdbcCredentialsProvider"],
+            "Supply connection.password through a config provider")
+    ]
+
+    /// All keys that these two lists account for.
+    static let names = DriverOptions.names.map { driverPrefix + $0 } + unsupported.map(\.name)
+}

@@ -1,0 +1,83 @@
+import Foundation
+import KafkaSecurity
+import NIOSSL
+
+/// The address of a database, with the credentials and options for connecting to it.
+struct PostgresAddress: Sendable {
+    /// libpq's `sslmode`.
+    enum Encryption: String, Sendable, CaseIterable, Codable {
+        case disable, allow, prefer, require
+        case verifyCA = "verify-ca"
+        case verifyFull = "verify-full"
+
+        var isAskedFor: Bool { self != .disable && self != .allow }
+        var isRequired: Bool { isAskedFor && self != .prefer }
+    }
+
+    /// How the server's certificate is verified: the driver's `sslfactory`.
+    enum Trust: Sendable { case bySSLMode, systemRoots, anyCertificate }
+
+    var host: String
+    var port: Int
+    var database: String
+    var user: String
+    var password: Secret?
+    var encryption = Encryption.prefer
+    /// PEM files.
+    var rootCertificate: String?
+    var certificate: String?
+    /// A PEM file, or a DER file if its name ends in `.pk8` or `.der`.
+    var key: String?
+    /// Decrypts a PEM key.
+    var keyPassword: Secret?
+    var trust = Trust.bySSLMode
+    var connectTimeoutSeconds: Int64 = 10
+    var applicationName = "martlet"
+    /// Additional parameters of the startup message.
+    var parameters: [(String, String)] = []
+    /// Run on every new connection, except for replication connections.
+    var initialStatements: String?
+    /// Whether the server must be writable (true) or read-only (false); nil accepts both.
+    var requiresPrimary: Bool?
+    /// Whether errors include the server's detail and hint, which can quote whole rows.
+    var reportsErrorDetail = true
+    /// URL options that the driver does not define.
+    var ignoredOptions: [String] = []
+
+    /// How the server's certificate is verified.
+    var verification: CertificateVerification {
+        if trust == .anyCertificate { return .none }
+        if encryption == .verifyFull { return .fullVerification }
+        // As in libpq, sslmode=require verifies the chain if a root certificate is given.
+        let verifiesChain =
+            trust == .systemRoots || encryption == .verifyCA
+            || (encryption == .require && rootCertificate != nil)
+        return verifiesChain ? .noHostnameVerification : .none
+    }
+
+    /// The configured root certificate, or else the driver's default file if it exists.
+    private var rootFile: String? {
+        let fallback = NSHomeDirectory() + "/.postgresql/root.crt"
+        return rootCertificate
+            ?? (FileManager.default.fileExists(atPath: fallback) ? fallback : nil)
+    }
+
+    /// - Throws: an error if a certificate or key cannot be loaded.
+    func tls() throws -> NIOSSLContext {
+        var configuration = TLSConfiguration.makeClientConfiguration()
+        configuration.certificateVerification = verification
+        if trust == .bySSLMode, verification != .none, let rootFile {
+            configuration.trustRoots = .file(rootFile)
+        }
+        if let certificate, let key {
+            configuration.certificateChain = try NIOSSLCertificate.fromPEMFile(certificate).map {
+                .certificate($0)
+            }
+            let isDER = key.hasSuffix(".pk8") || key.hasSuffix(".der")
+            let password = Array((keyPassword?.text ?? "").utf8)
+            configuration.privateKey = .privateKey(
+                try NIOSSLPrivateKey(file: key, format: isDER ? .der : .pem) { $0(password) })
+        }
+        return try NIOSSLContext(configuration: configuration)
+    }
+}

@@ -1,0 +1,365 @@
+"""The PostgreSQL connectors deliver every change with the configured protection, or fail."""
+
+import itertools
+import json
+import pathlib
+import shutil
+
+import confluent_kafka
+import pytest
+from certificates import Authority
+from connect_worker import ConnectWorker
+from martlet_server import wait_for
+from postgres_server import PostgresServer
+from test_postgres import Topics, sink, source
+
+RECORDED = json.loads((pathlib.Path(__file__).parent / "debezium/cases.json").read_text())
+TABLES = "CREATE TABLE orders (id int PRIMARY KEY); CREATE TABLE refunds (id int PRIMARY KEY);"
+FILTERED = {"publication.autocreate.mode": "filtered", "table.include.list": "public.orders"}
+DATABASE = "safety"
+RESET = """
+    SELECT format('DROP PUBLICATION %I', pubname) FROM pg_publication \\gexec
+    DROP SCHEMA IF EXISTS public, staging CASCADE; CREATE SCHEMA public; GRANT USAGE ON SCHEMA public TO PUBLIC;"""
+numbers = itertools.count()
+
+
+@pytest.fixture(scope="module")
+def postgres():
+    server = PostgresServer()
+    server.sql("postgres", f"CREATE DATABASE {DATABASE}")
+    yield server
+    server.stop()
+    shutil.rmtree(server.folder)
+
+
+@pytest.fixture(scope="module")
+def worker(server, tmp_path_factory):
+    worker = ConnectWorker(tmp_path_factory.mktemp("worker"), server.bootstrap).start()
+    yield worker
+    worker.stop()
+
+
+class Pipeline:
+    """A connector with a slot, a publication and a topic prefix of the same name, on an emptied database."""
+
+    def __init__(self, server, worker, postgres, name, setup):
+        self.worker, self.postgres, self.name = worker, postgres, name
+        self.path = f"/connectors/{name}"
+        self.topics = Topics(server, name)
+        self.sql(RESET + setup)
+
+    def sql(self, text):
+        return self.postgres.sql(DATABASE, text).strip()
+
+    def put(self, config):
+        status, body, _ = self.worker.request("PUT", f"{self.path}/config", config | {"name": self.name})
+        assert status in (200, 201), body
+
+    def capture(self, config=None):
+        self.put(source(self.postgres, self.name, self.name) | {"database.dbname": DATABASE} | (config or {}))
+
+    def slot(self, expression):
+        return self.sql(f"SELECT {expression} FROM pg_replication_slots WHERE slot_name = '{self.name}'")
+
+    def offset(self):
+        offsets = self.worker.get(f"{self.path}/offsets")["offsets"]
+        return offsets[0]["offset"] if offsets else {}
+
+    def wait_for_streaming(self):
+        wait_for(lambda: self.offset() and "snapshot" not in self.offset() and self.slot("active") == "t",
+                 f"streaming: {self.worker.tail()}", interval=0.02)
+
+    def stop(self):
+        self.worker.call("PUT", f"{self.path}/stop", status=204)
+        self.worker.wait_for_states(self.name, "STOPPED")
+        wait_for(lambda: self.slot("active") != "t", "inactive slot")
+
+    def resume(self):
+        self.worker.call("PUT", f"{self.path}/resume", status=202)
+
+    def failure(self):
+        def trace():
+            return "".join(task.get("trace", "") for task in self.worker.get(f"{self.path}/status")["tasks"])
+
+        return wait_for(trace, f"failed task: {self.worker.tail()}", interval=0.02)
+
+    def changes(self, count):
+        """Returns the table, operation and id of each record."""
+        found = self.topics.wait(count, self.worker.tail)
+        values = [(topic, json.loads(one.value())["payload"]) for topic in sorted(found) for one in found[topic]]
+        return [(topic.split(".")[-1], value["op"], (value["after"] or {}).get("id")) for topic, value in values]
+
+    def close(self):
+        self.topics.consumer.close()
+        self.worker.request("DELETE", self.path)
+        wait_for(lambda: self.slot("active") != "t", "inactive slot")
+        self.slot("pg_drop_replication_slot(slot_name)")
+
+
+@pytest.fixture
+def new_pipeline(server, worker, postgres):
+    pipelines = []
+
+    def create(setup=TABLES, name=None):
+        pipelines.append(Pipeline(server, worker, postgres, name or f"safety_{next(numbers)}", setup))
+        return pipelines[-1]
+
+    yield create
+    for pipeline in pipelines:
+        pipeline.close()
+
+
+# Masks, filters and partitions
+
+
+def reduced(message):
+    """Returns a record's key and value in the form of `cases.json`."""
+    key = json.loads(message.key())
+    if message.value() is None:
+        return [key["schema"], key["payload"]], None
+    value = json.loads(message.value())
+    row = next(field for field in value["schema"]["fields"] if field["field"] in ("after", "message"))
+    payload = value["payload"]
+    stable = {name: payload[name] for name in ("op", "before", "after", "message") if name in payload}
+    origin = {name: payload["source"][name] for name in ("table", "snapshot")}
+    return [key["schema"], key["payload"]], [row, stable | origin]
+
+
+@pytest.mark.parametrize("name", RECORDED["cases"])
+def test_records_match_debezium(new_pipeline, worker, name):
+    case = RECORDED["cases"][name]
+    pipeline = new_pipeline("\n".join(case["setup"]), name)
+    pipeline.capture(case["config"])
+    pipeline.wait_for_streaming()
+    pipeline.sql("\n".join(case["changes"]))
+    found = pipeline.topics.wait(len(case["records"]), worker.tail)
+    expected = {}
+    for record in case["records"]:
+        parts = [part and [RECORDED["schemas"][part[0]], part[1]] for part in (record["key"], record["value"])]
+        expected.setdefault(record["topic"], []).append(tuple(parts))
+    assert sorted(found) == sorted(expected)
+    for topic, messages in found.items():
+        assert [reduced(one) for one in messages] == expected[topic], topic
+
+
+def test_excluded_key_column_stays_in_the_key(new_pipeline, worker):
+    pipeline = new_pipeline("CREATE TABLE people (id int PRIMARY KEY, name text); INSERT INTO people VALUES (1, 'a')")
+    pipeline.capture({"column.exclude.list": "public.people.id"})
+    key, value = reduced(pipeline.topics.wait(1, worker.tail)[f"{pipeline.name}.public.people"][0])
+    assert (key[1], value[1]["after"]) == ({"id": 1}, {"name": "a"})
+
+
+def test_partitions_of_a_captured_table_are_streamed_without_publishing_via_root(new_pipeline):
+    pipeline = new_pipeline("""
+        CREATE TABLE orders (id int PRIMARY KEY) PARTITION BY RANGE (id);
+        CREATE TABLE low PARTITION OF orders FOR VALUES FROM (0) TO (10);
+        CREATE TABLE high PARTITION OF orders FOR VALUES FROM (10) TO (20);
+        INSERT INTO orders VALUES (1);""")
+    pipeline.capture(FILTERED | {"skipped.operations": "none"})
+    pipeline.wait_for_streaming()
+    pipeline.sql("INSERT INTO orders VALUES (12); TRUNCATE low; INSERT INTO low VALUES (2); TRUNCATE orders;")
+    assert [change[1:] for change in pipeline.changes(4)] == [("r", 1), ("c", 12), ("c", 2), ("t", None)]
+
+
+# Publications
+
+
+def test_filtered_publication_follows_the_include_list(new_pipeline):
+    pipeline = new_pipeline()
+    pipeline.capture(FILTERED)
+    pipeline.wait_for_streaming()
+    pipeline.capture(FILTERED | {"table.include.list": "public.refunds"})
+    wait_for(lambda: pipeline.sql("SELECT tablename FROM pg_publication_tables") == "refunds", "new table list")
+    pipeline.sql("INSERT INTO refunds VALUES (7)")
+    assert pipeline.changes(1) == [("refunds", "c", 7)]
+
+
+@pytest.mark.parametrize("mode,publication,words", [
+    ("disabled", "FOR TABLE refunds", "does not contain public.orders"),
+    ("all_tables", "FOR TABLE refunds", "does not contain public.orders"),
+    ("no_tables", "", "does not contain public.orders"),
+    ("filtered", "FOR TABLE orders WITH (publish = 'insert')", "does not publish delete, update"),
+])
+def test_incomplete_publication_fails_the_task(new_pipeline, mode, publication, words):
+    pipeline = new_pipeline(f"{TABLES} INSERT INTO orders VALUES (1); CREATE PUBLICATION given {publication}")
+    pipeline.capture(FILTERED | {"publication.autocreate.mode": mode, "publication.name": "given"})
+    assert words in pipeline.failure()
+
+
+def test_table_created_while_streaming_is_added_or_reported(new_pipeline):
+    pipeline = new_pipeline()
+    pipeline.capture(FILTERED | {"table.include.list": "public.orders.*", "martlet.publication.check.interval.ms": 1})
+    pipeline.wait_for_streaming()
+    pipeline.sql("CREATE TABLE orders_new (id int PRIMARY KEY)")
+    wait_for(lambda: "orders_new" in pipeline.sql("SELECT tablename FROM pg_publication_tables"), "added table")
+    # This change arrives only after the check that added the table has finished.
+    pipeline.sql("INSERT INTO orders VALUES (1)")
+    pipeline.changes(1)
+    pipeline.sql("INSERT INTO orders_new VALUES (2)")
+    assert pipeline.changes(2) == [("orders", "c", 1), ("orders_new", "c", 2)]
+    pipeline.sql("CREATE TABLE orders_filled AS SELECT 3 AS id")
+    assert "rows were written to public.orders_filled" in pipeline.failure()
+
+
+# Slots
+
+DROP = "SELECT pg_drop_replication_slot('{0}');"
+RECREATE = DROP + "SELECT pg_create_logical_replication_slot('{0}', 'pgoutput');"
+ADVANCE = "SELECT pg_replication_slot_advance('{0}', pg_current_wal_lsn());"
+
+
+def interrupted(pipeline, statement):
+    """Stops the connector, inserts row 2, runs the statement on the slot, and resumes."""
+    pipeline.capture()
+    pipeline.wait_for_streaming()
+    pipeline.stop()
+    pipeline.sql("INSERT INTO orders VALUES (2);" + statement.format(pipeline.name))
+    pipeline.resume()
+
+
+@pytest.mark.parametrize("statement,words", [(DROP, "is gone"), (ADVANCE, "recreated or advanced")])
+def test_new_snapshot_repairs_a_slot_that_lost_changes(new_pipeline, statement, words):
+    pipeline = new_pipeline()
+    interrupted(pipeline, statement)
+    assert words in pipeline.failure()
+    pipeline.capture({"snapshot.mode": "when_needed"})
+    assert pipeline.changes(1) == [("orders", "r", 2)]
+
+
+def test_invalidated_slot_fails_the_task(new_pipeline):
+    pipeline = new_pipeline()
+    pipeline.capture()
+    pipeline.wait_for_streaming()
+    pipeline.stop()
+    pipeline.sql("""
+        ALTER SYSTEM SET max_slot_wal_keep_size = 0; SELECT pg_reload_conf();
+        SELECT pg_switch_wal(); INSERT INTO orders VALUES (3); SELECT pg_switch_wal();""")
+    wait_for(lambda: pipeline.sql("CHECKPOINT") == "" and pipeline.slot("wal_status") == "lost", "lost slot")
+    pipeline.sql("ALTER SYSTEM RESET max_slot_wal_keep_size; SELECT pg_reload_conf();")
+    pipeline.resume()
+    assert "invalidated the slot" in pipeline.failure()
+
+
+def test_recreated_slot_fails_the_task_unless_it_is_trusted(new_pipeline):
+    pipeline = new_pipeline()
+    interrupted(pipeline, RECREATE)
+    assert "recreated or advanced" in pipeline.failure()
+    pipeline.capture({"offset.mismatch.strategy": "trust_slot"})
+    pipeline.sql("INSERT INTO orders VALUES (3)")
+    assert pipeline.changes(1) == [("orders", "c", 3)]
+
+
+def test_database_shuts_down_before_offsets_are_stored(new_pipeline, server, postgres, tmp_path):
+    pipeline = new_pipeline(TABLES + "INSERT INTO orders VALUES (1);")
+    slow = ConnectWorker(tmp_path, server.bootstrap, offset_flush_interval_ms=3_600_000)
+    try:
+        slow.start(source(postgres, pipeline.name, pipeline.name) | {"database.dbname": DATABASE})
+        pipeline.changes(1)
+        pipeline.sql("INSERT INTO orders VALUES (2)")
+        pipeline.changes(2)
+        postgres.stop()
+        postgres.start()
+        pipeline.sql("INSERT INTO orders VALUES (3)")
+        assert [change[2] for change in pipeline.changes(3)] == [1, 2, 3]
+    finally:
+        slow.kill()
+
+
+@pytest.mark.parametrize("has_flush_limit", [True, False])
+def test_restart_after_the_idle_slot_advanced(new_pipeline, worker, has_flush_limit):
+    pipeline = new_pipeline()
+    pipeline.capture({"table.include.list": "public.orders"})
+    pipeline.wait_for_streaming()
+    pipeline.sql("INSERT INTO orders VALUES (1)")
+    pipeline.changes(1)
+    end = pipeline.sql("INSERT INTO refunds VALUES (0); SELECT pg_current_wal_lsn()")
+    wait_for(lambda: pipeline.sql(f"INSERT INTO refunds VALUES ({next(numbers)})") == ""
+             and pipeline.slot(f"confirmed_flush_lsn >= '{end}'") == "t", "advanced slot", interval=0.05)
+    pipeline.stop()
+    if not has_flush_limit:
+        # The form in which earlier releases stored offsets.
+        offset = {name: value for name, value in pipeline.offset().items() if name != "lsn_flush_limit"}
+        worker.call("PATCH", f"{pipeline.path}/offsets",
+                    {"offsets": [{"partition": {"server": pipeline.name}, "offset": offset}]})
+    pipeline.sql("INSERT INTO orders VALUES (2)")
+    pipeline.resume()
+    assert pipeline.changes(2) == [("orders", "c", 1), ("orders", "c", 2)]
+
+
+# JDBC
+
+
+@pytest.fixture
+def write(server, new_topic, postgres):
+    """Starts a sink for `orders` on a topic with one record, whose fields are (schema, value) pairs."""
+    def start(pipeline, fields, options="", config=None):
+        topic = new_topic()
+        schema = {"type": "struct", "fields": [{"field": name} | kind for name, (kind, _) in fields.items()]}
+        payload = {name: value for name, (_, value) in fields.items()}
+        producer = confluent_kafka.Producer({"bootstrap.servers": server.bootstrap})
+        producer.produce(topic, json.dumps({"schema": schema, "payload": payload}))
+        assert producer.flush(30) == 0
+        url = f"jdbc:postgresql://127.0.0.1:{postgres.port}/{DATABASE}?{options}"
+        pipeline.put(sink(postgres, DATABASE, topics=topic) | {
+            "connection.url": url, "table.name.format": "orders", "errors.tolerance": "all"} | (config or {}))
+
+    return start
+
+
+ROW = {"id": ({"type": "int32"}, 1)}
+STAGING = TABLES + "CREATE SCHEMA staging; CREATE TABLE staging.orders (id int PRIMARY KEY);"
+
+
+def test_sink_and_polling_source_use_the_schema_of_the_url(new_pipeline, write, postgres, worker):
+    pipeline = new_pipeline(STAGING)
+    write(pipeline, ROW, "currentSchema=staging")
+    wait_for(lambda: pipeline.sql("SELECT id FROM staging.orders") == "1", "row in staging")
+    assert pipeline.sql("SELECT id FROM public.orders") == ""
+    worker.call("DELETE", pipeline.path, status=204)
+    pipeline.put(sink(postgres, DATABASE) | {
+        "connector.class": "io.confluent.connect.jdbc.JdbcSourceConnector", "mode": "bulk",
+        "connection.options": "-c search_path=staging", "query": "SELECT * FROM orders",
+        "topic.prefix": f"{pipeline.name}.polled"})
+    record = pipeline.topics.wait(1, worker.tail)[f"{pipeline.name}.polled"][0]
+    assert json.loads(record.value())["payload"] == {"id": 1}
+
+
+def test_sink_applies_time_zone_quoting_and_null_keys(new_pipeline, write):
+    pipeline = new_pipeline("CREATE TABLE orders (at timestamp, zoned timestamptz, note text)")
+    moment = {"type": "int64", "name": "org.apache.kafka.connect.data.Timestamp", "version": 1}, 1700000000000
+    note = {"type": "string", "optional": True, "default": "none"}, None
+    write(pipeline, {"At": moment, "zoned": moment, "note": note}, config={
+        "db.timezone": "Asia/Tokyo", "quote.sql.identifiers": "never", "table.name.format": "Orders",
+        "replace.null.with.default": "false", "value.converter": "org.apache.kafka.connect.json.JsonConverter",
+        "value.converter.replace.null.with.default": "false"})
+    row = wait_for(lambda: pipeline.sql("SELECT at, zoned AT TIME ZONE 'UTC', note IS NULL FROM orders"), "row")
+    assert row == "2023-11-15 07:13:20|2023-11-14 22:13:20|t"
+
+
+@pytest.mark.parametrize("setup,options,words", [
+    ("", "", "no table orders"),
+    ("CREATE TABLE orders (id int) PARTITION BY RANGE (id)", "", "create the partition"),
+    (TABLES, "readOnly=true", "read-only"),
+    (TABLES, "options=-c+role=pg_monitor", "permission denied"),
+])
+def test_sink_does_not_tolerate_failures_of_the_database(new_pipeline, write, setup, options, words):
+    pipeline = new_pipeline(setup)
+    write(pipeline, ROW, options)
+    assert words in pipeline.failure()
+
+
+def test_ssl_true_requires_a_verified_server(new_pipeline, write, postgres, tmp_path):
+    plain, untrusted, trusted = new_pipeline(), new_pipeline(), new_pipeline()
+    write(plain, ROW, "ssl=true")
+    assert "no TLS" in plain.failure()
+    authority = Authority(tmp_path)
+    authority.sign("db")
+    for name, target in [("db.pem", "server.crt"), ("db.key", "server.key")]:
+        shutil.copy(authority.path(name), postgres.data / target)
+        shutil.chown(postgres.data / target, postgres.data.owner())
+    postgres.sql("postgres", "ALTER SYSTEM SET ssl = on; SELECT pg_reload_conf();")
+    wait_for(lambda: postgres.sql("postgres", "SHOW ssl") == "on\n", "TLS")
+    write(untrusted, ROW, "ssl=true")
+    write(trusted, ROW, f"ssl=true&targetServerType=primary&sslrootcert={authority.path('ca.pem')}")
+    assert "cannot verify" in untrusted.failure()
+    wait_for(lambda: trusted.sql("SELECT id FROM orders") == "1", "row over TLS")
