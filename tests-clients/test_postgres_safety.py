@@ -161,11 +161,23 @@ def test_partitions_of_a_captured_table_are_streamed_without_publishing_via_root
     assert [change[1:] for change in pipeline.changes(4)] == [("r", 1), ("c", 12), ("c", 2), ("t", None)]
 
 
+def test_masks_and_exclusions_cover_partitions(new_pipeline, worker):
+    pipeline = new_pipeline("""
+        CREATE TABLE orders (id int PRIMARY KEY, v text, w text) PARTITION BY RANGE (id);
+        CREATE TABLE low PARTITION OF orders FOR VALUES FROM (0) TO (10);
+        INSERT INTO orders VALUES (1, 'secret', 'secret');""")
+    pipeline.capture({"column.mask.with.3.chars": r"public.orders.v{1\,2}", "column.exclude.list": "public.orders.w"})
+    pipeline.wait_for_streaming()
+    pipeline.sql("INSERT INTO orders VALUES (2, 'secret', 'secret')")
+    records = pipeline.topics.wait(3, worker.tail)[f"{pipeline.name}.public.low"]
+    assert [reduced(one)[1][1]["after"] for one in records] == [{"id": 1, "v": "***"}, {"id": 2, "v": "***"}]
+
+
 # Publications
 
 
 def test_filtered_publication_follows_the_include_list(new_pipeline):
-    pipeline = new_pipeline()
+    pipeline = new_pipeline(TABLES + "INSERT INTO refunds VALUES (6)")
     pipeline.capture(FILTERED)
     pipeline.wait_for_streaming()
     pipeline.capture(FILTERED | {"table.include.list": "public.refunds"})
@@ -199,6 +211,41 @@ def test_table_created_while_streaming_is_added_or_reported(new_pipeline):
     assert pipeline.changes(2) == [("orders", "c", 1), ("orders_new", "c", 2)]
     pipeline.sql("CREATE TABLE orders_filled AS SELECT 3 AS id")
     assert "rows were written to public.orders_filled" in pipeline.failure()
+
+
+def test_table_recreated_while_stopped_fails_the_task_once(new_pipeline, worker):
+    pipeline = new_pipeline()
+    pipeline.capture(FILTERED)
+    pipeline.wait_for_streaming()
+    pipeline.stop()
+    pipeline.sql("DROP TABLE orders; CREATE TABLE orders (id int PRIMARY KEY); INSERT INTO orders VALUES (1);")
+    pipeline.resume()
+    assert "rows were written to public.orders" in pipeline.failure()
+    worker.request("POST", f"{pipeline.path}/tasks/0/restart")
+    pipeline.sql("INSERT INTO orders VALUES (2)")
+    assert pipeline.changes(1) == [("orders", "c", 2)]
+
+
+@pytest.mark.parametrize("gap,words", [
+    ("ALTER PUBLICATION given DROP TABLE orders; INSERT INTO orders VALUES (2);"
+     "ALTER PUBLICATION given ADD TABLE orders;",
+     "public.orders was dropped from the publication"),
+    ("CREATE TABLE orders_late AS SELECT 1 AS id; ALTER PUBLICATION given ADD TABLE orders_late;",
+     "rows were written to public.orders_late before"),
+])
+def test_gap_repaired_between_checks_fails_the_task(new_pipeline, gap, words):
+    pipeline = new_pipeline(TABLES + "CREATE PUBLICATION given FOR TABLE orders")
+    pipeline.capture({"publication.autocreate.mode": "disabled", "publication.name": "given",
+                      "table.include.list": "public.orders.*", "martlet.publication.check.interval.ms": 1000})
+    pipeline.wait_for_streaming()
+    # The new table of the transaction has no gap, and must not be reported.
+    pipeline.sql(f"""
+        BEGIN; CREATE TABLE orders_good (id int); ALTER PUBLICATION given SET TABLE orders, orders_good; COMMIT;
+        INSERT INTO orders_good VALUES (1); {gap}""")
+    # A check that runs during the gap reports the missing table instead.
+    failure = pipeline.failure()
+    assert words in failure or "does not contain" in failure
+    assert "orders_good" not in failure
 
 
 # Slots
@@ -339,6 +386,10 @@ def test_sink_applies_time_zone_quoting_and_null_keys(new_pipeline, write):
 @pytest.mark.parametrize("setup,options,words", [
     ("", "", "no table orders"),
     ("CREATE TABLE orders (id int) PARTITION BY RANGE (id)", "", "create the partition"),
+    ("CREATE SEQUENCE s START 2147483648; CREATE TABLE orders (id int, n int DEFAULT nextval('s'))", "", "a sequence"),
+    (TABLES + """CREATE FUNCTION f() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN INSERT INTO refunds VALUES (NULL); END';
+        CREATE TRIGGER t AFTER INSERT ON orders FOR EACH ROW EXECUTE FUNCTION f()""", "", "a trigger"),
+    (TABLES + "CREATE RULE r AS ON INSERT TO orders DO ALSO INSERT INTO refunds VALUES (NULL)", "", "public.refunds"),
     (TABLES, "readOnly=true", "read-only"),
     (TABLES, "options=-c+role=pg_monitor", "permission denied"),
 ])

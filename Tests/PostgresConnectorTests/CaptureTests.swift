@@ -36,6 +36,26 @@ func sourceSettings(_ more: [String: String] = [:]) throws -> PostgresSourceSett
         #expect(String(describing: failure).contains(key))
     }
 
+    @Test(arguments: [
+        "column.mask.with.3.chars", "table.include.list", "table.exclude.list",
+        "schema.include.list", "schema.exclude.list", "column.include.list", "column.exclude.list",
+        "snapshot.include.collection.list", "message.prefix.include.list",
+        "message.prefix.exclude.list",
+    ])
+    func commaInPatternMustBeEscaped(key: String) throws {
+        #expect(
+            PostgresSourceSettings.check(try sourceSettings([key: "v{1,2}"])).map(\.key) == [key])
+        let valid = try sourceSettings([key: #"v{1\,2},a\{,[{]b{2},\p{L}"#])
+        #expect(PostgresSourceSettings.check(valid).isEmpty)
+    }
+
+    @Test(arguments: ["table.include.list", "table.whitelist"])
+    func escapedCommaBelongsToThePattern(key: String) throws {
+        let settings = try sourceSettings([key: #"public.t{1\,2}, a\\,b"#])
+        #expect(settings.tables == ["public.t{1,2}", #"a\\"#, "b"])
+        #expect(settings.wants(Self.table("tt")))
+    }
+
     @Test func acceptsDefaultsAndTheLongestMask() throws {
         let settings = try sourceSettings([
             "column.mask.with.10485760.chars": "a", "converters": "", "flush.lsn.source": "true",

@@ -86,9 +86,13 @@ actor JDBCSink<Name: ClassName>: SinkConnector {
             for (_, row) in rows { try await prepare(row, connection) }
             var messages: [UInt8] = []
             for (_, row) in rows { append(row, to: &messages) }
-            let (done, failure) = try await connection.run(messages)
+            let (done, failure, origin) = try await connection.run(messages)
             guard let failure else { return }
             guard failure.isCausedByRow, done < rows.count else { throw failure }
+            let table = rows[done].row.table
+            if let cause = try await origin.causeOutsideRow(of: table, connection) {
+                throw RunFailure("cannot write to \(table) because \(cause): \(failure)")
+            }
             rejected[rows.remove(at: done).place] = failure.description
             // The server has not seen the statements behind the failure.
             try await connection.query("DEALLOCATE ALL")

@@ -19,6 +19,8 @@ struct LogPosition: Sendable, Equatable {
     /// The furthest position that may be confirmed to the slot once this offset is stored. A slot
     /// beyond it was moved by another client. Nil in offsets of Debezium and of earlier releases.
     var flushLimit: LSN?
+    /// `PostgresSourceSettings.tableFilterHash` of the task that stored the offset.
+    var tableFilterHash: String?
     /// Whether Debezium stored the offset.
     private(set) var isFromDebezium = false
 
@@ -38,6 +40,7 @@ struct LogPosition: Sendable, Equatable {
         self.place = LSN(UInt64(bitPattern: place))
         lastCommit = offset["lsn_commit"]?.integer.map { LSN(UInt64(bitPattern: $0)) }
         flushLimit = offset["lsn_flush_limit"]?.integer.map { LSN(UInt64(bitPattern: $0)) }
+        tableFilterHash = offset["table_filter"]?.string
         isFromDebezium = offset["messageType"] != nil
         transaction = offset["txId"]?.integer.map { UInt32(truncatingIfNeeded: $0) }
         time = offset["ts_usec"]?.integer ?? 0
@@ -55,6 +58,7 @@ struct LogPosition: Sendable, Equatable {
         ]
         if let lastCommit { entries.append(.init("lsn_commit", number(lastCommit))) }
         if let flushLimit { entries.append(.init("lsn_flush_limit", number(flushLimit))) }
+        if let tableFilterHash { entries.append(.init("table_filter", .string(tableFilterHash))) }
         if let transaction { entries.append(.init("txId", .int64(Int64(transaction)))) }
         if event > 0 { entries.append(.init("event", .int64(Int64(event)))) }
         if let visible { entries.append(.init("visible", .string(visible.description))) }

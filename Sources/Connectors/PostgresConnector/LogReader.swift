@@ -60,8 +60,8 @@ struct LogReader {
 
     init(
         _ log: PostgresConnection, _ control: PostgresConnection, _ records: ChangeRecords,
-        _ types: PostgresTypes, after position: LogPosition, _ stored: StoredOffset,
-        _ logger: Logger
+        _ types: PostgresTypes, _ publication: Publication, after position: LogPosition,
+        _ stored: StoredOffset, _ logger: Logger
     ) async throws {
         self.log = log
         self.control = control
@@ -69,10 +69,11 @@ struct LogReader {
         self.types = types
         self.stored = stored
         self.logger = logger
-        self.publication = Publication(records.settings, control, logger)
+        self.publication = publication
         partition = records.partition
         self.position = position
         self.position.isSnapshotDone = nil
+        self.position.tableFilterHash = records.settings.tableFilterHash
         begun = position.isSnapshotDone == nil && position.event > 0 ? position : nil
         // What the server has been told already is further on; it takes the later of the two.
         let start = position.lastCommit ?? LSN(0)
@@ -324,8 +325,7 @@ struct LogReader {
     private mutating func learn(_ relation: LogicalMessage.Relation) async throws {
         let name = TableName(schema: relation.schema, name: relation.name)
         if name == settings.signalTable { signals = relation.id }
-        let ancestors =
-            settings.wants(name) ? [] : try await control.ancestors(ofRelation: relation.id)
+        let ancestors = try await control.ancestors(ofRelation: relation.id)
         routedPartitions.remove(relation.id)
         guard let table = settings.destination(of: [name] + ancestors) else {
             formats[relation.id] = nil
@@ -339,6 +339,7 @@ struct LogReader {
         let marked = relation.columns.filter(\.isKey).map(\.name)
         let format = try TableFormat(
             table, settings, types, rows: relation.columns, known: known,
+            ancestors: Array(ancestors.drop { table != name && $0 != table }),
             primaryKey: known.columns.isEmpty ? marked : known.key)
         if formats[relation.id]?.envelope != format.envelope {
             format.warnOfUnmaskedColumns(logger)

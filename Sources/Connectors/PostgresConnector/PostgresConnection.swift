@@ -188,8 +188,11 @@ final class PostgresConnection: Sendable {
     }
 
     /// The outcome of a number of `parse` and `execute` messages: how many statements went well,
-    /// and the error of the next one. All of them together are one transaction.
-    func run(_ messages: [UInt8]) async throws -> (done: Int, failure: PostgresError?) {
+    /// and the error of the next one, with its origin. All of them together are one transaction.
+    func run(_ messages: [UInt8]) async throws -> (
+        done: Int, failure: PostgresError?, origin: ErrorOrigin
+    ) {
+        var origin = ErrorOrigin()
         send(messages + ClientMessage.sync)
         var done = 0
         var failure: PostgresError?
@@ -197,8 +200,9 @@ final class PostgresConnection: Sendable {
             for message in try await receive() {
                 switch message.kind {
                 case .commandComplete: done += 1
-                case .errorResponse: failure = error(in: message)
-                case .readyForQuery: return (done, failure)
+                case .errorResponse:
+                    (failure, origin) = (error(in: message), ErrorOrigin(message.body))
+                case .readyForQuery: return (done, failure, origin)
                 default: break
                 }
             }

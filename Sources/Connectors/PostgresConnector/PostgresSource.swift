@@ -27,6 +27,7 @@ struct PostgresSource: SourceConnector {
     private let task: TaskContext
     private let offset = StoredOffset()
     private let contention = SlotContention()
+    private let lateTables = LateTables()
 
     init(_ settings: PostgresSourceSettings, _ task: TaskContext) async throws {
         try requireValidConfig(Self.check(settings))
@@ -36,7 +37,7 @@ struct PostgresSource: SourceConnector {
         guard settings.publications == .filtered else { return }
         do {
             let control = try await PostgresConnection.open(settings.address())
-            try await Publication(settings, control, task.log).update()
+            lateTables.add(try await Publication(settings, control, task.log).update())
         } catch {
             // `SlotSession` repeats the update, and then retries or fails the task.
             task.log.warning("cannot update the publication yet: \(error)")
@@ -53,7 +54,7 @@ struct PostgresSource: SourceConnector {
         offset.set(stored)
         return PostgresChanges(
             records: records, start: stored.flatMap { LogPosition($0) }, stored: offset,
-            contention: contention, log: task.log)
+            contention: contention, lateTables: lateTables, log: task.log)
     }
 
     func stored(_ offsets: [(partition: ConnectMap, offset: ConnectMap)]) {
@@ -75,6 +76,7 @@ struct PostgresChanges: AsyncSequence {
     let start: LogPosition?
     let stored: StoredOffset
     let contention: SlotContention
+    let lateTables: LateTables
     let log: Logger
 
     func makeAsyncIterator() -> Iterator { Iterator(changes: self) }

@@ -176,8 +176,24 @@ struct PostgresSourceSettings: ConnectorSettings {
         }
         + driverPrefixes.flatMap { prefix in DriverOptions.names.map { prefix + $0 } }
 
+    /// The keys whose values are lists of regular expressions.
+    private static var patternLists: [(CodingKeys, WritableKeyPath<Self, [String]>)] {
+        [
+            (.tables, \.tables), (.tablesExclude, \.tablesExclude), (.schemas, \.schemas),
+            (.schemasExclude, \.schemasExclude), (.columns, \.columns),
+            (.columnsExclude, \.columnsExclude), (.snapshotTables, \.snapshotTables),
+            (.messagePrefixes, \.messagePrefixes),
+            (.messagePrefixesExclude, \.messagePrefixesExclude),
+        ]
+    }
+
     mutating func take(_ config: [String: String]) {
         skipped = skipped.map { $0.lowercased() }
+        for (key, path) in Self.patternLists {
+            // The decoder has split the list at escaped commas too.
+            let text = config[key.rawValue] ?? self[keyPath: path].joined(separator: ",")
+            self[keyPath: path] = NamePattern.list(text)
+        }
         masks = ColumnMaskRules(config)
         driverOptions = DriverOptions(config, prefixes: Self.driverPrefixes)
         unsupportedKeyErrors = Self.unsupported.errors(in: config)
@@ -354,14 +370,8 @@ extension PostgresSourceSettings {
 
     /// Errors in the keys that select tables, columns, rows and operations.
     private var filterErrors: [(key: String, error: String)] {
-        let lists: [(CodingKeys, [String])] = [
-            (.tables, tables), (.tablesExclude, tablesExclude), (.schemas, schemas),
-            (.schemasExclude, schemasExclude), (.columns, columns),
-            (.columnsExclude, columnsExclude),
-            (.snapshotTables, snapshotTables), (.messagePrefixes, messagePrefixes),
-            (.messagePrefixesExclude, messagePrefixesExclude),
-            (.messageKeys, messageKeyEntries.flatMap { [$0.table] + $0.columns }),
-        ]
+        var lists = Self.patternLists.map { ($0.0, self[keyPath: $0.1]) }
+        lists.append((.messageKeys, messageKeyEntries.flatMap { [$0.table] + $0.columns }))
         var errors = lists.flatMap { NamePattern.errors(in: $1, key: $0.rawValue) }
         func reject(_ key: CodingKeys, _ reason: String) {
             errors.append((key.rawValue, "\(key.rawValue): \(reason)"))

@@ -10,6 +10,7 @@ struct SlotSession {
     /// Reads the log; the snapshot of a new slot lasts until it does.
     private let log: PostgresConnection
     private let types: PostgresTypes
+    private var publication: Publication
     /// The slot's confirmed position when the session started.
     private let confirmed: LSN
     /// Whether the stored offset is after a complete snapshot, and the slot continues from it.
@@ -37,8 +38,14 @@ struct SlotSession {
             throw RetriableError("the slot \(settings.slot) is active for another connection")
         }
         canResume = try Self.canResume(changes, slot)
-        let publication = Publication(settings, control, changes.log)
-        try await publication.update()
+        publication = Publication(settings, control, changes.log)
+        let lateTables = try await publication.update() + changes.lateTables.take()
+        // With unchanged lists, the previous task would have captured these tables.
+        if canResume, !lateTables.isEmpty, ![.always, .initialOnly].contains(settings.snapshots),
+            changes.start?.tableFilterHash == settings.tableFilterHash
+        {
+            throw publication.failure(addedLate: lateTables)
+        }
         try await settings.checkSignalTable(control)
         try await publication.checkAtStart()
         types = try await PostgresTypes(control)
@@ -115,7 +122,8 @@ struct SlotSession {
         var position = position
         position.flushLimit = max(position.processed, confirmed)
         let reader = try await LogReader(
-            log, control, changes.records, types, after: position, changes.stored, changes.log)
+            log, control, changes.records, types, publication, after: position, changes.stored,
+            changes.log)
         guard try await ReplicationSlot.read(settings, control)?.confirmed == confirmed else {
             throw RetriableError("the slot \(settings.slot) moved before streaming started")
         }

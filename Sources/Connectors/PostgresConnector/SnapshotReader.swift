@@ -57,6 +57,7 @@ struct SnapshotReader {
         position.visible = VisibleTransactions(snapshot: row[0].string ?? "", end: end)
         position.isSnapshotDone = false
         position.flushLimit = slotPosition
+        position.tableFilterHash = records.settings.tableFilterHash
         offset = position.offset
         partition = records.partition
         tables = try await records.settings.coverage(connection).captured
@@ -91,7 +92,8 @@ struct SnapshotReader {
         guard !tables.isEmpty else { return nil }
         let table = tables.removeFirst()
         let known = try await TableColumns(table, connection)
-        let format = try TableFormat(selecting: table, known, settings, types)
+        let ancestors = try await connection.ancestors(of: table)
+        let format = try TableFormat(selecting: table, known, ancestors: ancestors, settings, types)
         format.warnOfUnmaskedColumns(log)
         let (rows, available) = try await source(of: table, known)
         // Excluded columns are not read, so they need no privilege.

@@ -37,10 +37,12 @@ struct TableFormat: Sendable {
     /// - Parameters:
     ///   - columns: as rows will have them, with the columns that the database knows under their
     ///     names.
+    ///   - ancestors: the partitioned tables above the table.
     ///   - primaryKey: the key's columns, unless `message.key.columns` selects others.
     init(
         _ table: TableName, _ settings: PostgresSourceSettings, _ types: PostgresTypes,
-        rows columns: [LogicalMessage.Relation.Column], known: TableColumns, primaryKey: [String]
+        rows columns: [LogicalMessage.Relation.Column], known: TableColumns,
+        ancestors: [TableName], primaryKey: [String]
     ) throws(DataError) {
         self.table = table
         placeholder = settings.placeholder
@@ -49,10 +51,11 @@ struct TableFormat: Sendable {
         let all = try Self.columns(columns, known, types, settings.forms)
         let key = settings.messageKey(of: table, columns: all.map(\.name)) ?? primaryKey
         keyColumns = key.compactMap { name in all.first { $0.name.hasSameBytes(as: name) } }
-        var found = all.filter { settings.wants(column: $0.name, of: table) }
+        var found = all.filter { settings.wants(column: $0.name, of: table, ancestors: ancestors) }
         var unmasked: [String] = []
         for (index, column) in found.enumerated() {
-            guard let mask = settings.masks.mask(column: column.name, of: table) else { continue }
+            guard let mask = settings.masks.mask(column: column.name, of: [table] + ancestors)
+            else { continue }
             let type = DeclaredType(
                 columns[column.place].type, columns[column.place].modifier, types)
             var schema = SchemaBuilder(column.schema)
@@ -86,14 +89,16 @@ struct TableFormat: Sendable {
 
     /// The form of rows that are selected from a table with all its columns in their order.
     init(
-        selecting table: TableName, _ known: TableColumns, _ settings: PostgresSourceSettings,
-        _ types: PostgresTypes
+        selecting table: TableName, _ known: TableColumns, ancestors: [TableName],
+        _ settings: PostgresSourceSettings, _ types: PostgresTypes
     ) throws(DataError) {
         let columns = known.columns.map {
             LogicalMessage.Relation.Column(
                 isKey: $0.keyPlace != nil, name: $0.name, type: $0.type, modifier: $0.modifier)
         }
-        try self.init(table, settings, types, rows: columns, known: known, primaryKey: known.key)
+        try self.init(
+            table, settings, types, rows: columns, known: known, ancestors: ancestors,
+            primaryKey: known.key)
     }
 
     /// The columns whose types have a form in records.

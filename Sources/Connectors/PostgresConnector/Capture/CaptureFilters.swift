@@ -1,5 +1,6 @@
 import KafkaConfig
 import KafkaText
+import PostgresWire
 
 /// The tables, columns, rows and messages that the config selects.
 extension PostgresSourceSettings {
@@ -10,8 +11,20 @@ extension PostgresSourceSettings {
     }
 
     /// Whether the column belongs in record values. Keys are not filtered.
-    func wants(column: String, of table: TableName) -> Bool {
+    ///
+    /// - Parameter ancestors: the partitioned tables above the table, whose exclusions apply too.
+    func wants(column: String, of table: TableName, ancestors: [TableName]) -> Bool {
         Self.passes("\(table).\(column)", columns, columnsExclude)
+            && ancestors.allSatisfy { Self.passes("\($0).\(column)", [], columnsExclude) }
+    }
+
+    /// A hash of the keys that select the tables of a filtered publication; nil in other modes.
+    var tableFilterHash: String? {
+        guard publications == .filtered else { return nil }
+        let text = [[publication], schemas, schemasExclude, tables, tablesExclude]
+            .map { $0.joined(separator: "\0") }.joined(separator: "\n")
+        let digits = MessageDigest.sha256.hexDigits(of: Array(text.utf8))
+        return String(decoding: digits.prefix(16), as: UTF8.self)
     }
 
     /// Whether logical decoding messages with this prefix are captured.
@@ -58,7 +71,7 @@ extension PostgresSourceSettings {
             .filter { !$0.isEmpty }
             .map { entry in
                 let parts = entry.split(separator: ":", maxSplits: 1).map(String.init)
-                return parts.count == 2 ? (parts[0], parts[1].commaSeparated) : (entry, [])
+                return parts.count == 2 ? (parts[0], NamePattern.list(parts[1])) : (entry, [])
             }
     }
 

@@ -133,7 +133,7 @@ struct ColumnMaskRules: Sendable {
     init(_ config: [String: String] = [:]) {
         for key in config.keys.sortedByBytes()
         where Self.prefixes.contains(where: key.hasBytePrefix) {
-            let patterns = (config[key] ?? "").commaSeparated
+            let patterns = NamePattern.list(config[key] ?? "")
             errors += NamePattern.errors(in: patterns, key: key)
             do { rules.append((try ColumnMask(key: key), patterns)) } catch {
                 errors.append((key, "\(key): \(error)"))
@@ -142,9 +142,11 @@ struct ColumnMaskRules: Sendable {
     }
 
     /// Returns the mask of a column; nil if no rule matches.
-    func mask(column: String, of table: TableName) -> ColumnMask? {
-        let name = "\(table).\(column)"
-        return rules.filter { $0.patterns.contains(where: name.matches) }.map(\.mask)
-            .min { $0.precedence < $1.precedence }
+    ///
+    /// - Parameter lineage: the table, then the partitioned tables above it, whose masks apply too.
+    func mask(column: String, of lineage: [TableName]) -> ColumnMask? {
+        let names = lineage.map { "\($0).\(column)" }
+        return rules.filter { rule in names.contains { rule.patterns.contains(where: $0.matches) } }
+            .map(\.mask).min { $0.precedence < $1.precedence }
     }
 }

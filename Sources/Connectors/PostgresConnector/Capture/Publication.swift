@@ -9,6 +9,8 @@ struct Publication {
     private let log: Logger
     /// The catalog as it was when a check last found every captured table published.
     private var verifiedTables: [PublicationCoverage.Table]?
+    /// The catalog as it was at the last check.
+    private var previousTables: [PublicationCoverage.Table] = []
 
     /// The row of `pg_publication`.
     private struct Properties {
@@ -36,23 +38,29 @@ struct Publication {
 
     /// Creates the publication if it is missing. In mode `filtered`, also updates its tables.
     ///
+    /// - Returns: the tables that already had rows when they were added to an existing publication.
     /// - Throws: `RunFailure` if the server or the mode does not allow that.
-    func update() async throws {
+    func update() async throws -> [TableName] {
         let level = try await control.query("SHOW wal_level").first?[0].string
         guard level == "logical" else {
             throw RunFailure(
                 "the server's wal_level is \(level ?? "not known"): set wal_level=logical in "
                     + "postgresql.conf and restart it")
         }
-        guard let properties = try await properties() else { return try await create() }
-        guard settings.publications == .filtered, !properties.isForAllTables else { return }
+        guard let properties = try await properties() else {
+            try await create()
+            return []
+        }
+        guard settings.publications == .filtered, !properties.isForAllTables else { return [] }
         let coverage = try await settings.coverage(control)
         let removed = properties.isExclusive ? coverage.surplus : []
         let added = coverage.additions(after: removed)
         try await alter(dropping: removed, adding: added)
-        for table in try await existing(added, onlyWritten: true) {
+        let late = try await existing(added.isEmpty ? [] : coverage.unpublished, onlyWritten: true)
+        for table in late {
             log.warning("\(table) is captured from now on: its rows need an incremental snapshot")
         }
+        return late
     }
 
     private func create() async throws {
@@ -78,8 +86,9 @@ struct Publication {
     /// Checks, before streaming starts, that the publication sends every captured change.
     ///
     /// - Throws: `RunFailure` with the statement that corrects the publication.
-    func checkAtStart() async throws {
+    mutating func checkAtStart() async throws {
         let (properties, coverage) = try await checkedState()
+        previousTables = coverage.tables
         if settings.publishesViaRoot, !properties.isViaRoot {
             log.warning(
                 """
@@ -111,6 +120,9 @@ struct Publication {
         let (properties, coverage) = try await checkedState()
         guard requiresAllTables, !properties.isForAllTables, coverage.tables != verifiedTables
         else { return }
+        try await checkRepairedGaps(coverage)
+        previousTables = coverage.tables
+        verifiedTables = nil
         let unpublished = try await existing(coverage.unpublished, onlyWritten: false)
         guard !unpublished.isEmpty else {
             verifiedTables = coverage.tables
@@ -123,8 +135,49 @@ struct Publication {
         let missed = try await existing(unpublished, onlyWritten: true)
         guard !missed.isEmpty else { return }
         guard settings.publications == .filtered else { throw failure(unpublished: missed) }
-        throw RunFailure(
-            "rows were written to \(Self.names(missed)) before the table was added to the "
+        throw failure(addedLate: missed)
+    }
+
+    /// Detects tables that were missing from the publication only between two checks.
+    private func checkRepairedGaps(_ coverage: PublicationCoverage) async throws {
+        let readded = try await existing(coverage.readded(since: previousTables), onlyWritten: true)
+        guard readded.isEmpty else {
+            throw RunFailure(
+                "\(Self.names(readded)) was dropped from the publication \(name) and added again, "
+                    + "so changes in between were not captured. Restart the task to capture "
+                    + "further changes, and run an incremental snapshot for the existing rows")
+        }
+        var late: [TableName] = []
+        for table in coverage.newlyListed(since: previousTables) {
+            if try await wasWrittenBeforeListing(table) { late.append(table.name) }
+        }
+        guard late.isEmpty else { throw failure(addedLate: late) }
+    }
+
+    /// Whether the transaction that wrote the table's first row started between the creation of the
+    /// table and the transaction that added it to the publication.
+    private func wasWrittenBeforeListing(_ table: PublicationCoverage.Table) async throws -> Bool {
+        guard let id = table.id, let entryID = table.entryID else { return false }
+        do {
+            return try await control.query(
+                """
+                SELECT age(f.written) > age(r.xmin) AND age(f.written) <= age(t.xmin)
+                FROM (SELECT xmin AS written FROM ONLY \(table.name.quoted) LIMIT 1) f,
+                    pg_publication_rel r, pg_type t
+                WHERE r.oid = \(entryID.asText) AND t.typrelid = \(id.asText)
+                """
+            ).first?.isTrue(0) ?? false
+        } catch let error as PostgresError where ["42P01", "42501"].contains(error.code) {
+            // The table was dropped meanwhile, or the user may not read it.
+            log.warning("cannot check whether rows of \(table.name) were missed: \(error)")
+            return false
+        }
+    }
+
+    /// The failure for tables that had rows before they were added to the publication.
+    func failure(addedLate tables: [TableName]) -> RunFailure {
+        RunFailure(
+            "rows were written to \(Self.names(tables)) before the table was added to the "
                 + "publication \(name), and were not captured. Restart the task to capture further "
                 + "changes, and run an incremental snapshot for the existing rows")
     }
@@ -234,10 +287,10 @@ extension PostgresSourceSettings {
                 c.relpersistence = 'p',
                 (n.nspname, c.relname) IN (SELECT schemaname, tablename FROM pg_publication_tables
                     WHERE pubname = \(publication.asText)),
-                c.oid IN (SELECT prrelid FROM pg_publication_rel r
-                    JOIN pg_publication b ON b.oid = r.prpubid
-                    WHERE pubname = \(publication.asText))
+                r.oid, c.oid
             FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
+            LEFT JOIN pg_publication_rel r ON r.prrelid = c.oid AND r.prpubid =
+                (SELECT oid FROM pg_publication WHERE pubname = \(publication.asText))
             LEFT JOIN pg_inherits i ON c.relispartition AND i.inhrelid = c.oid
             LEFT JOIN pg_class p ON p.oid = i.inhparent
             LEFT JOIN pg_namespace pn ON pn.oid = p.relnamespace
@@ -248,7 +301,7 @@ extension PostgresSourceSettings {
             PublicationCoverage.Table(
                 name: TableName(row), parent: row[2] == .null ? nil : TableName(row, at: 2),
                 isPartitioned: row.isTrue(4), isLogged: row.isTrue(5), isPublished: row.isTrue(6),
-                isListed: row.isTrue(7))
+                isListed: row[7] != .null, id: row[8].string, entryID: row[7].string)
         }
         return PublicationCoverage(tables, self)
     }

@@ -12,6 +12,10 @@ struct PublicationCoverage {
         var isPublished = false
         /// Whether the publication names this table explicitly (`pg_publication_rel`).
         var isListed = false
+        /// The oid of the table.
+        var id: String?
+        /// The oid of its row in `pg_publication_rel`, which changes if it is added again.
+        var entryID: String?
     }
 
     private let settings: PostgresSourceSettings
@@ -55,6 +59,29 @@ struct PublicationCoverage {
                 destination(root) == nil, destination(leaf) != nil
             else { return nil }
             return (leaf.name, root.name)
+        }
+    }
+
+    /// Captured tables and partitions that were dropped from the publication and added again.
+    func readded(since earlier: [Table]) -> [TableName] {
+        let entries = Dictionary(earlier.filter(\.isListed).map { ($0.id, $0.entryID) }) {
+            first, _ in first
+        }
+        return leaves.filter { leaf in
+            let listed = lineage(leaf).filter(\.isListed)
+            return !listed.isEmpty
+                && listed.allSatisfy { table in
+                    entries[table.id].map { $0 != table.entryID } ?? false
+                }
+                && destination(leaf) != nil
+        }.map(\.name)
+    }
+
+    /// Captured tables that the publication names, and did not send earlier.
+    func newlyListed(since earlier: [Table]) -> [Table] {
+        let published = Set(earlier.filter(\.isPublished).map(\.id))
+        return leaves.filter {
+            $0.isListed && $0.parent == nil && !published.contains($0.id) && destination($0) != nil
         }
     }
 

@@ -147,7 +147,8 @@ actor ChunkReader {
             types = try await PostgresTypes(connection)
         }
         self.types = types
-        return try TableFormat(selecting: table, known, settings, types)
+        let ancestors = try await connection.ancestors(of: table)
+        return try TableFormat(selecting: table, known, ancestors: ancestors, settings, types)
     }
 }
 

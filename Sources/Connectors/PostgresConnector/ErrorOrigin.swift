@@ -1,0 +1,49 @@
+import PostgresWire
+
+/// The fields of an ErrorResponse that show where the error arose.
+struct ErrorOrigin {
+    private var fields: [UInt8: String] = [:]
+
+    /// - Parameter body: the body of an ErrorResponse.
+    init(_ body: [UInt8] = []) {
+        for field in body.split(separator: 0) {
+            guard let kind = field.first else { continue }
+            fields[kind] = String(decoding: field.dropFirst(), as: UTF8.self)
+        }
+    }
+
+    private subscript(kind: Unicode.Scalar) -> String? { fields[UInt8(ascii: kind)] }
+
+    /// Returns the cause of a data or constraint error if it is not the row that was written to
+    /// `table`; nil if it can be the row.
+    func causeOutsideRow(
+        of table: TableName, _ connection: PostgresConnection
+    ) async throws -> String? {
+        let frames = ["PL/", "SQL function ", "SQL statement "]
+        let context = (self["W"] ?? "").split(separator: "\n")
+        if context.contains(where: { frames.contains(where: $0.hasPrefix) }) {
+            return "a trigger or function failed"
+        }
+        let target = "to_regclass(\(table.quoted.asText))"
+        // Values of records are parsed as the column's type; these routines narrow a bigint.
+        if ["int84", "int82"].contains(self["R"]) {
+            let sequences = try await connection.query(
+                """
+                SELECT 1 FROM pg_attrdef
+                WHERE adrelid = \(target) AND pg_get_expr(adbin, adrelid) LIKE 'nextval(%'
+                """)
+            if !sequences.isEmpty { return "a sequence has exceeded the type of its column" }
+        }
+        // A foreign key violation names the referencing table, even if the row is a referenced one.
+        guard let schema = self["s"], let name = self["t"], self["C"] != "23503" else { return nil }
+        let other = TableName(schema: schema, name: name)
+        // Errors of a view or a partitioned table name the table that stores the row.
+        let rows = try await connection.query(
+            """
+            SELECT 1 FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
+            WHERE c.oid = \(target) AND c.relkind = 'r' AND NOT c.relhassubclass
+                AND (n.nspname, c.relname) <> (\(schema.asText), \(name.asText))
+            """)
+        return rows.isEmpty ? nil : "a constraint of \(other) is violated"
+    }
+}
