@@ -60,6 +60,25 @@ import Testing
         await responder.close()
     }
 
+    @Test(.martlet) func sortsMapsAndSets() async throws {
+        struct Labels: Codable {
+            var map: [String: Int]
+            var set: Set<Int>
+        }
+        let schema = """
+            {"type": "record", "name": "Labels", "fields": [
+                {"name": "map", "type": {"type": "map", "values": "int"}},
+                {"name": "set", "type": ["null", {"type": "array", "items": "int"}]}]}
+            """
+        try await withRegistry { registry, _ in
+            let format = try await Format<Labels>.registered(
+                subject: "labels", schema: schema, in: registry)
+            let labels = Labels(map: ["d": 4, "c": 3, "b": 2, "a": 1], set: [5, 4, 3, 2, 1])
+            let map: [UInt8] = [8, 2, 97, 2, 2, 98, 4, 2, 99, 6, 2, 100, 8, 0]
+            #expect(try Array(format.bytes(labels)[5...]) == map + [2, 10, 2, 4, 6, 8, 10, 0])
+        }
+    }
+
     @Test(.martlet) func valuesOfAllKinds() async throws {
         try await withRegistry { registry, _ in
             let format = try await Format<Order>.registered(

@@ -69,7 +69,13 @@ final class StateFollower {
             let start: Result<Start, any Error>
             do {
                 // Answered after the last transaction of who had the task before.
-                let committed = try await member.committed(task.partitions)
+                var committed = try await member.committed(task.partitions)
+                let upstream = task.use { $0.upstreamPartitions }
+                if committed.count < task.partitions.count, !task.changelogs.isEmpty,
+                    !upstream.isEmpty
+                {
+                    committed.merge(try await member.committed(upstream)) { own, _ in own }
+                }
                 start = .success(
                     Start(
                         committed: committed, ends: try await reader.ends(of: task.changelogs)))
@@ -155,7 +161,8 @@ final class StateFollower {
             else { continue }
             try wanted.task.use { try $0.restored(from: start.committed, upTo: start.ends) }
             _ = try remove([id])
-            complete.append((wanted.task, start.committed))
+            let own = start.committed.filter { wanted.task.partitions.contains($0.key) }
+            complete.append((wanted.task, own))
         }
         return complete
     }

@@ -94,7 +94,7 @@ final class StreamsWorker {
                 try await begin()
                 if orders.isPaused { try await rest() } else { try await work() }
                 if nextCommit <= .now || tasks.values.contains(where: { $0.use(\.needsCommit) }) {
-                    try await commit()
+                    try await commit(isPeriodic: true)
                 }
                 if nextReport <= .now { report() }
                 // Nothing above need suspend, and there may be no other thread for other tasks.
@@ -226,7 +226,9 @@ final class StreamsWorker {
     // MARK: Commits
 
     /// Commits what all tasks have done.
-    func commit() async throws {
+    ///
+    /// - Parameter isPeriodic: whether to skip the commit if nothing but idle time has advanced.
+    func commit(isPeriodic: Bool = false) async throws {
         nextCommit = .now + settings.commitInterval
         var offsets: [TopicPartition: CommittedOffset] = [:]
         for task in tasks.values.sorted(by: { $0.id < $1.id }) {
@@ -237,7 +239,13 @@ final class StreamsWorker {
             try await send(outputs)
         }
         reportSkipped()
-        offsets = offsets.filter { committed[$0.key]?.offset != $0.value.offset }
+        // Idle time closes windows at an unchanged offset. Only the metadata records that their
+        // final results were emitted.
+        let includesMetadata = hasSent || !isPeriodic
+        offsets = offsets.filter { partition, new in
+            let old = committed[partition]
+            return old?.offset != new.offset || (includesMetadata && old?.metadata != new.metadata)
+        }
         let hasChanged = hasSent || !offsets.isEmpty
         if hasChanged { try await commit(offsets) }
         for task in tasks.values { try task.use { try $0.committed() } }

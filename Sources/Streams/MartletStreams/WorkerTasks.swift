@@ -142,6 +142,7 @@ extension StreamsWorker {
             topology, part, partition: id.partition, globals: globals, storage: storage,
             memory: settings.stateMemory, faults: settings.faults)
         if let limits { core.limitResults(to: limits) }
+        core.setTaskCount(peers.taskCount(of: part))
         let task = RunningTask(id, core)
         registry.add(task)
         shareMemory()

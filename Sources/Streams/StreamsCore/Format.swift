@@ -1,4 +1,7 @@
-/// How values of a type become bytes, and bytes such values.
+import KafkaText
+
+/// Serializes and deserializes values of a type. A format for keys must write equal bytes for equal
+/// keys, because partitioning and compaction compare bytes.
 ///
 ///     let money = Format<Money>(
 ///         write: { amount, bytes in try Format.int64.write(amount.cents, &bytes) },
@@ -10,6 +13,11 @@ public struct Format<Value>: Sendable {
     public let read: @Sendable (Span<UInt8>) throws -> Value
     /// A value's bytes alone, where that is cheaper than to append them.
     @usableFromInline let make: (@Sendable (Value) throws -> [UInt8])?
+    /// Returns whether two values serialize to the same bytes, without serializing them. Only
+    /// formats with exactly one encoding for each value have it.
+    @usableFromInline let hasSameBytes: (@Sendable (Value, Value) -> Bool)?
+    /// Changes when the format starts to write other bytes for the same value. 0 if unknown.
+    @usableFromInline let encodingVersion: Int64
 
     @inlinable public init(
         write: @escaping @Sendable (Value, inout [UInt8]) throws -> Void,
@@ -18,12 +26,25 @@ public struct Format<Value>: Sendable {
         self.init(make: nil, write: write, read: read)
     }
 
+    /// Creates a format that can read several encodings of a value, and writes the one that
+    /// `encodingVersion` identifies.
+    package init(
+        encodingVersion: Int64,
+        write: @escaping @Sendable (Value, inout [UInt8]) throws -> Void,
+        read: @escaping @Sendable (Span<UInt8>) throws -> Value
+    ) {
+        self.init(make: nil, encodingVersion: encodingVersion, write: write, read: read)
+    }
+
     @inlinable init(
         make: (@Sendable (Value) throws -> [UInt8])?,
+        hasSameBytes: (@Sendable (Value, Value) -> Bool)? = nil, encodingVersion: Int64 = 0,
         write: @escaping @Sendable (Value, inout [UInt8]) throws -> Void,
         read: @escaping @Sendable (Span<UInt8>) throws -> Value
     ) {
         self.make = make
+        self.hasSameBytes = hasSameBytes
+        self.encodingVersion = encodingVersion
         self.write = write
         self.read = read
     }
@@ -89,6 +110,7 @@ extension Format where Value == String {
                 var text = text
                 return text.withUTF8 { unsafe Array($0) }
             },
+            hasSameBytes: { haveSameUTF8($0, $1) },
             write: { text, bytes in
                 var text = text
                 text.withUTF8 { unsafe bytes.append(contentsOf: $0) }
@@ -111,7 +133,7 @@ extension Format where Value == [UInt8] {
     /// The bytes themselves.
     @inlinable public static var bytes: Format {
         Format(
-            write: { $1.append(contentsOf: $0) },
+            make: nil, hasSameBytes: { $0 == $1 }, write: { $1.append(contentsOf: $0) },
             read: { bytes in unsafe bytes.withUnsafeBufferPointer { unsafe Array($0) } })
     }
 }
@@ -121,6 +143,7 @@ extension Format where Value: FixedWidthInteger & Sendable {
     @inlinable static var bigEndian: Format {
         Format(
             make: { value in unsafe withUnsafeBytes(of: value.bigEndian) { unsafe Array($0) } },
+            hasSameBytes: { $0 == $1 },
             write: { value, bytes in bytes.append(bigEndian: value) },
             read: { bytes in
                 guard bytes.count == Value.bitWidth / 8 else {
@@ -141,12 +164,19 @@ extension Format where Value == Int64 {
     @inlinable public static var int64: Format { bigEndian }
 }
 extension Format where Value == Double {
-    /// Big-endian, as `DoubleSerializer` writes it.
+    /// Big-endian, as `DoubleSerializer` writes it. As in Java, 0.0 and -0.0 are different keys.
     @inlinable public static var double: Format {
         Format(
+            make: nil, hasSameBytes: { $0.bitPattern == $1.bitPattern },
             write: { try Format<UInt64>.bigEndian.write($0.bitPattern, &$1) },
             read: { Double(bitPattern: try Format<UInt64>.bigEndian.read($0)) })
     }
+}
+
+/// Returns whether two strings have the same UTF-8 bytes. Short strings are stored inline,
+/// so comparing their memory usually decides.
+@usableFromInline func haveSameUTF8(_ left: String, _ right: String) -> Bool {
+    haveSameMemory(left, right) || left.hasSameBytes(as: right)
 }
 
 extension Span<UInt8> {

@@ -55,6 +55,7 @@ extension Format {
     @inlinable public static func windowed<Key>(_ key: Format<Key>, size: Duration) -> Format
     where Value == Windowed<Key> {
         Format(
+            make: nil, hasSameBytes: key.windowedHasSameBytes, encodingVersion: key.encodingVersion,
             write: { value, bytes in
                 try key.write(value.key, &bytes)
                 try Format<Int64>.bigEndian.write(value.window.start, &bytes)
@@ -72,6 +73,7 @@ extension Format {
     @inlinable public static func session<Key>(_ key: Format<Key>) -> Format
     where Value == Windowed<Key> {
         Format(
+            make: nil, hasSameBytes: key.windowedHasSameBytes, encodingVersion: key.encodingVersion,
             write: { value, bytes in
                 try key.write(value.key, &bytes)
                 try Format<Int64>.bigEndian.write(value.window.end, &bytes)
@@ -85,6 +87,14 @@ extension Format {
                         start: bytes.integer(at: bytes.count - 8),
                         end: bytes.integer(at: bytes.count - 16)))
             })
+    }
+}
+
+extension Format where Value: Sendable {
+    /// `hasSameBytes` for these keys within windows.
+    @inlinable var windowedHasSameBytes: (@Sendable (Windowed<Value>, Windowed<Value>) -> Bool)? {
+        guard let hasSameBytes else { return nil }
+        return { $0.window == $1.window && hasSameBytes($0.key, $1.key) }
     }
 }
 

@@ -17,8 +17,9 @@ public final class TopologyTest {
     private var storages: [TaskID: any StateStorage]?
     private let globals: GlobalStates
     /// Records by partition, as a broker has them.
-    private var logs: [TopicPartition: [ProducerRecord]] = [:]
-    private var committed: [TopicPartition: CommittedOffset] = [:]
+    var logs: [TopicPartition: [ProducerRecord]] = [:]
+    /// The committed offsets of the application.
+    var committed: [TopicPartition: CommittedOffset] = [:]
     /// How far records were given to tasks, and to the test.
     private var given: [TopicPartition: Int] = [:]
     private var seen: [TopicPartition: Int] = [:]
@@ -49,9 +50,11 @@ public final class TopologyTest {
             (0..<partitions).map { partition in
                 let id = TaskID(part: part.number, partition: partition)
                 if storages != nil, storages?[id] == nil { storages?[id] = MemoryStorage() }
-                return StreamTask(
+                let task = StreamTask(
                     topology, part, partition: partition, globals: globals, storage: storages?[id],
                     memory: 0, faults: faults)
+                task.setTaskCount(Int(partitions))
+                return task
             }
         }
     }
@@ -141,7 +144,7 @@ public final class TopologyTest {
     public func advance(by duration: Duration) throws {
         now += duration.milliseconds
         for task in tasks { try task.advance(to: now) }
-        try run()
+        try commitsAlways ? commit() : run()
     }
 
     /// Moves event time on without a record, as an application does with `idleTime`.
@@ -150,7 +153,7 @@ public final class TopologyTest {
             guard let time = task.streamTime else { continue }
             try task.advanceStreamTime(to: time + duration.milliseconds)
         }
-        try run()
+        try commitsAlways ? commit() : run()
     }
 
     /// Commits all tasks.

@@ -28,9 +28,12 @@ final class Peers: Sendable {
 
     func learn(partitions: [Int: Int]) { state.withLock { $0.partitions = partitions } }
 
+    /// Returns the number of tasks of a part, once it is known.
+    func taskCount(of part: TopologyPart) -> Int? { state.withLock { $0.partitions[part.number] } }
+
     /// The partition that records with a key come to.
     func partition(of key: [UInt8], in part: TopologyPart) throws(QueryError) -> Int32 {
-        guard let count = state.withLock({ $0.partitions[part.number] }),
+        guard let count = taskCount(of: part),
             let partition = Partitioning.murmur2.partition(of: key, count: count)
         else { throw .notReady }
         return partition

@@ -52,7 +52,7 @@ final class AvroEncoding: Encoder {
     ) throws -> JSONValue {
         if let leaf = value as? any AvroLeaf { return try json(leaf, schema, type, path) }
         let encoding = AvroEncoding(schema, type, path)
-        try value.encode(to: encoding)
+        try value.encodeSorted(to: encoding)
         return try encoding.json()
     }
 
@@ -89,6 +89,9 @@ final class AvroEncoding: Encoder {
     }
 
     private func record(_ members: [(name: String, part: Part)]) throws -> JSONObject {
+        var members = members
+        // A map is written in this order, and a dictionary's own order differs between processes.
+        if type.valueType != nil { members.sort { UTF8Key($0.name) < UTF8Key($1.name) } }
         var object = JSONObject(try members.map { ($0.name, try $0.part.json()) })
         for field in schema.fields(of: type) ?? [] where object[field.name] == nil {
             // What is nil was not encoded; a default value would be another one.

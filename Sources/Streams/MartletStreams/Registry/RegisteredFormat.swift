@@ -46,6 +46,7 @@ extension Format where Value: Codable & SendableMetatype {
         let schemas = KnownSchemas(all, registry)
         let prefix = MessagePrefix(schemaID: own.id).bytes
         return Format(
+            encodingVersion: Int64(own.id),
             write: { value, bytes in
                 bytes += prefix
                 do {

@@ -57,7 +57,8 @@ extension Stream where Key: Hashable {
     /// - Parameter name: of the state.
     @inlinable public func count(_ name: String, emit: Emission = .everyUpdate) -> Table<Key, Int64>
     {
-        aggregate(name, as: .int64, emit: emit, .count)
+        if lacksRepartitionFormat { return withoutValues.count(name, emit: emit) }
+        return aggregate(name, as: .int64, emit: emit, .count)
     }
 
     /// Makes one value of all that a key has had.

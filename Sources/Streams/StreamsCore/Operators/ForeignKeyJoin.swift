@@ -39,32 +39,33 @@ extension Table {
                 _ in { _, _ in nil }
             }
         }
+        let hashes = SubscriptionHash(other.key, value)
+        let requests = subscribing(name, row, hashes, isLeft: isLeft)
         let subscriptions = flow.through(
-            subscribing(name, row, value, isLeft: isLeft, other.key),
-            "\(name)-subscription-registration", .subscription(key), beside: other.step)
+            requests, "\(name)-subscription-registration", .subscription(key), beside: other.step)
         let answers = flow.through(
             other.answering(name, subscriptions, key, otherValue),
             "\(name)-subscription-response", .answer(otherValue), beside: step
         ) { $0.value?.partition }
-        return resolving(answers, value, format, combine).table(name)
+        return resolving(answers, to: requests, row, hashes, format, combine).table(name)
     }
 
     /// Tells the rows that are named, and those that were.
     @inlinable func subscribing<ForeignKey>(
         _ name: String, _ row: @escaping @Sendable (Key, Value) throws -> ForeignKey?,
-        _ value: Format<Value>, isLeft: Bool, _ foreign: Format<ForeignKey>
+        _ hashes: SubscriptionHash<ForeignKey, Value>, isLeft: Bool
     ) -> Stream<ForeignKey, Subscription<Key>> where ForeignKey: Hashable {
         let input = step
         let number = flow.add(.step("subscribe", name: name), inputs: [input]) { context, number in
             let next: Outlet<ForeignKey, Subscription<Key>> = context.makeOutlet(of: number)
-            let partition = context.partition
+            let (partition, isSame) = (context.partition, hashes.foreignKeys.keyEquality)
             context.outlet(of: input, Key.self, Change<Value>.self).add { message in
                 guard let key = message.key, let change = message.value, change.isLatest else {
                     return
                 }
                 let old = try change.old.flatMap { try row(key, $0) }
                 let new = try change.new.flatMap { try row(key, $0) }
-                let hash = try change.new.map { Murmur3(of: try value.bytes($0)) }
+                let hash = try change.new.map { try hashes.hash($0, new) }
                 func tell(
                     _ foreign: ForeignKey?, _ instruction: Subscription<Key>.Instruction
                 ) throws {
@@ -73,7 +74,8 @@ extension Table {
                         partition: partition)
                     try next.send(foreign, subscription, message.timestamp)
                 }
-                let hasMoved = old != nil && old != new
+                var hasMoved = old != nil
+                if let old, let new { hasMoved = !isSame(old, new) }
                 if isLeft {
                     guard change.old != nil || change.new != nil else { return }
                     if hasMoved { try tell(old, .leave) }
@@ -89,7 +91,7 @@ extension Table {
                 try tell(new, hasMoved ? .answer : .answerIfThere)
             }
         }
-        return Stream(flow: flow, step: number, key: foreign, value: .subscription(key))
+        return Stream(flow: flow, step: number, key: hashes.foreignKeys, value: .subscription(key))
     }
 
     /// Answers those who name a row of this table, now and whenever it changes.
@@ -105,7 +107,10 @@ extension Table {
             .step("answer", name: name), inputs: [inputs.0, inputs.1], states: [state] + states
         ) { context, number in
             let next: Outlet<Primary, SubscriptionAnswer<Value>> = context.makeOutlet(of: number)
-            let (subscribers, row) = (context.state(state) { GroupedState() }, rows(context))
+            let subscribers = context.state(state) {
+                GroupedState(groups: keys.keyEncoding, members: primary.keyEncoding)
+            }
+            let row = rows(context)
             let format = Format<Subscription<Primary>>.subscription(primary)
             context.outlet(of: inputs.0, Key.self, Subscription<Primary>.self).add { message in
                 guard let subscription = message.value else { return }
@@ -147,24 +152,40 @@ extension Table {
     }
 
     /// Joins rows with the answers that they got; those to an earlier value are left out.
-    @inlinable func resolving<Other, Joined>(
-        _ answers: Stream<Key, SubscriptionAnswer<Other>>, _ value: Format<Value>,
-        _ format: Format<Joined>, _ combine: @escaping @Sendable (Value, Other?) throws -> Joined?
+    @inlinable func resolving<ForeignKey, Other, Joined>(
+        _ answers: Stream<Key, SubscriptionAnswer<Other>>,
+        to requests: Stream<ForeignKey, Subscription<Key>>,
+        _ foreignKey: @escaping @Sendable (Key, Value) throws -> ForeignKey?,
+        _ hashes: SubscriptionHash<ForeignKey, Value>, _ format: Format<Joined>,
+        _ combine: @escaping @Sendable (Value, Other?) throws -> Joined?
     ) -> Stream<Key, Joined> {
-        let (input, rows) = (answers.step, lookup)
+        let (input, subscriber, rows) = (answers.step, requests.step, lookup)
         let number = flow.add(
             .step("resolve", name: nil), inputs: [input], states: states,
             copartitioned: [input, step]
         ) { context, number in
             let next: Outlet<Key, Joined> = context.makeOutlet(of: number)
-            let row = rows(context)
+            let (row, partition) = (rows(context), context.partition)
+            let requests = context.outlet(of: subscriber, ForeignKey.self, Subscription<Key>.self)
             context.outlet(of: input, Key.self, SubscriptionAnswer<Other>.self).add { message in
                 guard let key = message.key, let answer = message.value else { return }
                 let current = try row(key, nil)?.value
-                let hash = try current.map { Murmur3(of: try value.bytes($0)) }
-                guard hash == answer.hash else { return }
-                let joined = try current.flatMap { try combine($0, answer.value) }
-                try next.send(key, joined, message.timestamp)
+                func reference() throws -> ForeignKey? {
+                    try current.flatMap { try foreignKey(key, $0) }
+                }
+                switch try hashes.match(answer.hash, current, reference) {
+                case .outdated: return
+                case .current:
+                    let joined = try current.flatMap { try combine($0, answer.value) }
+                    try next.send(key, joined, message.timestamp)
+                case .unknown:
+                    // This replaces the stored subscription, and its response can be verified.
+                    let foreign = try reference()
+                    let subscription = Subscription(
+                        hash: try current.map { try hashes.hash($0, foreign) },
+                        instruction: .answer, primary: key, partition: partition)
+                    try requests.send(foreign, subscription, message.timestamp)
+                }
             }
         }
         return Stream(flow: flow, step: number, key: key, value: format)

@@ -65,6 +65,6 @@ extension Stream {
         }
         return Stream<Key, Joined>(
             flow: flow, step: number, key: key, value: format ?? (value as? Format<Joined>),
-            repartition: repartition)
+            repartition: repartition, processor: processor)
     }
 }

@@ -112,6 +112,9 @@ extension Stream {
     ///         }
     ///     }
     ///
+    /// The step may send any key, so its records are repartitioned before a later stateful
+    /// operator. If it keeps the keys, avoid that with `markAsPartitioned()`.
+    ///
     /// - Parameters:
     ///   - stores: that the step keeps state in; records with equal keys then come to one task.
     ///   - begin: called once in each task; gives what is called with each record.
@@ -140,6 +143,6 @@ extension Stream {
         }
         return Stream<NewKey, NewValue>(
             flow: flow, step: number, key: format,
-            value: value ?? (self.value as? Format<NewValue>))
+            value: value ?? (self.value as? Format<NewValue>), processor: name)
     }
 }

@@ -12,13 +12,14 @@ extension Table {
         let input = step
         let number = flow.add(.step("regroup", name: name), inputs: [input]) { context, number in
             let next: Outlet<NewKey, Change<Value>> = context.makeOutlet(of: number)
+            let isSame = format.keyEquality
             context.outlet(of: input, Key.self, Change<Value>.self).add { message in
                 guard let key = message.key, let change = message.value, change.isLatest else {
                     return
                 }
                 let old = try change.old.flatMap { try newKey(key, $0) }
                 let new = try change.new.flatMap { try newKey(key, $0) }
-                if let old, old == new {
+                if let old, let new, isSame(old, new) {
                     return try next.send(old, change, message.timestamp)
                 }
                 if let old {

@@ -14,15 +14,20 @@ public struct Stream<Key: Sendable, Value: Sendable> {
     /// Records with equal keys may be in several partitions: the name of the topic that brings them
     /// together where a step needs that.
     @usableFromInline var repartition: String?
+    /// The name of an upstream `process` step, which may have changed keys, if no repartition has
+    /// followed it.
+    @usableFromInline var processor: String?
 
     @inlinable init(
-        flow: Flow, step: Int, key: Format<Key>, value: Format<Value>?, repartition: String? = nil
+        flow: Flow, step: Int, key: Format<Key>, value: Format<Value>?, repartition: String? = nil,
+        processor: String? = nil
     ) {
         self.flow = flow
         self.step = step
         self.key = key
         self.value = value
         self.repartition = repartition
+        self.processor = processor
     }
 
     /// A step that sends on whatever `body` makes of a message.
@@ -37,7 +42,8 @@ public struct Stream<Key: Sendable, Value: Sendable> {
             context.outlet(of: inputs.0, inputs.1, inputs.2).add { try body($0, next) }
         }
         return Stream<NewKey, NewValue>(
-            flow: flow, step: number, key: key, value: value, repartition: repartition)
+            flow: flow, step: number, key: key, value: value, repartition: repartition,
+            processor: processor)
     }
 
     /// The same for a step that keeps the key, and may keep the type of the value.
@@ -96,9 +102,9 @@ public struct Stream<Key: Sendable, Value: Sendable> {
 
     /// Says how values are written, where a step has changed their type.
     @inlinable public func values(as format: Format<Value>) -> Stream {
-        var stream = self
-        stream = Stream(flow: flow, step: step, key: key, value: format, repartition: repartition)
-        return stream
+        Stream(
+            flow: flow, step: step, key: key, value: format, repartition: repartition,
+            processor: processor)
     }
 
     // MARK: Other keys
@@ -138,20 +144,6 @@ public struct Stream<Key: Sendable, Value: Sendable> {
         return stream
     }
 
-    /// Sends the records through a topic of the application's own, where equal keys are together.
-    ///
-    /// - Parameter partitions: as many as the largest topic that the records come from has, unless
-    ///   given.
-    @inlinable public func repartition(_ name: String, partitions: Int32? = nil) -> Stream {
-        flow.repartition(self, name, partitions: partitions)
-    }
-
-    /// The stream with equal keys in one partition.
-    @inlinable var together: Stream {
-        guard let name = repartition else { return self }
-        return flow.repartition(self, name)
-    }
-
     // MARK: Several streams
 
     /// The records of both, in the order of their times as far as they are known.
@@ -165,7 +157,7 @@ public struct Stream<Key: Sendable, Value: Sendable> {
         }
         return Stream(
             flow: flow, step: number, key: key, value: value ?? other.value,
-            repartition: repartition ?? other.repartition)
+            repartition: repartition ?? other.repartition, processor: processor ?? other.processor)
     }
 
     /// Those that `isFirst` is true for, and the others.

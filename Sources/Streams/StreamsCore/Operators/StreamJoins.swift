@@ -117,7 +117,7 @@ extension Stream where Key: Hashable {
                 try time.sendAlone()
             }
             context.afterRestore { [unowned context] in
-                time.streamTime = context.marks[mark] ?? .min
+                time.streamTime = context.restoredMark(mark) ?? .min
                 try here.resume()
                 try there.resume()
             }

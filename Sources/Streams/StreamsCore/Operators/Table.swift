@@ -123,9 +123,9 @@ public struct Table<Key: Hashable & Sendable, Value: Sendable> {
 
     /// Sends on, with each commit, the latest value of the keys that have changed.
     @inlinable func latestOnCommit() -> Table {
-        let input = step
+        let (input, keys) = (step, key)
         let number = flow.add(.step("latest", name: nil), inputs: [input]) { context, number in
-            let latest = LatestChanges<Key, Value>(context.makeOutlet(of: number))
+            let latest = LatestChanges<Key, Value>(keys.keyEquality, context.makeOutlet(of: number))
             context.outlet(of: input, Key.self, Change<Value>.self).add { try latest.receive($0) }
             context.atCommit { try latest.send() }
         }
@@ -137,13 +137,18 @@ public struct Table<Key: Hashable & Sendable, Value: Sendable> {
 /// Keeps the latest change of each key until a commit.
 @usableFromInline final class LatestChanges<Key: Hashable, Value> {
     @usableFromInline let next: Outlet<Key, Change<Value>>
-    @usableFromInline var places: [Key: Int] = [:]
+    @usableFromInline let isSame: KeyEquality<Key>
+    @usableFromInline var places: [StateKey<Key>: Int] = [:]
     @usableFromInline var waiting: [Message<Key, Change<Value>>] = []
 
-    @inlinable init(_ next: Outlet<Key, Change<Value>>) { self.next = next }
+    @inlinable init(_ isSame: @escaping KeyEquality<Key>, _ next: Outlet<Key, Change<Value>>) {
+        self.isSame = isSame
+        self.next = next
+    }
 
     @inlinable func receive(_ message: Message<Key, Change<Value>>) throws {
-        guard let key = message.key else { return }
+        guard let messageKey = message.key else { return }
+        let key = StateKey(messageKey, isSame)
         if let place = places[key] {
             waiting[place].value?.new = message.value?.new
             waiting[place].timestamp = message.timestamp

@@ -14,7 +14,9 @@ public struct WindowedStream<Key: Hashable & Sendable, Value: Sendable> {
     @inlinable public func count(
         _ name: String, emit: Emission = .everyUpdate
     ) -> Table<Windowed<Key>, Int64> {
-        aggregate(name, .int64, emit, .count)
+        guard stream.lacksRepartitionFormat else { return aggregate(name, .int64, emit, .count) }
+        return WindowedStream<Key, [UInt8]>(stream: stream.withoutValues, windows: windows)
+            .count(name, emit: emit)
     }
 
     /// Makes one value of all that a key has had in a window.

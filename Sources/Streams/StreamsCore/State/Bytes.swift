@@ -13,6 +13,18 @@ extension [UInt8] {
     }
 }
 
+extension ArraySlice<UInt8> {
+    /// Removes an int32 length and that many bytes from the front, and returns those bytes.
+    mutating func removeLengthPrefixedField() throws(FormatError) -> [UInt8] {
+        let size = prefix(4).reduce(0) { $0 << 8 | Int($1) }
+        guard size <= count - 4 else {
+            throw FormatError("a field of \(size) bytes is truncated: \(count) bytes remain")
+        }
+        defer { self = dropFirst(4 + size) }
+        return Array(dropFirst(4).prefix(size))
+    }
+}
+
 extension Span<UInt8> {
     func begins(with start: [UInt8]) -> Bool { extracting(first: start.count).equals(start.span) }
 

@@ -28,7 +28,8 @@ package final class CheckpointCopy {
         var (rest, entries) = (page, StateChanges())
         var last: [UInt8]?
         while !rest.isEmpty {
-            let (key, value) = (try Self.field(&rest), try Self.field(&rest))
+            let key = try rest.removeLengthPrefixedField()
+            let value = try rest.removeLengthPrefixedField()
             if TaskStorage.isPosition(key) {
                 positions.set(key, value)
             } else {
@@ -40,13 +41,6 @@ package final class CheckpointCopy {
         // Nothing lies between a key and the same with a zero.
         next = last.map { $0 + [0] }
         try storage.write(next == nil ? positions : entries)
-    }
-
-    private static func field(_ bytes: inout ArraySlice<UInt8>) throws(FormatError) -> [UInt8] {
-        let size = bytes.prefix(4).reduce(0) { $0 << 8 | Int($1) }
-        guard size <= bytes.count - 4 else { throw FormatError("a page of a checkpoint cut short") }
-        defer { bytes = bytes.dropFirst(4 + size) }
-        return Array(bytes.dropFirst(4).prefix(size))
     }
 }
 

@@ -10,6 +10,15 @@
             self.member = member
         }
 
+        /// Parses a changelog key.
+        init(key: [UInt8]) throws(FormatError) {
+            var rest = key[...]
+            do { group = try rest.removeLengthPrefixedField() } catch {
+                throw FormatError("invalid key of \(key.count) bytes in a subscription changelog")
+            }
+            member = Array(rest)
+        }
+
         var key: [UInt8] { Int32(clamping: group.count).bigEndianBytes + group + member }
     }
 
@@ -23,8 +32,23 @@
     /// All there is, or what the shelf does not have yet.
     private var groups: [[UInt8]: [[UInt8]: Kept]] = [:]
     private var changed: [Place] = []
+    @usableFromInline let keyEncoding: KeyEncoding?
 
-    @usableFromInline init() {}
+    /// Creates an empty store whose groups and members have these encodings.
+    @usableFromInline init(groups: KeyEncoding?, members: KeyEncoding?) {
+        guard groups != nil || members != nil else {
+            keyEncoding = nil
+            return
+        }
+        let version = (groups?.version ?? 0) << 32 ^ (members?.version ?? 0)
+        keyEncoding = KeyEncoding(version: version) { key in
+            let stored = try Place(key: key)
+            return Place(
+                group: try groups?.reencode(stored.group) ?? stored.group,
+                member: try members?.reencode(stored.member) ?? stored.member
+            ).key
+        }
+    }
 
     /// - Parameter value: `nil` removes the member.
     @usableFromInline func set(_ place: Place, _ value: [UInt8]?, _ timestamp: Int64) {
@@ -53,17 +77,21 @@
         changed = []
     }
 
+    @usableFromInline func hasValue(for key: [UInt8]) throws -> Bool {
+        let place = try Place(key: key)
+        if let kept = groups[place.group]?[place.member] { return kept.value != nil }
+        var isStored = false
+        shelf?.read(key) { _, _ in isStored = true }
+        return isStored
+    }
+
     private func forget(_ place: Place) {
         groups[place.group]?[place.member] = nil
         if groups[place.group]?.isEmpty == true { groups[place.group] = nil }
     }
 
     @usableFromInline func restore(key: [UInt8], value: [UInt8]?, timestamp: Int64) throws {
-        let size = key.count >= 4 ? Int(key.span.integer(at: 0) as Int32) : -1
-        guard size >= 0, size <= key.count - 4 else {
-            throw FormatError("a changelog of subscriptions with a key of \(key.count) bytes")
-        }
-        let place = Place(group: Array(key[4..<4 + size]), member: Array(key[(4 + size)...]))
+        let place = try Place(key: key)
         guard let value else { return forget(place) }
         groups[place.group, default: [:]][place.member] = Kept(value: value, timestamp: timestamp)
     }

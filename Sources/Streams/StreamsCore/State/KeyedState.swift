@@ -24,7 +24,7 @@
 
     @usableFromInline let keys: Format<Key>
     @usableFromInline let values: Format<Value>
-    @usableFromInline var rows = RecentlyUsed<Row>()
+    @usableFromInline var rows: RecentlyUsed<Row>
     @usableFromInline var changed: [Row] = []
     /// Deletions since the rows without a value were let go.
     @usableFromInline var deletions = 0
@@ -39,6 +39,7 @@
     @inlinable init(_ keys: Format<Key>, _ values: Format<Value>) {
         self.keys = keys
         self.values = values
+        rows = RecentlyUsed(keys.keyEquality)
     }
 
     /// The row of a key, if it has a value.
@@ -98,6 +99,10 @@
 
     // MARK: The changelog
 
+    @inlinable var keyEncoding: KeyEncoding? { keys.keyEncoding }
+
+    @inlinable func hasValue(for key: [UInt8]) throws -> Bool { row(try keys.value(key)) != nil }
+
     @inlinable func flush(_ log: ([UInt8], [UInt8]?, Int64) throws -> Void) throws {
         for (place, row) in changed.enumerated() {
             changed.prefetch(after: place) { $0 }
@@ -145,5 +150,7 @@
         rows.trim(to: shelf.memory - filter.size)
     }
 
-    @inlinable func forget() { if shelf != nil { rows = RecentlyUsed(isWhole: false) } }
+    @inlinable func forget() {
+        if shelf != nil { rows = RecentlyUsed(rows.isSame, isWhole: false) }
+    }
 }

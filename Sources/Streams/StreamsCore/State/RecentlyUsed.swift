@@ -38,8 +38,12 @@
     /// Bytes of keys and values that were read or written, and how many there were.
     @usableFromInline var bytes = 0
     @usableFromInline var entries = 0
+    @usableFromInline let isSame: KeyEquality<Object.Key>
 
-    @inlinable init(isWhole: Bool = true) { self.isWhole = isWhole }
+    @inlinable init(_ isSame: @escaping KeyEquality<Object.Key>, isWhole: Bool = true) {
+        self.isSame = isSame
+        self.isWhole = isWhole
+    }
 
     @inlinable var all: [Object] { members[..<count].map(\.object) }
 
@@ -50,7 +54,7 @@
     }
 
     @inlinable func index(of key: Object.Key, _ hash: UInt32) -> Int? {
-        slots.index(at: slots.place(of: hash) { members[$0].object.key == key })
+        slots.index(at: slots.place(of: hash) { isSame(members[$0].object.key, key) })
     }
 
     @inlinable func contains(_ key: Object.Key) -> Bool { index(of: key, Self.hash(key)) != nil }

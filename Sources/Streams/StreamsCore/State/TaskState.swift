@@ -5,6 +5,10 @@ import ClientCore
 @usableFromInline protocol KeptState: AnyObject {
     /// Where the state is kept besides; `nil` when all of it is in memory.
     var shelf: StateShelf? { get set }
+    /// The encoding of the changelog's keys; `nil` if each key has exactly one.
+    var keyEncoding: KeyEncoding? { get }
+    /// Returns whether the state has a value for a changelog key.
+    func hasValue(for key: [UInt8]) throws -> Bool
     /// Gives what has changed since the last time to `log`.
     func flush(_ log: (_ key: [UInt8], _ value: [UInt8]?, _ timestamp: Int64) throws -> Void) throws
     /// Takes up a record of the changelog, in memory.
@@ -35,32 +39,81 @@ extension KeptState {
     /// Of the state: through the protocol these would be the ones for all types, which are slower.
     @usableFromInline let flushState: (Log) throws -> Void
     @usableFromInline let keep: Log
-    @usableFromInline let trim: () -> Void
+    @usableFromInline let trimState: () -> Void
     @usableFromInline typealias Log = ([UInt8], [UInt8]?, Int64) throws -> Void
+    private var aliases: KeyAliases?
 
-    @inlinable init<State: KeptState>(_ state: State, changelog: String) {
+    @inlinable convenience init<State: KeptState>(_ state: State, changelog: String) {
+        self.init(
+            state, changelog: changelog, flush: { try state.flush($0) },
+            keep: { if let shelf = state.shelf { try state.keep($0, $1, $2, on: shelf) } },
+            trim: { state.trim() })
+    }
+
+    @usableFromInline init(
+        _ state: any KeptState, changelog: String, flush: @escaping (Log) throws -> Void,
+        keep: @escaping Log, trim: @escaping () -> Void
+    ) {
         self.changelog = changelog
         self.state = state
+        self.keep = keep
         object = state
-        flushState = { try state.flush($0) }
-        keep = { if let shelf = state.shelf { try state.keep($0, $1, $2, on: shelf) } }
-        trim = { state.trim() }
+        flushState = flush
+        trimState = trim
+    }
+
+    /// Connects the state to the task's storage, if there is one. Call it before any other method.
+    func open(_ name: String, in storage: TaskStorage?) {
+        if let encoding = state.keyEncoding {
+            storage?.discard(name, unlessKeyEncodingIs: encoding.version)
+            aliases = KeyAliases(encoding, shelf: storage?.aliasShelf(of: name))
+        }
+        state.shelf = storage?.shelf(of: name)
+    }
+
+    /// See `KeptState.trim()`.
+    func trim() {
+        trimState()
+        aliases?.trim()
+    }
+
+    /// See `KeptState.forget()`.
+    func forget() {
+        state.forget()
+        aliases?.trim()
     }
 
     /// Gives `send` the records of the changelog for what has changed.
     func flush(to partition: Int32, _ send: (ProducerRecord) throws -> Void) throws {
-        try flushState { key, value, timestamp in
+        func log(_ key: [UInt8], _ value: [UInt8]?, _ timestamp: Int64) throws {
+            if value == nil, let aliases {
+                for alias in aliases.takeAliases(of: key) { try write(alias, nil, timestamp) }
+            }
+            try write(key, value, timestamp)
+        }
+        func write(_ key: [UInt8], _ value: [UInt8]?, _ timestamp: Int64) throws {
             try send(
                 ProducerRecord(
                     topic: changelog, partition: partition, key: key, value: value,
                     timestamp: timestamp))
+        }
+        for (key, timestamp) in aliases?.takePartialDeletions() ?? []
+        where try !state.hasValue(for: key) {
+            try log(key, nil, timestamp)
+        }
+        try flushState { key, value, timestamp in
+            try log(key, value, timestamp)
             try keep(key, value, timestamp)
         }
     }
 
     /// Takes up a record of the changelog.
     func restore(_ record: ConsumerRecord) throws {
-        guard let key = record.key else { return }
+        guard var key = record.key else { return }
+        if let aliases {
+            key = try aliases.restore(
+                key, isTombstone: record.value == nil, timestamp: record.timestamp)
+        }
         guard state.shelf == nil else { return try keep(key, record.value, record.timestamp) }
         try state.restore(key: key, value: record.value, timestamp: record.timestamp)
     }

@@ -15,7 +15,8 @@ import KafkaWire
 
     /// A key that begins with two zeros is the storage's own: `n` and a state's name has the number
     /// that its keys begin with, `s` and that name the length of its segments, `p` and a
-    /// changelog's name how far that was taken up.
+    /// changelog's name how far that was taken up. `k` and a state's name has the version of its
+    /// key encoding, and `a` and a state's number is the prefix of its `KeyAliases`.
     private static func ownKey(_ kind: Unicode.Scalar, _ name: String) -> [UInt8] {
         [0, 0, UInt8(ascii: kind)] + Array(name.utf8)
     }
@@ -35,6 +36,26 @@ import KafkaWire
             state, self, prefix: constant("n", of: state, newNumber).bigEndianBytes)
         shelves[state] = shelf
         return shelf
+    }
+
+    /// Returns the shelf for the `KeyAliases` of a state.
+    func aliasShelf(of state: String) -> StateShelf {
+        let number = constant("n", of: state, newNumber)
+        return StateShelf(state, self, prefix: Self.ownKey("a", "") + number.bigEndianBytes)
+    }
+
+    /// Empties a state whose keys were stored in another encoding, or an unknown one, because
+    /// lookups would miss them. The task then restores it from its changelog.
+    func discard(_ state: String, unlessKeyEncodingIs version: Int64) {
+        let key = Self.ownKey("k", state)
+        var stored: Int64?
+        read(key) { stored = $0.integer(at: 0) }
+        guard stored != version else { return }
+        shelf(of: state).removeAll([])
+        aliasShelf(of: state).removeAll([])
+        var change = StateChanges()
+        change.set(key, version.bigEndianBytes)
+        attempt { try storage.write(change) }
     }
 
     /// A number of a state, which `make` gives the first time.

@@ -121,7 +121,7 @@ extension TimedState {
 
     @inlinable func forget() {
         guard let shelf else { return }
-        series = RecentlyUsed(isWhole: false)
+        series = RecentlyUsed(series.isSame, isWhole: false)
         removeOldSegments(shelf)
     }
 

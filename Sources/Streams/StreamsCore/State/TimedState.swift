@@ -54,7 +54,7 @@ import KafkaWire
     @usableFromInline let suffix: MomentSuffix
     /// Milliseconds of event time.
     @usableFromInline let retention: Int64
-    @usableFromInline var series = RecentlyUsed<Series>()
+    @usableFromInline var series: RecentlyUsed<Series>
     @usableFromInline var changed: [(series: Series, at: Moment)] = []
     @usableFromInline var removed: [(key: Key, at: Moment, timestamp: Int64)] = []
     @usableFromInline var lastSweep = Int64.min
@@ -84,6 +84,7 @@ import KafkaWire
         self.values = values
         self.suffix = suffix
         self.retention = retention
+        series = RecentlyUsed(keys.keyEquality)
     }
 
     /// The values of a key, if it has had any.
@@ -156,12 +157,14 @@ import KafkaWire
         (lastSweep, added) = (streamTime, 0)
         let first = firstKept(streamTime)
         // Until a shelf has a removal, the series stands in front of what it still has.
-        let removals = Set(shelf == nil ? [] : removed.map(\.key))
+        let isSame = series.isSame
+        let removals = Set(shelf == nil ? [] : removed.map { StateKey($0.key, isSame) })
         // With a shelf, trims see to that.
         if shelf == nil { series.freeSpares() }
         series.removeAll { values in
             let count = values.index(from: first)
-            let isGone = count == values.entries.count && !removals.contains(values.key)
+            let isGone =
+                count == values.entries.count && !removals.contains(StateKey(values.key, isSame))
             // A value that no flush will look at is freed when the series is renewed: the next
             // record gets that memory then, which is in the cache.
             if isGone, values.entries.one?.isChanged == false { return true }
@@ -188,6 +191,19 @@ import KafkaWire
     }
 
     // MARK: The changelog
+
+    @inlinable var keyEncoding: KeyEncoding? {
+        guard let encoding = keys.keyEncoding else { return nil }
+        let size = suffix.size
+        return KeyEncoding(version: encoding.version) { key in
+            try encoding.reencode(Array(key.dropLast(size))) + key.suffix(size)
+        }
+    }
+
+    @inlinable func hasValue(for key: [UInt8]) throws -> Bool {
+        let moment = try suffix.moment(of: key.span)
+        return row(try keys.value(Array(key.dropLast(suffix.size))), moment) != nil
+    }
 
     @inlinable func flush(_ log: ([UInt8], [UInt8]?, Int64) throws -> Void) throws {
         for (key, moment, timestamp) in removed {

@@ -90,7 +90,7 @@ extension VersionedState {
 
     @inlinable func forget() {
         guard let shelf else { return }
-        rows = RecentlyUsed(isWhole: false)
+        rows = RecentlyUsed(rows.isSame, isWhole: false)
         sweep(shelf)
     }
 

@@ -44,7 +44,7 @@ import KafkaWire
     @usableFromInline let values: Format<Value>
     /// Milliseconds of event time.
     @usableFromInline let history: Int64
-    @usableFromInline var rows = RecentlyUsed<Versions>()
+    @usableFromInline var rows: RecentlyUsed<Versions>
     @usableFromInline var changed: [(versions: Versions, from: Int64)] = []
     /// The largest time that a value has had.
     @usableFromInline var streamTime = Int64.min
@@ -60,6 +60,7 @@ import KafkaWire
         self.keys = keys
         self.values = values
         self.history = history
+        rows = RecentlyUsed(keys.keyEquality)
     }
 
     /// Times before it are forgotten, but for the latest value of a key.
@@ -143,6 +144,10 @@ import KafkaWire
     }
 
     // MARK: The changelog
+
+    @inlinable var keyEncoding: KeyEncoding? { keys.keyEncoding }
+
+    @inlinable func hasValue(for key: [UInt8]) throws -> Bool { latest(try keys.value(key)) != nil }
 
     @inlinable func flush(_ log: ([UInt8], [UInt8]?, Int64) throws -> Void) throws {
         for (versions, time) in changed {

@@ -69,7 +69,9 @@
         results.advance(to: timestamp)
         let series = results.state.place(key)
         // Sessions are in the order of their ends, and none of a key overlap.
-        let first = series.index(from: .init(time: timestamp - gap, rank: .min))
+        // A session whose final result was emitted must not become part of another result.
+        let earliestEnd = max(timestamp - gap, results.onClose ? results.closeTime : .min)
+        let first = series.index(from: .init(time: earliestEnd, rank: .min))
         var last = first
         var session = Window(start: timestamp, end: timestamp)
         var result: Result?
@@ -83,7 +85,11 @@
         if results.isClosed(session.end) {
             results.skip(.late)
         } else {
-            if session.start < session.end {
+            // A session that keeps its bounds is already scheduled for its final result.
+            let staysScheduled =
+                results.onClose && last == first + 1
+                && series.moment(first) == results.windows.moment(of: session)
+            if session.start < session.end, !staysScheduled {
                 for _ in first..<last {
                     let at = series.entries[first].at
                     try results.remove(series, first, Window(start: at.rank, end: at.time))

@@ -58,12 +58,14 @@ import KafkaWire
 
     /// Goes on where the time was before a restart, with the windows that were open.
     @inlinable func resume() {
-        guard let closeTime = context.marks[name] else { return }
-        streamTime = closeTime.saturatingSum(windows.closeDelay)
+        let mark = context.restoredMark(name)
+        if let mark { streamTime = mark.saturatingSum(windows.closeDelay) }
         guard onClose else { return }
+        // The mark is missing after a crash between writing the changelog and the first commit.
+        let emittedUpTo = mark ?? context.streamTime.saturatingSum(-windows.closeDelay)
         for (key, entry) in state.entries() {
             let window = windows.window(of: entry.at.time, entry.at.rank)
-            if !isClosed(window.end) { expect(window, key) }
+            if !windows.isClosed(window.end, at: emittedUpTo) { expect(window, key) }
         }
     }
 

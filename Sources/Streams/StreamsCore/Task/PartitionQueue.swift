@@ -21,7 +21,7 @@ final class PartitionQueue {
     private(set) var time = Int64.min
     private var nextOffset: Offset?
     private var leaderEpoch = LeaderEpoch.none
-    /// Where processing goes on after a restart; `nil` until something has been processed.
+    /// Where processing resumes after a restart; `nil` if nothing was committed or processed.
     var position: CommittedOffset? {
         nextOffset.map { CommittedOffset($0, leaderEpoch: leaderEpoch) }
     }
@@ -61,8 +61,19 @@ final class PartitionQueue {
     /// Reads the next record again, if it could not be read yet.
     func retry() throws { if obstacle != nil { try loadNext() } }
 
-    /// Takes up the time of before a restart.
-    func resume(at time: Int64) { self.time = time }
+    /// The key of the record that was loaded last, until it has been processed.
+    var currentKey: [UInt8]? {
+        headTime == nil ? nil : batches[firstBatch].records[nextRecord - 1].key
+    }
+
+    /// Resumes at the committed offset and partition time. The position is known from then on, so
+    /// the task can commit new marks without processing a record.
+    func resume(at committed: CommittedOffset, time: Int64) {
+        self.time = time
+        if nextOffset == nil {
+            (nextOffset, leaderEpoch) = (committed.offset, committed.leaderEpoch)
+        }
+    }
 
     /// Loads the next record that can be processed; what cannot is left out or thrown.
     private func loadNext() throws {

@@ -8,6 +8,9 @@ public import KafkaWire
 public final class StreamTask {
     public let part: TopologyPart
     public let partition: Int32
+    /// The input partitions of the tasks with this number in all upstream parts. If one of the
+    /// task's own partitions has no committed offset, `restored` needs their offsets too.
+    package let upstreamPartitions: [TopicPartition]
     private let context: TaskContext
     private let queues: [PartitionQueue]
     private let byPartition: [TopicPartition: PartitionQueue]
@@ -29,6 +32,9 @@ public final class StreamTask {
     ) {
         self.part = part
         self.partition = partition
+        upstreamPartitions = topology.topics(upstreamOf: part).map {
+            TopicPartition(topic: $0, partition: partition)
+        }
         context = TaskContext(
             topology: topology.name, partition: partition,
             globals: globals ?? GlobalStates(topology),
@@ -85,7 +91,7 @@ public final class StreamTask {
         hasRestored = false
         try write(positions: storage)
         // A query may have looked before.
-        for state in byChangelog.values { state.state.forget() }
+        for state in byChangelog.values { state.forget() }
     }
 
     private func write(positions storage: TaskStorage) throws {
@@ -102,7 +108,11 @@ public final class StreamTask {
         try keep(ends)
         for (partition, offset) in committed {
             guard let known = TaskTimes(metadata: offset.metadata) else { continue }
-            byPartition[partition]?.resume(at: known.partitionTime)
+            if upstreamPartitions.contains(partition) {
+                context.upstreamMarks.merge(known.marks) { max($0, $1) }
+            }
+            guard let queue = byPartition[partition] else { continue }
+            queue.resume(at: offset, time: known.partitionTime)
             context.streamTime = max(context.streamTime, known.partitionTime)
             context.marks.merge(known.marks) { max($0, $1) }
         }
@@ -174,6 +184,10 @@ public final class StreamTask {
     /// Has results fail that are larger than can be sent.
     package func limitResults(to limits: ResultLimits) { context.limits = limits }
 
+    /// Sets the number of tasks in this task's part, which enables the check that keys belong to
+    /// this partition where they cannot be repartitioned.
+    package func setTaskCount(_ count: Int?) { context.taskCount = count }
+
     /// Why a record cannot be read yet, if one waits for that; each `process` tries again.
     public var obstacle: FormatPending? { queues.lazy.compactMap(\.obstacle).first }
 
@@ -190,6 +204,7 @@ public final class StreamTask {
         for queue in queues { try queue.retry() }
         var count = 0
         while count < limit, let queue = next(isComplete) {
+            context.currentQueue = queue
             repeat {
                 try queue.process()
                 count += 1

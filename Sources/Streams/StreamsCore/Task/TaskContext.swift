@@ -30,6 +30,13 @@ public enum SkipCause: String, Sendable, CaseIterable {
     private(set) var clocks: [(Int64) throws -> Void] = []
     /// Times that must survive a restart, by name; they are committed with the offsets.
     @usableFromInline var marks: [String: Int64] = [:]
+    /// The marks that upstream tasks committed. A step finds its mark there after a new version of
+    /// the topology has moved it behind a repartition topic.
+    var upstreamMarks: [String: Int64] = [:]
+    /// The number of tasks in this task's part of the topology, if the owner has set it.
+    var taskCount: Int?
+    /// The queue whose record is being processed.
+    var currentQueue: PartitionQueue?
 
     var limits = ResultLimits()
 
@@ -50,6 +57,7 @@ public enum SkipCause: String, Sendable, CaseIterable {
     func takeApart() {
         (outlets, sources, states) = ([:], [:], [:])
         (beforeCommit, whenRestored, timers, clocks) = ([], [], [], [])
+        currentQueue = nil
     }
 
     // MARK: Where steps send
@@ -107,8 +115,13 @@ public enum SkipCause: String, Sendable, CaseIterable {
     }
 
     @usableFromInline func keep(_ state: TaskState, _ name: String) {
-        state.state.shelf = storage?.shelf(of: name)
+        state.open(name, in: storage)
         states[name] = state
+    }
+
+    /// Returns the last committed mark of a step.
+    @usableFromInline func restoredMark(_ name: String) -> Int64? {
+        marks[name] ?? upstreamMarks[name]
     }
 
     @usableFromInline func atCommit(_ body: @escaping () throws -> Void) {

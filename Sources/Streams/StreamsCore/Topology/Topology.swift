@@ -39,6 +39,17 @@ public struct Topology: Sendable {
         parts = TopologyPart.all(of: steps, states)
     }
 
+    /// Returns the input topics of all parts whose records reach `part` through repartition topics.
+    func topics(upstreamOf part: TopologyPart) -> [String] {
+        var (found, pending) = (Set(part.inputs), part.inputs)
+        while let topic = pending.popLast() {
+            for writer in parts where writer.repartitionSinks.contains(topic) {
+                pending += writer.inputs.filter { found.insert($0).inserted }
+            }
+        }
+        return found.subtracting(part.inputs).sorted()
+    }
+
     /// The topics that it writes results to, as far as they are known before there are records.
     package var sinks: Set<String> {
         Set(steps.compactMap { if case .sink(let topic) = $0.kind { topic } else { nil } })
