@@ -173,10 +173,10 @@ extension Format where Value == Double {
     }
 }
 
-/// Returns whether two strings have the same UTF-8 bytes. Short strings are stored inline,
-/// so comparing their memory usually decides.
+/// Returns whether two strings have the same UTF-8 bytes. For ASCII, `==` is exact and faster.
 @usableFromInline func haveSameUTF8(_ left: String, _ right: String) -> Bool {
-    haveSameMemory(left, right) || left.hasSameBytes(as: right)
+    if left.utf8Span.isKnownASCII, right.utf8Span.isKnownASCII { return left == right }
+    return left.hasSameBytes(as: right)
 }
 
 extension Span<UInt8> {
