@@ -389,7 +389,7 @@ let package = Package(
                 "MartletStreams", "DiskStates", "HTTPListening", "MartletClient", "MartletTesting",
                 "RegistryService", .product(name: "Logging", package: "swift-log"),
                 .product(name: "MetricsTestKit", package: "swift-metrics"),
-            ]),
+            ], data: ["Golden"]),
         tests("DiskStates", ["DiskStates", "StreamsCore", "ClientCore", "KafkaWire"]),
         tests(
             "ConnectCore", ["ConnectCore", "KafkaRecords", "KafkaConfig"], data: ["Golden"]),
