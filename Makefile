@@ -204,6 +204,7 @@ fuzz-smoke: libraries
 soak: build clients fuzz-smoke .build/seaweedfs
 	for seed in 1 2 3 4 5 6; do SEED=$$seed ROUNDS=$(or $(ROUNDS),50) $(VENV)/bin/python -m pytest -s \
 	    tests-clients/test_compaction_kill.py || exit 1; done
+	KILLS=60 $(VENV)/bin/python -m pytest tests-clients/test_add_ons.py
 	$(BUILD) $(RELEASE) --product word-count
 	$(MAKE) simulate-seeds TIMES=5
 	.build/release/simulate --streams --jobs $(JOBS) --seeds 1...20000

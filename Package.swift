@@ -121,7 +121,7 @@ let rest: [Target.Dependency] = [
 let gateway: [Target.Dependency] =
     rest + [
         "RESTCore", "MartletClient", "HTTPListening", "KafkaTLS", "MartletConsole",
-        "RegistryService", "SchemaRegistry", "SchemaLanguages", "SharedFetching", "CThreadCalls",
+        "RegistryService", "SchemaRegistry", "SchemaLanguages", "SharedFetching",
         .product(name: "NIOSSL", package: "swift-nio-ssl"),
         .product(name: "NIOCore", package: "swift-nio"),
         .product(name: "NIOPosix", package: "swift-nio"),
@@ -251,6 +251,7 @@ let package = Package(
         target("Broker", "HTTPListening", listening, shell),
         target("Broker", "ProcessSignals", [], shell),
         .target(name: "CThreadCalls", path: "Sources/Broker/CThreadCalls"),
+        .target(name: "CProcessCalls", path: "Sources/Broker/CProcessCalls"),
         target("Broker", "MartletServer", server + ["CThreadCalls"], shell),
         target(
             "Simulation", "ClusterSimulator",
@@ -323,7 +324,7 @@ let package = Package(
                 "ClientCore", "MartletClient", "HistoryChecker", "MartletConnect",
                 "MartletGateway", "RESTCore", "PostgresConnector", "JMSConnector",
                 "MQTTConnector", "ElasticsearchConnector", "S3Connector", "HTTPConnector",
-                "Rebalancing", "ProcessSignals",
+                "Rebalancing", "ProcessSignals", "ConnectWorker", "CProcessCalls", "CThreadCalls",
             ],
             path: "Sources/Tools/martlet",
             swiftSettings: shell),

@@ -13,7 +13,7 @@ import urllib.request
 from collections.abc import Callable, Iterator
 
 import wire
-from martlet_server import BINARY, Server, free_port, wait_for
+from martlet_server import BINARY, Server, children, free_port, wait_for
 from quiet import compared
 from topics import acknowledged, create
 
@@ -42,8 +42,8 @@ def flood(port: int, path: str, seconds: int, script: pathlib.Path | None = None
 
 
 def resident_megabytes(process: subprocess.Popen) -> float:
-    status = pathlib.Path(f"/proc/{process.pid}/status").read_text()
-    return int(re.search(r"VmRSS:\s+(\d+)", status)[1]) / 1024
+    statuses = [pathlib.Path(f"/proc/{pid}/status").read_text() for pid in [process.pid, *children(process.pid)]]
+    return sum(int(re.search(r"VmRSS:\s+(\d+)", status)[1]) for status in statuses) / 1024
 
 
 def address(port: int) -> str:
@@ -59,13 +59,14 @@ def start(server: Server) -> None:
 
 @contextlib.contextmanager
 def halted(*processes: subprocess.Popen) -> Iterator[None]:
-    for process in processes:
-        process.send_signal(signal.SIGSTOP)
+    pids = [pid for process in processes for pid in [process.pid, *children(process.pid)]]
+    for pid in pids:
+        os.kill(pid, signal.SIGSTOP)
     try:
         yield
     finally:
-        for process in processes:
-            process.send_signal(signal.SIGCONT)
+        for pid in pids:
+            os.kill(pid, signal.SIGCONT)
 
 
 @contextlib.contextmanager

@@ -54,6 +54,18 @@ def cpu_seconds(pid):
     return (int(user) + int(system)) / TICKS
 
 
+def children(pid):
+    """The ids of a process's child processes."""
+    found = []
+    for stat in pathlib.Path("/proc").glob("[0-9]*/stat"):
+        try:
+            if int(stat.read_text().rsplit(")", 1)[1].split()[1]) == pid:
+                found.append(int(stat.parent.name))
+        except (FileNotFoundError, ProcessLookupError):
+            continue
+    return found
+
+
 class Server:
     """One node. `start` returns once it answers ApiVersions; its output is in `output`."""
 

@@ -19,7 +19,7 @@ import urllib.parse
 import pytest
 import readers
 from certificates import Authority
-from martlet_server import BINARY, free_port, wait_for
+from martlet_server import BINARY, children, free_port, wait_for
 from prometheus import get
 from test_manual import commands, shell  # noqa: F401
 
@@ -434,24 +434,26 @@ def test_a_node_without_a_file_has_it(tmp_path):
         assert node.wait(30) == 0
 
 
-def niceness(process):
-    """Of its event loops, by the names of their groups; over that of the process."""
-    found = {}
-    for thread in pathlib.Path(f"/proc/{process.pid}/task").iterdir():
+def niceness(pid):
+    """Of the process's event loops, over that of this test."""
+    found = set()
+    for thread in pathlib.Path(f"/proc/{pid}/task").iterdir():
         with contextlib.suppress(FileNotFoundError, ProcessLookupError):
-            if (name := (thread / "comm").read_text()).startswith("NIO-"):
-                found.setdefault(name.rsplit("-", 1)[0], set()).add(
-                    os.getpriority(os.PRIO_PROCESS, int(thread.name)) - os.getpriority(os.PRIO_PROCESS, process.pid))
+            if (thread / "comm").read_text().startswith("NIO-"):
+                found.add(os.getpriority(os.PRIO_PROCESS, int(thread.name)) - os.getpriority(os.PRIO_PROCESS, 0))
     return found
 
 
 def test_the_node_goes_first(gateway, new_server):
-    wait_for(lambda: list(niceness(gateway.process).values()) == [{5}, {5}], "nice threads of listener and clients")
-    node = new_server(martlet_gateway_listener=f"http://127.0.0.1:{free_port()}")
+    assert niceness(gateway.process.pid) == {5}
+    port = free_port()
+    node = new_server(martlet_gateway_listener=f"http://127.0.0.1:{port}")
     node.start()
-    # The third is the one that accepts connections.
-    wait_for(lambda: list(niceness(node.process).values()).count({5}) == 3, "nice threads in a node")
-    assert niceness(node.process)["NIO-ELT-1"] == {0}
+    wait_for(lambda: "The REST API is at" in node.tail(), "gateway port")
+    with socket.create_connection(("127.0.0.1", port)):
+        [child] = wait_for(lambda: children(node.process.pid), "gateway process")
+        wait_for(lambda: niceness(child) == {5}, "nice threads in a node's gateway")
+    assert 0 in niceness(node.process.pid)
 
 
 def test_a_renewed_certificate_is_used_at_once(server, tmp_path):

@@ -13,10 +13,10 @@ import Testing
         #expect(
             martlet == [
                 "martlet.admin.listener", "martlet.audit.log", "martlet.connect.enabled",
-                "martlet.durability",
+                "martlet.connect.memory.max", "martlet.durability",
                 "martlet.fast.failover.ms", "martlet.flush.interval.bytes",
                 "martlet.flush.interval.ms", "martlet.gateway.allowed.origins",
-                "martlet.gateway.listener",
+                "martlet.gateway.listener", "martlet.gateway.memory.max",
                 "martlet.internal.topics", "martlet.log.format", "martlet.memory.max",
                 "martlet.otlp.endpoint",
                 "martlet.otlp.interval.ms", "martlet.unauthenticated.connections.max",

@@ -136,7 +136,7 @@ struct TargetRule {
             rest.union([
                 "RESTCore", "MartletClient", "HTTPListening", "KafkaTLS", "NIOSSL", "NIOCore",
                 "MartletConsole", "RegistryService", "SchemaRegistry", "SchemaLanguages",
-                "SharedFetching", "Logging", "Hummingbird", "NIOPosix", "CThreadCalls",
+                "SharedFetching", "Logging", "Hummingbird", "NIOPosix",
             ])),
         "RegistryService": shell([
             "SchemaRegistry", "SchemaLanguages", "KafkaText", "MartletClient", "NIOCore", "Logging",
@@ -153,7 +153,8 @@ struct TargetRule {
                 "MartletServer", "ClientCore", "MartletClient", "HistoryChecker",
                 "KafkaSecurity", "MartletConnect", "MartletGateway", "RESTCore", "Crypto",
                 "PostgresConnector", "JMSConnector", "MQTTConnector", "ElasticsearchConnector",
-                "S3Connector", "HTTPConnector", "Rebalancing", "ProcessSignals",
+                "S3Connector", "HTTPConnector", "Rebalancing", "ProcessSignals", "ConnectWorker",
+                "HTTPListening", "CProcessCalls", "CThreadCalls",
             ])),
     ]
 }

@@ -19,7 +19,18 @@ package final class HTTPListener: Sendable {
     /// How long requests may take to end that are cancelled.
     private static let patience = 5
 
-    /// Listens on an address; on port 0 for a free one.
+    /// Binds a port, or a free one for 0, and listens on it. See the other initializer.
+    package convenience init(
+        host: String, port: Int, threads: Int = 1, tls: (@Sendable () -> NIOSSLContext)? = nil,
+        _ responder: some HTTPResponder<BasicRequestContext>,
+        logger: Logger, reportFailure: @escaping @Sendable (_ request: String, any Error) -> Void
+    ) throws {
+        try self.init(
+            socket: try BoundSocket(host: host, port: port), threads: threads, tls: tls, responder,
+            logger: logger, reportFailure: reportFailure)
+    }
+
+    /// Accepts connections from `socket`. The listener keeps a descriptor of its own for it.
     ///
     /// - Parameters:
     ///   - threads: how many connections may be worked on at a time. What answers a request runs on
@@ -28,10 +39,11 @@ package final class HTTPListener: Sendable {
     ///   - reportFailure: told of requests that the responder gave up; 500 is the answer.
     /// - Throws: why the port cannot be had.
     package init(
-        host: String, port: Int, threads: Int = 1, tls: (@Sendable () -> NIOSSLContext)? = nil,
+        socket: BoundSocket, threads: Int = 1, tls: (@Sendable () -> NIOSSLContext)? = nil,
         _ responder: some HTTPResponder<BasicRequestContext>,
         logger: Logger, reportFailure: @escaping @Sendable (_ request: String, any Error) -> Void
     ) throws {
+        try socket.listen()
         let http = HTTP1Channel(
             responder: { request, writer, channel in
                 let context = BasicRequestContext(
@@ -52,8 +64,6 @@ package final class HTTPListener: Sendable {
             })
         do {
             channel = try ServerBootstrap(group: group)
-                .serverChannelOption(.backlog, value: 64)
-                .serverChannelOption(.socketOption(.so_reuseaddr), value: 1)
                 .childChannelOption(.allowRemoteHalfClosure, value: true)
                 .childChannelInitializer { [executors, connections] channel in
                     guard ConnectionBudget.shared.admit(channel) else { return channel.close() }
@@ -69,7 +79,7 @@ package final class HTTPListener: Sendable {
                         }
                     }
                 }
-                .bind(host: host, port: port).wait()
+                .withBoundSocket(try socket.duplicate()).wait()
         } catch {
             for executor in executors.values { executor.detach() }
             try? group.syncShutdownGracefully()

@@ -1,4 +1,5 @@
 import BrokerCore
+import HTTPListening
 import NIOConcurrencyHelpers
 import NIOCore
 
@@ -10,7 +11,7 @@ import NIOCore
 final class ClientListeners: @unchecked Sendable {
     // Sendable: `state` and `actions` are reached only with `condition` held.
     private enum State {
-        case held([HeldPort])
+        case held([BoundSocket])
         case open([any Channel])
         /// The node stops, or has failed for the reason.
         case closed(String)
@@ -23,12 +24,12 @@ final class ClientListeners: @unchecked Sendable {
 
     /// Takes the ports; those of `bindings` that were free ones are in `ports`.
     init(_ bindings: [Binding], _ acceptor: Acceptor) throws(NodeError) {
-        var held: [HeldPort] = []
+        var held: [BoundSocket] = []
         var bindings = bindings
         for index in bindings.indices {
             let binding = bindings[index]
             do {
-                let port = try HeldPort(host: binding.boundHost, port: binding.port)
+                let port = try BoundSocket(host: binding.boundHost, port: binding.port)
                 held.append(port)
                 bindings[index].port = port.port
             } catch {

@@ -71,7 +71,7 @@ public enum ImplementedKeys {
         "transaction.state.log.segment.bytes", "transaction.state.log.min.isr",
         "martlet.admin.listener", "martlet.log.format", "martlet.otlp.endpoint",
         "martlet.otlp.interval.ms", "martlet.gateway.listener", "martlet.gateway.allowed.origins",
-        "martlet.connect.enabled",
+        "martlet.connect.enabled", "martlet.connect.memory.max", "martlet.gateway.memory.max",
         "telemetry.max.bytes", "martlet.memory.max", "queued.max.requests",
         "queued.max.request.bytes",
         "max.connections", "max.connection.creation.rate", "max.connections.per.ip",

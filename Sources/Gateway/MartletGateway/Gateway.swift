@@ -16,40 +16,63 @@ public final class Gateway: Sendable {
     private let parts: [GatewayPart]
     private let address: HTTPAddress
 
-    /// Begins to listen.
+    /// Binds the address of `settings` and starts serving.
     ///
-    /// - Parameter fallsBack: whether a free port will do where that of the settings is taken.
     /// - Throws: `GatewayFailure`, `ClientError.invalidSetting`.
-    public init(_ settings: GatewaySettings, fallsBack: Bool = false, log: Logger) throws {
-        guard settings.address.isEncrypted == (settings.tls != nil) else {
-            throw GatewayFailure(
-                reason: "\(settings.address.url): https, and only that, needs a certificate.")
-        }
-        let access = try ClientAccess(settings.properties, log: log)
+    public convenience init(_ settings: GatewaySettings, log: Logger) throws {
+        try self.init(settings, socket: try Self.bind(settings.address), log: log)
+    }
+
+    /// Starts serving the connections of `socket`, which is bound to the address of `settings`.
+    ///
+    /// - Throws: `GatewayFailure`, `ClientError.invalidSetting`.
+    package init(_ settings: GatewaySettings, socket: BoundSocket, log: Logger) throws {
+        let access = try Self.access(settings, log: log)
         let registry = GatewayPart.registry(access)
         let api = RESTService(settings, access, registry, log: log)
         let parts = [registry, GatewayPart.console(api)]
         (self.api, self.parts) = (api, parts)
         let responder = GatewayResponder(settings, parts, api, log)
         let tls = settings.tls.map { tls in { @Sendable in tls.context(log) } }
-        func listen(_ port: Int) throws -> HTTPListener {
-            try HTTPListener(
-                host: settings.address.host, port: port, threads: System.coreCount, tls: tls,
-                responder, logger: log
-            ) {
-                log.debug("\($0) ended: \($1)")
-            }
+        listener = try HTTPListener(
+            socket: socket, threads: System.coreCount, tls: tls, responder, logger: log
+        ) {
+            log.debug("\($0) ended: \($1)")
         }
         var address = settings.address
-        do { listener = try listen(address.port) } catch {
-            let failure = GatewayFailure(
+        address.port = socket.port
+        self.address = address
+    }
+
+    /// Throws the error that a gateway with these settings would fail to start with.
+    package static func validate(_ settings: GatewaySettings, log: Logger) throws {
+        _ = try access(settings, log: log)
+    }
+
+    private static func access(_ settings: GatewaySettings, log: Logger) throws -> ClientAccess {
+        guard settings.address.isEncrypted == (settings.tls != nil) else {
+            throw GatewayFailure(
+                reason: "\(settings.address.url): https, and only that, needs a certificate.")
+        }
+        return try ClientAccess(settings.properties, log: log)
+    }
+
+    /// Returns a socket that listens on `address`.
+    ///
+    /// - Parameter fallsBack: whether to use a free port if that of `address` is in use.
+    package static func bind(
+        _ address: HTTPAddress, fallsBack: Bool = false
+    ) throws(GatewayFailure) -> BoundSocket {
+        do {
+            let socket = try BoundSocket(host: address.host, port: address.port)
+            try socket.listen()
+            return socket
+        } catch {
+            if fallsBack { return try bind(HTTPAddress(host: address.host, port: 0)) }
+            throw GatewayFailure(
                 reason: "The gateway cannot listen on \(address.url): \(error.reason). Set another "
                     + "port.")
-            guard fallsBack else { throw failure }
-            do { listener = try listen(0) } catch { throw failure }
         }
-        address.port = listener.port
-        self.address = address
     }
 
     /// Where it listens: `http://localhost:8082`.

@@ -45,6 +45,8 @@ import PosixFiles
             for name in ToolList.linkNames + MissingTools.linkNames { console.print(name) }
             return 0
         }
+        if first == GatewayAddOn.command { return GatewayAddOn.runInChild(console) }
+        if first == ConnectAddOn.command { return ConnectAddOn.runInChild(console) }
         guard let tool = ToolList.named(first) else {
             if let failure = MissingTools.failure(for: first) {
                 console.error(failure.description)

@@ -14,6 +14,11 @@ extension BrokerConfigs {
             "Whether the node runs a Connect worker, whose own keys follow `martlet.connect.`: "
                 + "`martlet.connect.listeners` and so on."),
         define(
+            "martlet.connect.memory.max", .long, "2147483648", .atLeast(16_777_216), .low,
+            .readOnly,
+            "Bytes of memory that the process of the node's Connect worker may use. Above this "
+                + "limit the process is killed and restarted."),
+        define(
             "martlet.durability", .string, "flushed", .oneOf(["flushed", "replicated"]), .high,
             .readOnly,
             "When a replica counts as holding a batch: `flushed`, once it is synced to disk; "
@@ -41,6 +46,11 @@ extension BrokerConfigs {
             "Where the node serves the REST API, as http://host:port; without a host on all "
                 + "interfaces. Nowhere by default, but for a node that starts without a file: that "
                 + "has it on localhost:8082, or on a free port."),
+        define(
+            "martlet.gateway.memory.max", .long, "1073741824", .atLeast(16_777_216), .low,
+            .readOnly,
+            "Bytes of memory that the process of the node's gateway may use. Above this limit the "
+                + "process is killed and restarted."),
         hidden(
             "martlet.internal.topics", .list, nil, .any, .low, .clusterWide,
             "What the active controller remembers of internal topics, as `TOPIC:NOTE`: "

@@ -57,9 +57,10 @@ enum GatewayTool: Tool {
             settings.tls = try ListenerTLS { own?[$0] }
         }
         LoggingSystem.bootstrap { StreamLogHandler.standardError(label: $0) }
+        let log = Logger(label: "martlet.gateway")
+        yieldToBroker(log)
         let signals = StopSignals()
-        let gateway = try Gateway(settings, log: Logger(label: "martlet.gateway"))
-        gateway.giveWay()
+        let gateway = try Gateway(settings, log: log)
         signals.nodeServes()
         _ = signals.wait {
             console.print("Martlet's gateway to \(servers) is ready: \(gateway.url)")

@@ -52,3 +52,14 @@ struct JSONLogHandler: LogHandler {
         return out + "\""
     }
 }
+
+extension LoggingSystem {
+    /// Sends this process's log to standard error, in the format that `martlet.log.format` names.
+    static func bootstrap(format: String?) {
+        if format == "json" {
+            bootstrap { _ in JSONLogHandler() }
+        } else {
+            bootstrap { StreamLogHandler.standardError(label: $0) }
+        }
+    }
+}

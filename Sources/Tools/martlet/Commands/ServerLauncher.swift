@@ -2,7 +2,6 @@ import ClientCore
 import Foundation
 import KafkaConfig
 import Logging
-import MartletGateway
 import MartletServer
 
 /// Where the command line hands over to the server.
@@ -12,22 +11,20 @@ enum ServerLauncher {
     /// SIGTERM and SIGINT stop the node in order; a second one ends the process at once. A node
     /// that cannot go on stops by itself, with exit code 1.
     static func run(
-        config: String?, overrides: [(key: String, value: String)], _ console: Console
+        config: String?, overrides: [(key: String, value: String)],
+        _ console: Console
     ) throws -> Int32 {
+        let environment = ProcessInfo.processInfo.environment
         let file = try config.map { try TextFile.properties($0) }
         let settings = try BrokerConfig(
-            file: file, environment: ProcessInfo.processInfo.environment,
+            file: file, environment: environment,
             overrides: overrides.map { .init(key: $0.key, value: $0.value) },
             implemented: ImplementedKeys.all, files: ProvidedFiles())
-        if settings.text("martlet.log.format") == "json" {
-            LoggingSystem.bootstrap { _ in JSONLogHandler() }
-        } else {
-            LoggingSystem.bootstrap { StreamLogHandler.standardError(label: $0) }
-        }
+        LoggingSystem.bootstrap(format: settings.text("martlet.log.format"))
         let logger = Logger(label: "martlet")
         for warning in settings.warnings { logger.warning("\(warning)") }
-        let plan = try GatewayPlan(settings, isDefault: config == nil)
-        let connect = try ConnectPlan(settings)
+        let gateway = try GatewayAddOn(settings, isDefault: config == nil)
+        let connect = try ConnectAddOn(settings)
         let signals = StopSignals()
         let server: Server
         do {
@@ -39,17 +36,18 @@ enum ServerLauncher {
             throw Failure("The node did not start: \(error)")
         }
         server.whenServing { signals.nodeServes() }
-        var gateway: Gateway?
+        var addOns: [Supervisor] = []
         let failure = signals.wait {
             console.print("Martlet is ready: \(invitation(to: server))")
-            gateway = plan?.start(for: server.listeners, console)
+            let rest = gateway?.launch(settings, listeners: server.listeners, console)
             console.flush()
-            connect?.start(for: server.listeners)
+            addOns = [rest, connect?.launch(settings, listeners: server.listeners)].compactMap {
+                $0
+            }
         }
         if let failure { logger.critical("the node stops: \(failure)") }
-        // Its tasks write how far they are.
-        connect?.stop()
-        if let gateway { blocking { await gateway.stop() } }
+        // The add-ons stop first, because they commit their offsets to this node.
+        Supervisor.stop(addOns)
         try server.stop()
         return failure == nil ? 0 : 1
     }

@@ -1,23 +1,32 @@
 import Glibc
 import NIOCore
 
-/// A port on which nobody listened when it was taken, and nobody does yet.
+/// A TCP socket that is bound to a port. It is closed when the last reference goes away.
 ///
-/// The socket is bound and does not listen: whoever connects is refused at once, and the system
-/// gives the port to nobody who asks for a free one. It is bound once more to listen
-/// (`SO_REUSEADDR` on both), so that it is never free in between.
-final class HeldPort {
-    private let descriptor: Int32
-    /// The port that was asked for, or the one that the system has picked.
-    let port: Int
+/// Until `listen` is called, connections are refused at once and the kernel does not hand the port
+/// out as a free one. Another socket with `SO_REUSEADDR` can bind the port and listen meanwhile, so
+/// a server can reserve a port that it opens later.
+package final class BoundSocket: Sendable {
+    /// The socket's file descriptor.
+    package let descriptor: Int32
+    /// The requested port, or the one that the kernel picked.
+    package let port: Int
 
+    /// Takes over a socket that this process has inherited.
+    package init(descriptor: Int32, port: Int) {
+        self.descriptor = descriptor
+        self.port = port
+    }
+
+    /// Creates a socket and binds it.
+    ///
     /// - Parameter port: 0 for a free one.
-    /// - Throws: `IOError` when it is in use, or what the look-up of the host's name gave.
-    init(host: String, port: Int) throws {
+    /// - Throws: `IOError` if the port is in use, or the error of resolving the host name.
+    package init(host: String, port: Int) throws {
         let address = try SocketAddress.makeAddressResolvingHost(host, port: port)
         let stream = Int32(SOCK_STREAM.rawValue) | Int32(SOCK_CLOEXEC.rawValue)
         let family: Int32 = address.protocol == .inet6 ? AF_INET6 : AF_INET
-        descriptor = socket(family, stream, 0)
+        let descriptor = socket(family, stream, 0)
         guard descriptor >= 0 else { throw IOError(errnoCode: errno, reason: "socket") }
         do {
             self.port = try Self.bind(descriptor, to: address)
@@ -25,9 +34,26 @@ final class HeldPort {
             close(descriptor)
             throw error
         }
+        self.descriptor = descriptor
     }
 
     deinit { close(descriptor) }
+
+    /// Starts queueing connections for whichever process accepts them.
+    ///
+    /// - Throws: `IOError` if another socket listens on the port.
+    package func listen() throws {
+        guard Glibc.listen(descriptor, SOMAXCONN) == 0 else {
+            throw IOError(errnoCode: errno, reason: "listen")
+        }
+    }
+
+    /// Returns a second descriptor of the socket, which the caller must close.
+    func duplicate() throws -> Int32 {
+        let copy = fcntl(descriptor, F_DUPFD_CLOEXEC, 0)
+        guard copy >= 0 else { throw IOError(errnoCode: errno, reason: "fcntl") }
+        return copy
+    }
 
     private static func bind(_ descriptor: Int32, to address: SocketAddress) throws -> Int {
         var on: Int32 = 1

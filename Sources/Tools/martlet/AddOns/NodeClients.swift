@@ -2,7 +2,7 @@ import BrokerCore
 import ClientCore
 import KafkaConfig
 
-/// How clients within the node's process reach it. They never have the node's own login or
+/// How the clients of a node's add-ons reach it. They never use the node's own credentials or
 /// certificate.
 extension BrokerConfig {
     private func securityProtocol(_ listener: NodeOptions.Listener) -> SecurityProtocol {
