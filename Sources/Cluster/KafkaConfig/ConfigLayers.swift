@@ -40,26 +40,12 @@ struct ConfigLayers {
         }
     }
 
-    /// The config key of an environment variable: `MARTLET_LOG_RETENTION_MS` is
-    /// `log.retention.ms`; `__` stands for an underscore, `___` for a hyphen. One that is not
-    /// known but is with `martlet.` before it is that: `MARTLET_DURABILITY`. Nil for a variable
-    /// without the prefix.
+    /// Returns the config key of an environment variable that begins with `MARTLET_`, and nil for
+    /// any other. The prefix of Martlet's own keys is optional: `MARTLET_DURABILITY`.
     static func key(ofVariable variable: String) -> String? {
-        let prefix = "MARTLET_"
-        guard variable.hasPrefix(prefix), variable.utf8.count > prefix.utf8.count else {
+        guard let key = BrokerConfig.key(ofVariable: variable, prefix: "MARTLET_") else {
             return nil
         }
-        var key = ""
-        var underscores = 0
-        for character in variable.dropFirst(prefix.count) {
-            if character == "_" {
-                underscores += 1
-                continue
-            }
-            key += mark(underscores) + character.lowercased()
-            underscores = 0
-        }
-        key += mark(underscores)
         if BrokerConfigs.definition(key) == nil, BrokerConfigs.definition("martlet." + key) != nil {
             return "martlet." + key
         }
@@ -73,7 +59,7 @@ struct ConfigLayers {
         }
     }
 
-    private static func mark(_ underscores: Int) -> String {
+    fileprivate static func mark(_ underscores: Int) -> String {
         switch underscores {
         case 0: ""
         case 1: "."
@@ -132,9 +118,32 @@ extension BrokerConfig {
     public static func properties(
         file: [PropertiesFile.Entry], environment: [String: String]
     ) -> [String: String] {
+        properties(layers: [file, ConfigLayers.entries(of: environment)])
+    }
+
+    /// Merges sources of configs. A later source overrides a key, and its synonyms, in earlier ones.
+    package static func properties(layers sources: [[PropertiesFile.Entry]]) -> [String: String] {
         var layers = ConfigLayers()
-        layers.add(file)
-        layers.add(ConfigLayers.entries(of: environment))
+        for source in sources { layers.add(source) }
         return layers.values
+    }
+
+    /// Returns the key that an environment variable spells after `prefix`, or nil without that
+    /// prefix. `_` stands for a dot, `__` for an underscore and `___` for a hyphen.
+    package static func key(ofVariable variable: String, prefix: String) -> String? {
+        guard variable.hasPrefix(prefix), variable.utf8.count > prefix.utf8.count else {
+            return nil
+        }
+        var key = ""
+        var underscores = 0
+        for character in variable.dropFirst(prefix.count) {
+            if character == "_" {
+                underscores += 1
+                continue
+            }
+            key += ConfigLayers.mark(underscores) + character.lowercased()
+            underscores = 0
+        }
+        return key + ConfigLayers.mark(underscores)
     }
 }

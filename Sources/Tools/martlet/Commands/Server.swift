@@ -12,6 +12,10 @@ enum ServerTool: Tool {
         .value(
             "--override", label: "key=value",
             help: "A property that wins over the file. May be repeated.", isRepeatable: true),
+        .flag(
+            "--container",
+            help: "Apply KAFKA_* and KAFKA_CFG_* variables and format new log directories, as "
+                + "Kafka's container images do. The entry point of Martlet's image passes it."),
         .flag("-daemon", help: "Not supported: use a service manager.", isHidden: true),
     ]
 
@@ -33,6 +37,11 @@ enum ServerTool: Tool {
             }
             overrides.append((String(parts[0]).trimmed, String(parts[1]).trimmed))
         }
-        return try ServerLauncher.run(config: files.first, overrides: overrides, console)
+        let isContainer = options.has("--container")
+        guard !isContainer || !files.isEmpty else {
+            throw Failure.usage("--container needs --config.")
+        }
+        return try ServerLauncher.run(
+            config: files.first, overrides: overrides, isContainer: isContainer, console)
     }
 }

@@ -10,21 +10,28 @@ enum ServerLauncher {
     ///
     /// SIGTERM and SIGINT stop the node in order; a second one ends the process at once. A node
     /// that cannot go on stops by itself, with exit code 1.
+    ///
+    /// - Parameter isContainer: whether to apply the variables of Kafka's container images, and to
+    ///   format new log directories as those images do.
     static func run(
-        config: String?, overrides: [(key: String, value: String)],
+        config: String?, overrides: [(key: String, value: String)], isContainer: Bool = false,
         _ console: Console
     ) throws -> Int32 {
         let environment = ProcessInfo.processInfo.environment
         let file = try config.map { try TextFile.properties($0) }
+        let container =
+            isContainer ? try ContainerSetup(file: file ?? [], environment: environment) : nil
         let settings = try BrokerConfig(
-            file: file, environment: environment,
+            file: container?.entries ?? file, environment: environment,
             overrides: overrides.map { .init(key: $0.key, value: $0.value) },
             implemented: ImplementedKeys.all, files: ProvidedFiles())
         LoggingSystem.bootstrap(format: settings.text("martlet.log.format"))
         let logger = Logger(label: "martlet")
-        for warning in settings.warnings { logger.warning("\(warning)") }
+        let ignored = container?.warnings ?? KafkaVariables(environment).warningsIfIgnored
+        for warning in ignored + settings.warnings { logger.warning("\(warning)") }
         let gateway = try GatewayAddOn(settings, isDefault: config == nil)
         let connect = try ConnectAddOn(settings)
+        try container?.formatLogDirectories(of: settings, console)
         let signals = StopSignals()
         let server: Server
         do {

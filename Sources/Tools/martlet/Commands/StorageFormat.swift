@@ -7,7 +7,11 @@ import PosixFiles
 /// `martlet storage format`.
 enum StorageFormat {
     static func run(_ options: ParsedOptions, _ console: Console) throws {
-        let node = try NodeProperties(file: try options.required("--config"))
+        try run(options, try NodeProperties(file: try options.required("--config")), console)
+    }
+
+    /// Formats the directories of `node`. `--config` is not read.
+    static func run(_ options: ParsedOptions, _ node: NodeProperties, _ console: Console) throws {
         let clusterID = try options.required("--cluster-id")
         guard !node.roles.isEmpty else {
             throw Failure(
