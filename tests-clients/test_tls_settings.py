@@ -1,8 +1,10 @@
 """TLS settings that must hold exactly: cipher suites, and stores that dynamic configs replace."""
 
+import contextlib
 import pathlib
 import socket
 import ssl
+import struct
 import subprocess
 
 import pytest
@@ -205,3 +207,30 @@ def test_a_running_broker_stops_when_it_cannot_apply_a_value(new_cluster, old, t
     assert result.returncode == 0, result.stderr
     assert broker.process.wait(60) == 1
     assert f"cannot apply the dynamic broker configs [{TRUSTSTORE}]" in broker.tail()
+
+
+@pytest.mark.parametrize("version", [ssl.TLSVersion.TLSv1_2, ssl.TLSVersion.TLSv1_3])
+def test_request_of_a_client_without_a_principal_has_no_effect(new_server, old, version):
+    node, port = start(new_server, old, **{
+        "ssl.truststore.location": old.path("ca.pem"), "ssl.client.auth": "required",
+        "ssl.principal.mapping.rules": "RULE:^CN=(admin)$/$1/"})
+
+    def topics(*arguments):
+        command = [BINARY, "topics", "--bootstrap-server", node.bootstrap, *arguments]
+        return subprocess.run(command, capture_output=True, text=True, check=True).stdout.split()
+
+    topics("--create", "--topic", "kept")
+    context = ssl.create_default_context(cafile=old.path("ca.pem"))
+    context.maximum_version = version
+    context.load_cert_chain(old.path("node.store.pem"))
+    delete_topics = wire.request(20, 1, 1, struct.pack(">ih4si", 1, 4, b"kept", 5000))
+    with (socket.create_connection(("127.0.0.1", port), 30) as plain,
+          context.wrap_socket(plain, server_hostname="127.0.0.1") as connection,
+          contextlib.suppress(ssl.SSLError, ConnectionError)):
+        connection.sendall(delete_topics)
+        assert connection.recv(1) == b""
+    wait_for(lambda: "no rule of ssl.principal.mapping.rules" in node.tail(), "rejection")
+    # The controller handles requests in order, so the deletion would be complete after this.
+    topics("--create", "--topic", "later")
+    assert topics("--list") == ["kept", "later"]
+    node.stop()

@@ -18,11 +18,18 @@ final class ClientIdentity: ChannelInboundHandler, RemovableChannelHandler {
     private let listener: String
     private let rules: PrincipalRules
     private let log: EventLog
+    private var isRejected = false
 
     init(_ listener: String, _ rules: PrincipalRules, _ log: EventLog) {
         self.listener = listener
         self.rules = rules
         self.log = log
+    }
+
+    /// Drops the requests of a rejected client. Closing a TLS connection takes a round trip, and a
+    /// request that arrived meanwhile would run as `User:ANONYMOUS`.
+    func channelRead(context: ChannelHandlerContext, data: NIOAny) {
+        if !isRejected { context.fireChannelRead(data) }
     }
 
     func userInboundEventTriggered(context: ChannelHandlerContext, event: Any) {
@@ -47,6 +54,7 @@ final class ClientIdentity: ChannelInboundHandler, RemovableChannelHandler {
     }
 
     private func refuse(_ reason: String, _ context: ChannelHandlerContext) {
+        isRejected = true
         log.report(
             .connection(
                 .notEncrypted(
