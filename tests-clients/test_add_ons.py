@@ -134,6 +134,21 @@ def test_clients_do_not_notice_a_gateway_at_its_memory_limit(with_gateway):
     node.stop()
 
 
+def test_gateway_restarts_after_a_crash(with_gateway):
+    node, port = with_gateway()
+    assert request(port, "GET", "/topics")[0] == 200
+    child = only_child(node)
+    os.kill(child, signal.SIGSEGV)
+    # Where Swift is installed, the crash starts its backtracer, which must not hold up the restart.
+    wait_for(lambda: children(child) or "Signal 11" in node.tail() or not is_running(child), "crash")
+    with contextlib.suppress(ProcessLookupError):
+        os.kill(child, signal.SIGKILL)
+    wait_for(lambda: "the gateway was terminated by signal" in node.output.read_text(), "restart")
+    assert request(port, "GET", "/topics")[0] == 200
+    assert only_child(node) != child
+    node.stop()
+
+
 def test_children_exit_with_a_killed_node(with_gateway):
     node, port = with_gateway(
         martlet_connect_enabled="true", martlet_connect_listeners=f"http://127.0.0.1:{free_port()}")

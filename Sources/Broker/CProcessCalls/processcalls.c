@@ -55,6 +55,11 @@ int mt_spawn_self(const char *command, int channel, int listener, pid_t *child) 
 }
 
 int mt_exit_with_parent(pid_t parent, const char *name) {
+    // Swift's backtracer is a child of a crashing process, and can outlive it. The parent would
+    // not see the hang-up while the backtracer has the channel open.
+    for (int inherited = MT_CHANNEL_DESCRIPTOR; inherited <= MT_LISTENER_DESCRIPTOR; inherited++) {
+        fcntl(inherited, F_SETFD, FD_CLOEXEC);
+    }
     if (prctl(PR_SET_PDEATHSIG, SIGKILL) != 0 || prctl(PR_SET_NAME, name) != 0) return errno;
     return getppid() == parent ? 0 : ESRCH;
 }

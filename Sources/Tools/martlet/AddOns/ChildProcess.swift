@@ -2,8 +2,8 @@ import CProcessCalls
 import Foundation
 import NIOCore
 
-/// A running copy of this binary, as its parent sees it. Only the thread that started it may use it,
-/// and that thread must outlive it: the kernel kills the child when the thread ends.
+/// A running copy of this binary, as its parent sees it. Only the thread that started it may use
+/// it, and that thread must outlive it: the kernel kills the child when the thread ends.
 struct ChildProcess {
     /// How a child ended.
     enum Termination: Equatable, CustomStringConvertible {
@@ -23,8 +23,8 @@ struct ChildProcess {
     /// A socket to the child. `poll` reports a hang-up on it when the child exits.
     let channel: Int32
 
-    /// Starts `martlet COMMAND` and sends it `input`. The input may contain secrets, which is why it
-    /// is not passed in arguments or in the environment.
+    /// Starts `martlet COMMAND` and sends it `input`. The input may contain secrets, which is why
+    /// it is not passed in arguments or in the environment.
     ///
     /// - Parameter listener: a listening socket for the child to accept connections from.
     init(command: String, input: [UInt8], listener: Int32?) throws(IOError) {

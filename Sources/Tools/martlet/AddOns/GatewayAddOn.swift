@@ -6,8 +6,8 @@ import Logging
 import MartletGateway
 import RESTCore
 
-/// A node's gateway (`martlet.gateway.listener`). The node binds the port, and starts the child when
-/// the first client connects.
+/// A node's gateway (`martlet.gateway.listener`). The node binds the port, and starts the child
+/// when the first client connects.
 struct GatewayAddOn: AddOn {
     static let command = "node-gateway"
     static let name = "the gateway"
@@ -51,8 +51,8 @@ struct GatewayAddOn: AddOn {
         HTTPAddress(host: host, port: port, isEncrypted: isEncrypted)
     }
 
-    /// Checks the settings, binds the port and starts supervising. If any of that fails, it logs the
-    /// reason and returns nil, and the node keeps running.
+    /// Checks the settings, binds the port and starts supervising. If any of that fails, it logs
+    /// the reason and returns nil, and the node keeps running.
     ///
     /// - Parameter listeners: the node's listeners, with their ports.
     func launch(

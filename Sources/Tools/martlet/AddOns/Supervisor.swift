@@ -4,8 +4,9 @@ import HTTPListening
 import Logging
 import NIOCore
 
-/// Runs one add-on in a child process, and restarts it with backoff whenever it exits or exceeds its
-/// memory limit (ADR 28). A thread of its own does all the work, so the node never waits for a child.
+/// Runs one add-on in a child process, and restarts it with backoff whenever it exits or exceeds
+/// its memory limit (ADR 28). A thread of its own does all the work, so the node never waits for a
+/// child.
 final class Supervisor: Sendable {
     /// What to run, and within which limits.
     struct Job: Sendable {

@@ -17,6 +17,10 @@ enum ServerLauncher {
         config: String?, overrides: [(key: String, value: String)], isContainer: Bool = false,
         _ console: Console
     ) throws -> Int32 {
+        // For the children, and before any thread reads the environment. Where Swift's backtracer
+        // is installed, its prompt and its symbol lookup would delay the restart of a crashed
+        // child.
+        setenv("SWIFT_BACKTRACE", "interactive=no,symbolicate=fast,warnings=suppressed", 0)
         let environment = ProcessInfo.processInfo.environment
         let file = try config.map { try TextFile.properties($0) }
         let container =
