@@ -80,6 +80,15 @@ struct ContainerSetupTests {
         #expect(setup.entries.valuesByKey["process.roles"] == "broker")
     }
 
+    @Test func twoConfigFilesAreRejected() throws {
+        try mount(ApacheImage.mountedConfig, "super.users=User:ann")
+        let file = imageFile + [.init(key: "num.partitions", value: "3")]
+        let failure = #expect(throws: Failure.self) {
+            try ContainerSetup(file: file, environment: [:], root: root.path)
+        }
+        #expect(failure?.message.contains(ApacheImage.mountedConfig) == true)
+    }
+
     @Test func variablesOverrideApachesMountedFile() throws {
         try mount(ApacheImage.mountedConfig, "node.id=3\nsuper.users=User:ann\nlog.dirs=/data")
         #expect(

@@ -121,7 +121,8 @@ extension BrokerConfig {
         properties(layers: [file, ConfigLayers.entries(of: environment)])
     }
 
-    /// Merges sources of configs. A later source overrides a key, and its synonyms, in earlier ones.
+    /// Merges sources of configs. A later source overrides a key, and its synonyms, in earlier
+    /// ones.
     package static func properties(layers sources: [[PropertiesFile.Entry]]) -> [String: String] {
         var layers = ConfigLayers()
         for source in sources { layers.add(source) }

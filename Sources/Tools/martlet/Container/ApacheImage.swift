@@ -1,6 +1,7 @@
 import KafkaConfig
 
-/// The configs that the scripts of `apache/kafka` and `confluentinc/cp-kafka` derive from variables.
+/// The configs that the scripts of `apache/kafka` and `confluentinc/cp-kafka` derive from
+/// variables.
 enum ApacheImage {
     /// The cluster id of a node that was given none.
     static let defaultClusterID = "5L6g3nShT-eMCtK--X86sw"

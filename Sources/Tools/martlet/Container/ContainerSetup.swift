@@ -4,8 +4,8 @@ import KafkaWire
 import LogStorage
 import PosixFiles
 
-/// `martlet server --container`: configures and formats a node as the entry points of Kafka's images
-/// do, so that a compose file keeps its meaning when only the image changes.
+/// `martlet server --container`: configures and formats a node as the entry points of Kafka's
+/// images do, so that a compose file keeps its meaning when only the image changes.
 struct ContainerSetup {
     /// The contents of the image's own config file, `packaging/image/server.properties`.
     static let imageDefaults = [
@@ -40,9 +40,12 @@ struct ContainerSetup {
         var base = file
         let isImageFile = file.valuesByKey == Self.imageDefaults
         let bitnamiFile = container.firstExisting([BitnamiImage.mountedConfig])
-        if isImageFile,
-            let path = bitnamiFile ?? container.firstExisting([ApacheImage.mountedConfig])
-        {
+        if let path = bitnamiFile ?? container.firstExisting([ApacheImage.mountedConfig]) {
+            guard isImageFile else {
+                throw Failure(
+                    "\(path) exists, and the file of --config is not the image's default.",
+                    remedy: "Keep all settings in one of the two files.")
+            }
             base = try TextFile.properties(path)
             if bitnamiFile != nil, !variables.knownNames.isEmpty {
                 given = []
