@@ -227,8 +227,8 @@ def test_table_recreated_while_stopped_fails_the_task_once(new_pipeline, worker)
 
 
 @pytest.mark.parametrize("gap,words", [
-    ("ALTER PUBLICATION given DROP TABLE orders; INSERT INTO orders VALUES (2);"
-     "ALTER PUBLICATION given ADD TABLE orders;",
+    ("""ALTER PUBLICATION given DROP TABLE orders; INSERT INTO orders VALUES (2);
+        ALTER PUBLICATION given ADD TABLE orders;""",
      "public.orders was dropped from the publication"),
     ("CREATE TABLE orders_late AS SELECT 1 AS id; ALTER PUBLICATION given ADD TABLE orders_late;",
      "rows were written to public.orders_late before"),
