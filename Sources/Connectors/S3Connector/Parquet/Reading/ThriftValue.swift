@@ -78,6 +78,7 @@ indirect enum ThriftValue {
         case 7: _ = try cursor.take(8)
         case 13: _ = try cursor.take(16)
         case 11:
+            guard depth < depthLimit else { throw cursor.damaged("maps are nested too deeply") }
             let count = try cursor.number(in: 0...cursor.count)
             guard count > 0 else { return .other }
             let kinds = try cursor.byte()
