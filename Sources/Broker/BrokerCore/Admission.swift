@@ -3,12 +3,14 @@ import KafkaProtocol
 import KafkaWire
 
 extension BrokerLoop {
-    /// Takes in one frame of `connection`: header, limits, then the API's handler.
+    /// Processes one frame from `connection`: parses the header, applies limits, then calls the
+    /// API's handler.
     ///
-    /// `frame` is what follows the length prefix; handlers may patch record batches in it in place.
-    /// Whatever cannot be understood closes that connection and disturbs nobody else.
+    /// `frame` excludes the length prefix; handlers may patch its record batches in place. A
+    /// malformed request closes its own connection and affects no other.
     ///
-    /// - Parameter isFollowed: more may come before the answer has to leave (`awaitsNextFrame`).
+    /// - Parameter isFollowed: more frames may arrive before the response must be sent
+    ///   (`awaitsNextFrame`).
     public func received(
         _ frame: inout MutableRawSpan, on connection: ConnectionID, isFollowed: Bool = false,
         now: ClockReading
@@ -32,7 +34,7 @@ extension BrokerLoop {
         if isLoaded(client) { pauseReading(connection, .outstanding) }
     }
 
-    /// Reads the header; nothing of the body is looked at.
+    /// Parses the request header without reading the body.
     private func admit(
         _ frame: RawSpan, _ client: ConnectionCore, _ now: ClockReading
     ) throws(RequestError) -> (API, RequestContext, Int) {
@@ -48,8 +50,8 @@ extension BrokerLoop {
             guard client.login?.admits(key, at: now.monotonicNs) ?? true else {
                 throw WireError.badValue("\(key.name) from a client that has not logged in")
             }
-            // The client of a newer Kafka asks for ApiVersions in a version we do not know: its
-            // header still begins like ours, and it must learn what we do speak (KIP-511).
+            // A newer client may send an unknown version of ApiVersions. Its header still has the
+            // same prefix, and the client needs a response with the supported versions (KIP-511).
             let known = key.validVersions.contains(version)
             let headerVersion = known ? key.requestHeaderVersion(for: version) : 1
             let header = try RequestHeader(from: &reader, version: headerVersion)
@@ -75,14 +77,14 @@ extension BrokerLoop {
             requester: client.requester, apiKey: key, apiVersion: version,
             correlationID: header.correlationID, clientID: header.clientID, slot: slot,
             heldBytes: heldBytes, now: now,
-            // A version that is not known is answered, and so counted, as version 0.
+            // An unknown version gets a version 0 response, so it is counted as version 0.
             times: meter.begin(
                 RequestKind(apiKey: key.rawValue),
                 version: key.validVersions.contains(version) ? version : 0, now: now.monotonicNs))
     }
 
-    /// Answers an ApiVersions request of an unknown version as version 0, with the versions of
-    /// ApiVersions that the client may ask with (KIP-511).
+    /// Responds to an ApiVersions request of an unknown version with a version 0 response that
+    /// lists the supported versions of ApiVersions (KIP-511). Returns whether it responded.
     private func unfit(_ context: RequestContext) -> Bool {
         guard context.apiKey == .apiVersions,
             !APIKey.apiVersions.validVersions.contains(context.apiVersion)
@@ -104,8 +106,8 @@ extension BrokerLoop {
         return true
     }
 
-    /// Decodes the body. Bytes after it are let pass, as Kafka does: librdkafka 2 sends three
-    /// behind some Metadata requests.
+    /// Decodes the request body. Trailing bytes are ignored, as in Kafka: librdkafka 2 sends three
+    /// after some Metadata requests.
     func decode<Request: KafkaRequest>(
         _: Request.Type, _ frame: RawSpan, from start: Int, _ context: RequestContext
     ) throws(RequestError) -> Request {
@@ -119,7 +121,7 @@ extension BrokerLoop {
     }
 }
 
-/// Why a request closes its connection.
+/// A request error that closes the connection.
 enum RequestError: Error {
     case badHeader(WireError)
     case badBody(APIKey, Int16, WireError)

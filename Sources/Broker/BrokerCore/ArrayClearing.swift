@@ -1,6 +1,6 @@
 extension Array {
-    /// Removes all elements and keeps the room: for a few of them, several times as fast as
-    /// `removeAll(keepingCapacity:)`.
+    /// Removes all elements and keeps the capacity. For small arrays this is several times faster
+    /// than `removeAll(keepingCapacity:)`.
     @inlinable package mutating func clear() {
         while popLast() != nil {}
     }

@@ -5,12 +5,11 @@ import KafkaWire
 import LogStorage
 import Replication
 
-/// The core of one event loop: the connections it serves and the requests that wait on it.
+/// The core of one event loop: its connections and its delayed requests.
 ///
-/// Events come in through `connected`, `received`, `disconnected`, `woken`, `completed`,
-/// `timersDue` and `published`; what the shell must do comes out of `takeEffects()`. The shell
-/// calls it from one thread at a time. Answers of one connection leave in the order of its
-/// requests.
+/// The inputs are `connected`, `received`, `disconnected`, `woken`, `completed`, `timersDue` and
+/// `published`; `takeEffects()` returns the actions that the shell must perform. The shell calls
+/// the loop from one thread at a time. Responses on a connection are sent in request order.
 public final class BrokerLoop {
     public let index: Int32
     let limits: LoopLimits
@@ -18,12 +17,12 @@ public final class BrokerLoop {
     public var logins: [String: LoginRules]
     /// Validates changes of this node's dynamic security configs; `nil` accepts all.
     public var securityConfigValidator: SecurityConfigValidator?
-    /// What clients may do by the quotas of `view`; filled as they come.
+    /// The client limits derived from the quotas in `view`, filled lazily.
     var clientLimits: [ClientQuotaKind: [QuotaClient: ClientLimit?]] = [:]
-    /// What its challenges to clients are made of.
+    /// The source of nonces for authentication challenges.
     var nonces: Nonces
     var view: BrokerView { didSet { lastTopic = nil } }
-    /// Most requests name the topic of the one before.
+    /// The topic of the previous request, cached because most requests repeat it.
     var lastTopic: FoundTopic.Known?
     var connections = Connections()
     var newcomers: Newcomers
@@ -31,40 +30,42 @@ public final class BrokerLoop {
     var sessions: FetchSessionCache
     var random: SplitMix64
     var deadlines = DeadlineQueue()
-    /// Coordinator shards and markers that wait here for the high watermark or for an instant.
+    /// Coordinator shards and marker writes that wait on this loop for the high watermark or a
+    /// deadline.
     var resumptions: [UInt64: any Resumable] = [:]
-    /// What this loop does with answers that it asked for itself.
+    /// Callbacks for the responses to requests that this loop issued itself.
     var continuations: [UInt64: (any KafkaMessage, ClockReading) -> Void] = [:]
     /// Requests to other nodes.
     var peerCalls = PeerCalls<(PeerOutcome, ClockReading) -> Void>()
-    /// Markers for other brokers.
+    /// Transaction markers queued for other brokers.
     var markerOutbox = MarkerOutbox()
-    /// Fetches that wait, by their session.
+    /// Delayed fetches, by fetch session.
     var sessionPolls: [Int32: WaitTicket] = [:]
-    /// What is watched of fetch sessions, by session.
+    /// The partition watches of fetch sessions, by session.
     var watches: [Int32: SessionWatch] = [:]
     /// Fetchers of the partitions that this node follows.
     var fetchers: [FetcherID: ReplicaFetcher] = [:]
-    /// Transactional produce requests that wait for an earlier one of their connection.
+    /// Transactional produce requests queued behind an earlier one on the same connection.
     var produceLines: [ConnectionID: ProduceLine] = [:]
-    /// Clients that push their metrics, and what is wanted of them.
+    /// The clients that push metrics, and the metrics requested from them.
     var telemetryClients = TelemetryClients()
     var telemetrySubscriptions: TelemetrySubscriptions?
     let meter = LoopMeter()
-    /// Whose request is worked on, if its client's time has a bound, and since when.
+    /// The limit charged for the current request and when charging began; `nil` unless the client
+    /// has a request time quota.
     var charge: (limit: ClientLimit, begun: Int64)?
-    /// What has gone in and out of all partitions here: it only grows, whatever partitions come
-    /// and go.
+    /// Total traffic of all partitions on this loop. It never decreases, even when partitions are
+    /// removed.
     var traffic = Traffic()
-    /// Requests that have begun to wait since the clock was read.
+    /// Requests that were delayed since the last clock reading.
     var parked: [PendingRequest] = []
     var joinedWrites = JoinedWrites()
     var spareExchanges = SpareExchanges()
     private var nextRequest: UInt64 = 1
-    /// When a connection may have been idle for too long (monotonic, ns); `nil` without any.
+    /// The time of the next idle check (monotonic, ns); `nil` if there are no connections.
     private var nextIdleCheck: Int64?
     private var effects: [LoopEffect] = []
-    /// Whom to wake, in one effect behind the others.
+    /// The requests to wake, combined into one effect that follows the others.
     private var wakes: [WaitTicket] = []
 
     public init(
@@ -84,9 +85,9 @@ public final class BrokerLoop {
 
     // MARK: Events
 
-    /// A client has come, or another node.
+    /// Registers a new connection from a client or another node.
     ///
-    /// - Parameter serves: which APIs the listener serves.
+    /// - Parameter serves: the APIs that the listener serves.
     public func connected(
         _ id: ConnectionID, listener: String, serves: APIListeners = .broker,
         clientAddress: String, now: ClockReading
@@ -101,12 +102,12 @@ public final class BrokerLoop {
         if let login { awaitLogin(of: id, login, now: now) }
     }
 
-    /// A client's certificate says who it is; with SASL its login has the last word.
+    /// Sets the principal from the client's certificate. SASL authentication overrides it.
     public func identified(_ id: ConnectionID, as principal: Principal) {
         connections[id]?.identified(as: LoggedIn(principal))
     }
 
-    /// Bytes came in, be they a whole frame or not.
+    /// Records that bytes were received, whether or not they complete a frame.
     public func heard(from id: ConnectionID, now: ClockReading) {
         if charge != nil { endCharge(now.monotonicNs) }
         meter.arrived(now: now.monotonicNs)
@@ -115,7 +116,7 @@ public final class BrokerLoop {
         nextIdleCheck = now.monotonicNs &+ limit
     }
 
-    /// The client is gone: its delayed requests are dropped.
+    /// Removes a closed connection and drops its delayed requests.
     public func disconnected(_ id: ConnectionID) {
         let connection = connections.remove(id)
         if let connection { meter.closed(on: connection.listener) }
@@ -128,10 +129,10 @@ public final class BrokerLoop {
         for ticket in gone.sorted(by: { $0.request < $1.request }) { forget(ticket) }
     }
 
-    /// Delayed requests may have become ready.
+    /// Retries delayed requests that may have become ready.
     public func woken(_ tickets: [WaitTicket], now: ClockReading) {
         worked(until: now.monotonicNs)
-        // Each partition of a request names it.
+        // A request can appear once for each of its partitions.
         var last: UInt64?
         for request in tickets.lazy.filter({ $0.loop == self.index }).map(\.request).sorted() {
             if request != last { retry(request, now: now, expired: false) }
@@ -139,7 +140,7 @@ public final class BrokerLoop {
         }
     }
 
-    /// The controller or a background job has the answer of a request.
+    /// Completes a request with the response from the controller or a background job.
     public func completed(_ ticket: WaitTicket, message: any KafkaMessage, now: ClockReading) {
         guard ticket.loop == index else { return }
         worked(until: now.monotonicNs)
@@ -155,25 +156,25 @@ public final class BrokerLoop {
         }
     }
 
-    /// Runs what is due by `now`.
+    /// Runs the timers that are due at `now`.
     public func timersDue(now: ClockReading) {
         worked(until: now.monotonicNs)
         while let request = deadlines.popDue(by: now.monotonicNs) {
             retry(request, now: now, expired: true)
         }
-        // The next timer is not set for a request that has been answered.
+        // Discard deadlines of completed requests, so that no timer is set for them.
         while let request = deadlines.first, !isWaiting(request) { deadlines.removeFirst() }
         closeIdle(now: now)
     }
 
-    /// The instant (monotonic, ns) of the next timer.
+    /// The deadline of the next timer (monotonic, ns).
     public var nextDeadline: Int64? {
         guard let nextIdleCheck else { return deadlines.next }
         return min(deadlines.next ?? .max, nextIdleCheck)
     }
 
-    /// Closes the connections of which nothing was heard for too long, unless they wait for an
-    /// answer; looks again when the next one may be due.
+    /// Closes connections that have been idle for too long, unless they have requests in flight,
+    /// and schedules the next check.
     private func closeIdle(now: ClockReading) {
         guard let due = nextIdleCheck, due <= now.monotonicNs, let limit = limits.idleNs else {
             return
@@ -181,12 +182,13 @@ public final class BrokerLoop {
         var next = Int64.max
         var idle: [ConnectionID] = []
         for id in connections.ids {
-            // To wait for an answer is not to be idle.
+            // A connection that is waiting for a response is not idle.
             if connections[id]?.outstanding ?? 0 > 0 { heard(from: id, now: now) }
             let end = (connections[id]?.lastActive ?? 0) &+ limit
             if end <= now.monotonicNs { idle.append(id) } else { next = min(next, end) }
         }
-        // Of many connections one is always the next: they are looked at a few times each limit.
+        // With many connections one is always about to expire, so limit the number of checks per
+        // idle timeout.
         let soonest = now.monotonicNs &+ limit / Self.idleChecksPerLimit
         nextIdleCheck = idle.count < connections.count ? max(next, soonest) : nil
         for id in idle.sorted(by: { $0.rawValue < $1.rawValue }) {
@@ -194,10 +196,11 @@ public final class BrokerLoop {
         }
     }
 
-    /// How late a connection may be found idle, as a part of the time that it may be.
+    /// The maximum number of checks per idle timeout. An idle connection is detected at most this
+    /// fraction of the timeout late.
     private static let idleChecksPerLimit: Int64 = 64
 
-    /// The cluster has changed: later requests see `view`.
+    /// Installs a new view of the cluster for subsequent requests.
     public func published(_ view: BrokerView) {
         self.view = view
         clientLimits = [:]
@@ -207,14 +210,15 @@ public final class BrokerLoop {
 
     // MARK: Effects
 
-    /// Everything the shell has to do since the last call, in order.
+    /// Returns the effects accumulated since the last call, in the order in which the shell must
+    /// perform them.
     public func takeEffects() -> [LoopEffect] {
         var taken: [LoopEffect] = []
         takeEffects(into: &taken)
         return taken
     }
 
-    /// The same, in the room of `taken`, whose elements are dropped.
+    /// Like `takeEffects()`, but reuses the storage of `taken` and discards its elements.
     public func takeEffects(into taken: inout [LoopEffect]) {
         writeJoined()
         if deadlines.isCrowded { deadlines.prune(keeping: isWaiting) }
@@ -231,20 +235,21 @@ public final class BrokerLoop {
         if wakes.isEmpty { wakes = tickets } else { wakes += tickets }
     }
 
-    /// The shell has to know before it asks for the connection's next read.
+    /// Pauses reading. The shell must see this effect before it requests the connection's next
+    /// read.
     func pauseReading(_ connection: ConnectionID, _ reason: ReadingPause) {
         emit(.pauseReading(connection, reason))
         joinedWrites.isFollowed = false
     }
 
-    /// Drops the answers to a client that the shell has not taken yet.
+    /// Drops the connection's responses that the shell has not taken yet.
     func withdrawAnswers(to connection: ConnectionID) {
         effects.removeAll { if case .send(connection, _) = $0 { true } else { false } }
     }
 
     // MARK: Answers
 
-    /// Encodes `message` and sends it once its turn has come.
+    /// Encodes `message` and sends it after the responses to all earlier requests.
     func answer(_ message: some KafkaMessage, to context: RequestContext) {
         countError(in: message, to: context)
         if context.throttleMs > 0, var told = message as? any ThrottledResponse {
@@ -265,9 +270,9 @@ public final class BrokerLoop {
         }
     }
 
-    /// The same for an answer whose fields `body` writes.
+    /// Sends, in request order, a response whose fields `body` writes.
     ///
-    /// - Parameter partitions: how many it tells of.
+    /// - Parameter partitions: the number of partitions in the response.
     func answer(
         _ context: RequestContext, partitions: Int, slices: [FileSlice] = [],
         _ body: (inout WireWriter) throws(WireError) -> Void
@@ -287,7 +292,8 @@ public final class BrokerLoop {
         }
     }
 
-    /// Notes the answer of a request (`nil`: none is expected) and sends what may leave.
+    /// Records a request's response (`nil` if none is expected) and sends all responses that are
+    /// now in order.
     func finish(_ context: RequestContext, with response: OutgoingResponse?) {
         guard let client = connections[context.connection] else { return }
         let wasLoaded = isLoaded(client)
@@ -307,13 +313,14 @@ public final class BrokerLoop {
         if wasLoaded && !isLoaded(client) { emit(.resumeReading(context.connection, .outstanding)) }
     }
 
-    /// Whether the client has as many or as large unanswered requests as it may have.
+    /// Returns whether the client has reached the limit on the number or size of its in-flight
+    /// requests.
     func isLoaded(_ client: ConnectionCore) -> Bool {
         client.outstanding >= limits.outstandingPerConnection
             || client.heldBytes >= limits.heldBytesPerConnection
     }
 
-    /// Notes that unanswered requests of the client hold so many bytes more.
+    /// Adds `bytes` to the memory held by the client's in-flight requests.
     func hold(_ bytes: Int, of client: ConnectionCore) {
         client.heldBytes += bytes
         emit(.holding(client.id, bytes: client.heldBytes))
@@ -326,7 +333,7 @@ public final class BrokerLoop {
 
     // MARK: Delayed requests
 
-    /// Keeps `request` until it is answered, woken or due.
+    /// Holds `request` until it completes, is woken or times out.
     func delay(_ request: PendingRequest, ticket: WaitTicket, deadline: Int64?) {
         pending[ticket] = request
         if request.context.times.isTimed { parked.append(request) }
@@ -374,9 +381,9 @@ final class PendingRequest {
     enum Kind {
         case produce(ProduceExchange)
         case fetch(PendingFetch)
-        /// The answer comes through `completed`.
+        /// The response is delivered through `completed`.
         case elsewhere
-        /// A part of the answer comes through `completed`.
+        /// One part of the response is delivered through `completed`.
         case part(Gathering, Int)
     }
     var context: RequestContext

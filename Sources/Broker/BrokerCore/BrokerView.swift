@@ -7,42 +7,42 @@ import KafkaWire
 import LogStorage
 import Replication
 
-/// What every event loop knows of the cluster and of this node: immutable, published whole.
+/// An immutable snapshot of the cluster and this node, published as a whole to every event loop.
 ///
-/// A class, though it has the meaning of a value: it is handed on with each partition that is read,
-/// and a copy of so many fields costs as much as the read.
+/// It has value semantics but is a class: it is passed along with every partition read, and copying
+/// so many fields costs as much as the read.
 public final class BrokerView: Sendable {
-    /// The metadata image and the node's settings, for answers that decide nothing.
+    /// The metadata image and the node's settings, for read-only requests.
     public let controller: Controller
     public var image: MetadataImage { controller.image }
-    /// Where requests go that only the active controller decides.
+    /// The destination of requests that only the active controller can handle.
     public let activeController: ControllerLocation
-    /// The last offset of the metadata log that `image` knows.
+    /// The last metadata log offset included in `image`.
     public let imageOffset: Offset
     public let settings: BrokerSettings
-    /// The log directories, for the requests that ask about them.
+    /// The log directories, for the requests that query them.
     public let directories: any DirectoryAccess
-    /// From which level on this node's events are written.
+    /// The minimum levels at which this node's events are logged.
     let logLevels: LogLevels
     private let byID: [KafkaUUID: TopicCells]
-    /// Brokers that were fenced a moment ago, which Metadata still names.
+    /// Recently fenced brokers that Metadata responses still list.
     let lingeringBrokers: Set<Int32>
-    /// Whether partitions of this node may lie in a log directory that has failed.
+    /// Whether partitions of this node may be in a failed log directory.
     private let hasOfflineDirectories: Bool
-    /// Which partitions this node follows.
+    /// The partitions that this node follows.
     let fetchers: FetcherPlans
     let quotas: ReplicationQuotas?
-    /// Decides who may do what; `nil` where all may do all.
+    /// The ACL authorizer; `nil` if all operations are allowed.
     let authorizer: Authorizer?
-    /// Takes what it decides, where somebody keeps it; from any thread.
+    /// Receives authorization decisions if auditing is enabled. May be called from any thread.
     let audit: (@Sendable (AuditEvent) -> Void)?
-    /// What clients have used of their quotas; `nil` while nobody has any.
+    /// The clients' quota usage; `nil` if no quotas are configured.
     let clientQuotas: ClientQuotas?
     /// The coordinator shards of this node.
     let coordinators: CoordinatorCells
-    /// What group coordinators know of the cluster and of the settings.
+    /// The cluster metadata and settings used by group coordinators.
     let groupEnvironment: GroupEnvironment
-    /// What transactions are bound by.
+    /// The limits that apply to transactions.
     let transactionSettings: TransactionSettings
     private let idsByName: UTF8Dictionary<KafkaUUID>
 
@@ -85,17 +85,18 @@ public final class BrokerView: Sendable {
                 image: controller.image, version: imageOffset.rawValue, changes: topicChanges))
     }
 
-    /// The partitions of a topic that this node knows.
+    /// Returns this node's partitions of a topic.
     public func topic(named name: String) -> TopicCells? {
         idsByName[name].flatMap { byID[$0] }
     }
 
-    /// By id from version 13 of Produce and Fetch on, by name before.
+    /// Looks up a topic by id from version 13 of Produce and Fetch, and by name in earlier
+    /// versions.
     public func topic(id: KafkaUUID, name: String, version: Int16) -> TopicCells? {
         version >= 13 ? byID[id] : topic(named: name)
     }
 
-    /// The node whose controller is active; -1 while none is known.
+    /// The node id of the active controller; -1 if unknown.
     var activeControllerID: Int32 {
         switch activeController {
         case .here: settings.nodeID.rawValue
@@ -104,19 +105,19 @@ public final class BrokerView: Sendable {
         }
     }
 
-    /// Where another broker is reached by this one; `nil` while it is not registered.
+    /// Returns the inter-broker endpoint of `broker`, or `nil` if it is not registered.
     func endpoint(of broker: BrokerID) -> PeerEndpoint? {
         image.brokers[broker.rawValue]?.endpoint(of: settings.replication.listener).map {
             PeerEndpoint(host: $0.host, port: $0.port)
         }
     }
 
-    /// Why this node has no replica of a partition that a client names.
+    /// Returns the error for a requested partition of which this node has no replica.
     public func refusal(named name: String, _ partition: Int32) -> KafkaError {
         refusal(image.topics[name]?[partition])
     }
 
-    /// The same by id from version 13 of Produce and Fetch on, by name before.
+    /// Like `refusal(named:_:)`, but looks up the topic by id from version 13 of Produce and Fetch.
     public func refusal(
         id: KafkaUUID, name: String, version: Int16, _ partition: Int32
     ) -> KafkaError {
@@ -125,8 +126,8 @@ public final class BrokerView: Sendable {
         return refusal(topic[partition])
     }
 
-    /// What is placed here and not held is about to be made, or lies in a log directory that is
-    /// offline.
+    /// A replica that is assigned to this node but not open is either about to be created or in an
+    /// offline log directory.
     private func refusal(_ partition: PartitionImage?) -> KafkaError {
         guard let partition else { return .unknownTopicOrPartition }
         let isHere = partition.replicas.contains(settings.nodeID.rawValue)
@@ -139,21 +140,22 @@ public final class BrokerView: Sendable {
     }
 }
 
-/// The settings of this node that handlers need, as they stand at one publication.
+/// The node settings that handlers need, as of one published view.
 public struct BrokerSettings: Sendable {
     public var nodeID: BrokerID
     public var clusterID: String
     public var durability: Durability
-    /// `fetch.max.bytes`: most record bytes of one answer.
+    /// `fetch.max.bytes`: the maximum record bytes in one response.
     public var fetchMaxBytes: Int32
     /// `auto.create.topics.enable`
     public var autoCreateTopics: Bool
-    /// `max.request.partition.size.limit`: most partitions in one DescribeTopicPartitions answer.
+    /// `max.request.partition.size.limit`: the maximum number of partitions in one
+    /// DescribeTopicPartitions response.
     public var partitionsPerAnswer: Int32
     public var replication: ReplicationSettings
-    /// The cluster has subscribed to metrics of clients (KIP-714).
+    /// Whether the cluster has any client metrics subscriptions (KIP-714).
     public var wantsClientMetrics = false
-    /// The level of `kraft.version`, which the quorum keeps.
+    /// The level of `kraft.version`, which the quorum stores.
     public var kraftVersion: Int16
     /// Feature names with the levels that this build supports, in order of name.
     public var supportedFeatures: [SupportedFeature]
@@ -188,14 +190,14 @@ public struct BrokerSettings: Sendable {
     }
 }
 
-/// One log directory as DescribeLogDirs tells it.
+/// The status of one log directory, as reported by DescribeLogDirs.
 public struct DirectoryStatus: Sendable {
     public var path: String
-    /// It takes no new partitions (`cordoned.log.dirs`).
+    /// Whether the directory is closed to new partitions (`cordoned.log.dirs`).
     public var isCordoned = false
-    /// `none` while it is served.
+    /// `none` while the directory is online.
     public var error: KafkaError
-    /// Size of the volume and what is free on it in bytes; -1 when unknown.
+    /// The volume's total and free space in bytes; -1 if unknown.
     public var totalBytes: Int64
     public var usableBytes: Int64
     public init(path: String, error: KafkaError, totalBytes: Int64, usableBytes: Int64) {
@@ -206,30 +208,31 @@ public struct DirectoryStatus: Sendable {
     }
 }
 
-/// The log directories as handlers may use them, on an I/O thread.
+/// The log directory operations available to handlers on an I/O thread.
 public protocol DirectoryAccess: AnyObject, Sendable {
-    /// All configured directories.
+    /// Returns the status of every configured directory.
     func statuses() -> [DirectoryStatus]
-    /// Writes a checkpoint of a directory from its logs as they are now, durably. Writers of one
-    /// file take turns, so that an older state never replaces a newer one.
+    /// Durably writes a directory's checkpoint from the current state of its logs. Writers of one
+    /// file are serialized, so an older state never replaces a newer one.
     func checkpoint(_ kind: OffsetCheckpoint.Kind, of directory: String) throws(FileError)
-    /// Takes partitions out of a directory's checkpoints, durably, before new logs of them are
-    /// made there: what those say is of earlier ones.
+    /// Durably removes partitions from a directory's checkpoints. Call this before creating new
+    /// logs for them there, because the entries describe earlier logs.
     func forget(_ names: Set<TopicPartition>, in directory: String) throws(FileError)
-    /// The moves between them.
+    /// The replica moves between log directories.
     var moves: ReplicaMoves { get }
-    /// Notes that a replica lies in another directory now, and what is known of it.
+    /// Records that a replica, with its tracked state, has moved to another directory.
     func noteMoved(_ partition: TopicPartition, from source: String, to target: String)
-    /// How far a log is compacted; `nil` when it never was.
+    /// Returns the offset up to which a log is compacted, or `nil` if it has never been compacted.
     func cleanedOffset(of partition: TopicPartition, in directory: String) -> Offset?
-    /// Notes how far a log is compacted, for the next checkpoint; whether that is news.
+    /// Records the offset up to which a log is compacted, for the next checkpoint. Returns whether
+    /// the offset changed.
     @discardableResult
     func noteCleaned(
         _ partition: TopicPartition, to offset: Offset?, in directory: String
     ) -> Bool
 }
 
-/// What coordinators are bound by: configs and features as they stand in one image.
+/// The configs and features that govern coordinators, as of one metadata image.
 public struct CoordinationSettings: Sendable {
     let transactions: TransactionSettings
     let groups: GroupSettings

@@ -1,11 +1,11 @@
 import KafkaWire
 import MetadataQuorum
 
-/// What the shell's clocks said when an event came in. Cores have no clock of their own.
+/// The shell's clock readings at the time of an event. Cores have no clock of their own.
 public struct ClockReading: Equatable, Sendable {
     /// Milliseconds since 1970; may jump. For record timestamps only.
     public var wallMs: Int64
-    /// Nanoseconds since some instant; never goes back. For timeouts.
+    /// Nanoseconds since an arbitrary origin; never decreases. For timeouts.
     public var monotonicNs: Int64
 
     public init(wallMs: Int64, monotonicNs: Int64) {
@@ -16,10 +16,10 @@ public struct ClockReading: Equatable, Sendable {
     /// The monotonic clock in milliseconds.
     var monotonicMs: Int64 { monotonicNs / 1_000_000 }
 
-    /// As the metadata quorum is told it.
+    /// This reading in the form that the metadata quorum uses.
     var quorumTime: QuorumTime { QuorumTime(monotonic: monotonicMs, wall: wallMs) }
 
-    /// The monotonic instant `milliseconds` from now, saturating.
+    /// Returns the monotonic instant `milliseconds` from now, saturating on overflow.
     func deadline(afterMs milliseconds: Int64) -> Int64 {
         monotonicNs.saturatingSum(max(0, milliseconds).saturatingProduct(1_000_000))
     }

@@ -2,29 +2,29 @@ import KafkaProtocol
 import KafkaSecurity
 import KafkaWire
 
-/// One client connection: who is at the other end, and the order in which answers leave.
+/// The state of one client connection: the client's identity and the order of its responses.
 ///
-/// Kafka's clients match answers by order, so an answer that is ready waits for those before it.
+/// Kafka clients match responses by order, so a finished response waits for all earlier ones.
 final class ConnectionCore {
     let id: ConnectionID
     let listener: String
-    /// Which APIs its listener serves.
+    /// The APIs that the connection's listener serves.
     let serves: APIListeners
-    /// Who is at the other end, and where.
+    /// The client's principal and host.
     private(set) var requester: Requester
-    /// What the client was allowed.
+    /// The permissions already granted to the client.
     var grants = Grants()
-    /// How far the client has logged in; `nil` where nobody has to.
+    /// The SASL authentication state; `nil` if the listener does not use SASL.
     let login: ConnectionLogin?
-    /// What the client says it is (ApiVersions 3 and later).
+    /// The software name and version that the client reported (ApiVersions 3 and later).
     var software: (name: String, version: String)?
-    /// The broker that sends its heartbeats over it.
+    /// The broker that sends its heartbeats over this connection.
     var broker: (id: Int32, epoch: Int64)?
-    /// When bytes came last, or when it was last seen to wait for an answer (monotonic, ns).
+    /// When bytes were last received or a request was last seen in flight (monotonic, ns).
     var lastActive: Int64 = 0
-    /// Until when nothing more is read, because of a quota (monotonic, ns).
+    /// The time until which a quota mutes the connection (monotonic, ns).
     var restsUntil: Int64 = 0
-    /// Bytes that its unanswered requests hold.
+    /// The bytes held by in-flight requests.
     var heldBytes = 0
     private var nextSlot: UInt64 = 0
     private var nextToSend: UInt64 = 0
@@ -41,21 +41,22 @@ final class ConnectionCore {
         self.login = login
     }
 
-    /// Who the client is, by its certificate or its login.
+    /// Sets the client's identity from its certificate or SASL authentication.
     func identified(as client: LoggedIn) {
         requester = Requester(client.principal, host: requester.host, usesToken: client.isByToken)
     }
 
-    /// Requests taken in and not yet answered.
+    /// The number of in-flight requests.
     var outstanding: Int { Int(nextSlot - nextToSend) }
 
-    /// The place of a request that has just arrived.
+    /// Assigns a new request its position in the response order.
     func takeSlot() -> UInt64 {
         defer { nextSlot += 1 }
         return nextSlot
     }
 
-    /// Notes the answer of `slot` (`nil`: the client expects none) and hands on what may now leave.
+    /// Records the response for `slot` (`nil` if the client expects none) and passes every response
+    /// that is now in order to `leave`.
     func complete(
         _ slot: UInt64, with response: OutgoingResponse?, _ leave: (OutgoingResponse) -> Void
     ) {

@@ -1,32 +1,35 @@
 import ClusterController
 import KafkaConfig
 
-/// How many connections there may be, and how many new ones a second; Kafka's keys, which may
-/// change while the node runs.
+/// Limits on the number of connections and on their creation rate. These Kafka configs can change
+/// at run time.
 public struct ConnectionLimits: Sendable {
-    /// `max.connections`: at so many, no more are accepted until one has ended.
+    /// `max.connections`: at this limit, no connection is accepted until one closes.
     public var total = Int.max
-    /// `max.connection.creation.rate`: no more are accepted in a second than so many.
+    /// `max.connection.creation.rate`: the maximum number of connections accepted per second.
     public var rate = Int.max
-    /// The same two for one listener: `listener.name.NAME.…`, or else the broker's.
+    /// The same two limits for one listener: `listener.name.NAME.…`, defaulting to the broker's
+    /// values.
     public var listenerTotal = Int.max
     public var listenerRate = Int.max
-    /// The listeners between brokers, where clients have another, and of the controller take no
-    /// heed of the broker's limits: clients shall not keep them out.
+    /// Whether the listener is exempt from the broker-wide limits, so that clients cannot lock
+    /// other nodes out. True for controller listeners, and for the inter-broker listener if clients
+    /// have a separate one.
     public var isProtected = false
-    /// `max.connections.per.ip`: those beyond are closed at once.
+    /// `max.connections.per.ip`: excess connections are closed immediately.
     public var perAddress = Int.max
     /// `max.connections.per.ip.overrides`, by address.
     public var overrides: [String: Int] = [:]
-    /// The client quota `connection_creation_rate` of an address (KIP-612): those beyond are
+    /// The `connection_creation_rate` client quota of an address (KIP-612). Excess connections are
     /// closed.
     public var addressRate: @Sendable (String) -> Int = { _ in .max }
 
     public init() {}
 
-    /// The limits in force for a listener.
+    /// Creates the limits in force for a listener.
     ///
-    /// - Parameter brokerListeners: those of brokers and clients; any other is the controller's.
+    /// - Parameter brokerListeners: the listeners for brokers and clients; any other is a
+    ///   controller listener.
     public init(_ controller: Controller, listener: String, brokerListeners: [String]) {
         let configs = controller.brokerConfigs
         func own(_ key: String) -> Int {
@@ -41,7 +44,7 @@ public struct ConnectionLimits: Sendable {
             || brokerListeners.count > 1
                 && listener == ReplicationSettings.interBrokerListener(controller)
         perAddress = Int(configs.number("max.connections.per.ip"))
-        // What is none was refused when it was set.
+        // An invalid value would have been rejected when it was set.
         overrides = (try? BrokerConfigs.connectionsByAddress(configs)) ?? [:]
         let quotas = controller.image.quotas
         addressRate = { quotas.connectionRate(of: $0) ?? .max }
@@ -50,15 +53,15 @@ public struct ConnectionLimits: Sendable {
     func limit(of address: String) -> Int { overrides[address] ?? perAddress }
 }
 
-/// How often something happened of late, against a rate: a bucket that fills to a second's worth.
+/// A token bucket that limits an event rate and holds at most one second's worth of tokens.
 struct EventRate {
-    /// What may still happen now; `nil` before the first.
+    /// The available tokens; `nil` before the first event.
     private var left: Double?
     private(set) var lastNs: Int64 = 0
 
-    /// How long until one more may happen, in ns; `nil` when it may now.
+    /// Returns the time in ns until another event is allowed, or `nil` if one is allowed now.
     ///
-    /// - Parameter rate: in events a second; `Int.max` for no bound.
+    /// - Parameter rate: events per second; `Int.max` for no limit.
     mutating func pauseNs(_ rate: Int, _ nowNs: Int64) -> Int64? {
         guard rate < .max else { return nil }
         fill(rate, nowNs)
@@ -66,7 +69,7 @@ struct EventRate {
         return Int64(min((1 - left) / Double(max(1, rate)) * 1e9, 1e9).rounded(.up))
     }
 
-    /// One more happens.
+    /// Consumes a token for one event.
     mutating func use(_ rate: Int, _ nowNs: Int64) {
         guard rate < .max else { return left = nil }
         fill(rate, nowNs)
@@ -81,7 +84,7 @@ struct EventRate {
     }
 }
 
-/// The connections of a node, in all, by listener and by the client's address.
+/// Counts a node's connections in total, by listener and by client address.
 public struct ConnectionCounts {
     public private(set) var total = 0
     private var byAddress: [String: Int] = [:]
@@ -90,7 +93,7 @@ public struct ConnectionCounts {
     private var listenerRates: [String: EventRate] = [:]
     private var addressRates: [String: EventRate] = [:]
 
-    /// Beyond so many addresses those are forgotten that have done nothing for a second.
+    /// Once this many addresses are tracked, those idle for a second are evicted.
     private static let ratedAddresses = 4096
 
     public init() {}
@@ -98,9 +101,9 @@ public struct ConnectionCounts {
     /// Whether a listener may accept one more connection.
     public enum Room: Equatable, Sendable {
         case now
-        /// Once another has ended.
+        /// After another connection closes.
         case whenOneEnds
-        /// After so many ns.
+        /// After the given delay in ns.
         case after(Int64)
     }
 
@@ -117,16 +120,17 @@ public struct ConnectionCounts {
         return pause > 0 ? .after(pause) : .now
     }
 
-    /// What becomes of a connection that was accepted.
+    /// The verdict on an accepted connection.
     public enum Admission: Equatable, Sendable {
         case admitted
-        /// Its address has as many as it may have: it is to be closed.
+        /// The address has exceeded its connection limit; close the connection.
         case tooMany
-        /// Its address opens them too fast: it is to be closed in so many ns.
+        /// The address has exceeded its creation rate; close the connection after the given delay
+        /// in ns.
         case tooFast(Int64)
     }
 
-    /// Counts a connection that was accepted, until it ends.
+    /// Counts an accepted connection until `ended` is called for it.
     public mutating func accepted(
         from address: String, on listener: String, _ limits: ConnectionLimits, nowNs: Int64
     ) -> Admission {
@@ -154,7 +158,7 @@ public struct ConnectionCounts {
         return nil
     }
 
-    /// A connection that was counted has ended.
+    /// Stops counting a connection that has closed.
     public mutating func ended(from address: String, on listener: String) {
         guard let count = byAddress[address] else { return }
         total -= 1

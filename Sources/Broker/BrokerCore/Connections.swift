@@ -1,9 +1,9 @@
 /// The connections of an event loop.
 struct Connections {
     private var all: [ConnectionID: ConnectionCore] = [:]
-    /// A request looks for its client several times.
+    /// The last connection looked up, cached because each request looks it up several times.
     private var last: ConnectionCore?
-    /// How many there are of each kind, so that a report need not visit them.
+    /// The number of connections of each kind, so that a report need not iterate over them.
     private(set) var kinds: [LoopReport.ClientKind: Int] = [:]
 
     var count: Int { all.count }
@@ -30,7 +30,7 @@ struct Connections {
         return connection
     }
 
-    /// Notes what a client says it is.
+    /// Records the software name and version that a client reported.
     mutating func setSoftware(of id: ConnectionID, name: String, version: String) {
         guard let connection = self[id] else { return }
         count(connection, by: -1)

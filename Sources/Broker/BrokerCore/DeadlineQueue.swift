@@ -1,9 +1,9 @@
 import HeapModule
 
-/// Requests by the instant at which they are due, equal instants in order of number.
+/// A priority queue of requests, ordered by deadline and then by request number.
 ///
-/// A request that was answered earlier stays until `prune` or its instant, and is then ignored by
-/// its owner.
+/// A request that completes early stays until `prune` or its deadline, and the owner then ignores
+/// it.
 struct DeadlineQueue {
     private struct Entry: Comparable {
         var instant: Int64
@@ -13,20 +13,20 @@ struct DeadlineQueue {
         }
     }
     private var heap = Heap<Entry>()
-    /// So many entries are not worth pruning.
+    /// A queue of up to this many entries is not worth pruning.
     private static let leastPruned = 64
-    /// How many entries there may be before the next pruning.
+    /// The number of entries above which the queue is pruned again.
     private var room = leastPruned
 
     var count: Int { heap.count }
 
-    /// The earliest instant.
+    /// The earliest deadline.
     var next: Int64? { heap.min?.instant }
 
     /// The request that is due first.
     var first: UInt64? { heap.min?.request }
 
-    /// Drops it; there must be one.
+    /// Removes the first request. The queue must not be empty.
     mutating func removeFirst() { heap.removeMin() }
 
     /// Whether the queue has doubled since it was pruned.
@@ -36,8 +36,8 @@ struct DeadlineQueue {
         heap.insert(Entry(instant: instant, request: request))
     }
 
-    /// Drops the requests that no longer wait. Most are answered long before their timeout: each
-    /// would take memory until then.
+    /// Drops the requests that are no longer waiting. Most complete long before their timeout and
+    /// would otherwise hold memory until then.
     mutating func prune(keeping isWaiting: (UInt64) -> Bool) {
         heap = Heap(heap.unordered.filter { isWaiting($0.request) })
         room = Self.leastPruned + 2 * heap.count

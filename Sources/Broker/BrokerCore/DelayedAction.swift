@@ -1,5 +1,5 @@
 extension BrokerLoop {
-    /// Does something once so many milliseconds have passed.
+    /// Runs `body` after a delay of `milliseconds`.
     func after(
         _ milliseconds: Int64, now: ClockReading,
         _ body: @escaping (BrokerLoop, ClockReading) -> Void

@@ -1,44 +1,44 @@
 import KafkaWire
 import Replication
 
-/// How far syncs may lag behind appends when no answer waits for them.
+/// Limits on how far syncs may lag behind appends when no response waits for them.
 public struct FlushPace: Sendable {
-    /// `martlet.flush.interval.ms`: most milliseconds that records stay unsynced while nobody
-    /// waits.
+    /// `martlet.flush.interval.ms`: the maximum time that records stay unsynced while no request
+    /// waits for them.
     public var intervalMs: Int64 = 50
-    /// `martlet.flush.interval.bytes`: most unsynced bytes of one partition.
+    /// `martlet.flush.interval.bytes`: the maximum unsynced bytes per partition.
     public var intervalBytes: Int = 8_388_608
-    /// Most milliseconds that a waiting consumer's records are held back so that syncs do not take
-    /// more than half of the disk's time.
+    /// The maximum time in ms that records are withheld from a waiting consumer so that syncs use
+    /// at most half of the disk's time.
     public var consumerMs: Int64 = 5
     public init() {}
 }
 
-/// When which partitions of one log directory are synced.
+/// Schedules the syncs of the partitions in one log directory.
 ///
-/// States of a partition: absent, or wanted with an urgency that only grows until `takeDue` gives
-/// it out. What is `required` is due at once; what is `awaited` after a rest as long as the last
-/// round of syncs, of `consumerMs` at most; what is `paced` after the interval.
+/// A partition is either absent or scheduled with an urgency that only increases until `takeDue`
+/// returns it. A `required` sync is due immediately. An `awaited` sync is due after a pause as long
+/// as the last round of syncs, capped at `consumerMs`. A `paced` sync is due after the interval.
 public struct FlushSchedule {
     private var wanted: [ObjectIdentifier: FlushUrgency] = [:]
     private var required: [PartitionCell] = []
     private var awaited: [PartitionCell] = []
-    /// In order of their instants; those that became more urgent are passed over when their turn
-    /// comes.
+    /// Ordered by due time. Entries whose urgency has since increased are skipped when they become
+    /// due.
     private var paced: [(cell: PartitionCell, due: Int64)] = []
     private var awaitedDue: Int64 = 0
     private let pace: FlushPace
 
     public init(pace: FlushPace) { self.pace = pace }
 
-    /// The instant (monotonic, ns) at which the next partition is due; `nil` when none is wanted.
+    /// The time (monotonic, ns) at which the next sync is due; `nil` if none is scheduled.
     public var nextDue: Int64? {
         if !required.isEmpty { return 0 }
         let first = paced.first?.due
         return awaited.isEmpty ? first : min(awaitedDue, first ?? .max)
     }
 
-    /// Has `cell` synced when its urgency says so.
+    /// Schedules a sync of `cell` according to `urgency`.
     public mutating func want(_ cell: PartitionCell, _ urgency: FlushUrgency, now: Int64) {
         let id = ObjectIdentifier(cell)
         if let known = wanted[id], known >= urgency { return }
@@ -51,7 +51,7 @@ public struct FlushSchedule {
         }
     }
 
-    /// The partitions to sync now, the most urgent first, each once.
+    /// Removes and returns the partitions to sync now, most urgent first, without duplicates.
     public mutating func takeDue(now: Int64) -> [PartitionCell] {
         var due = required.filter { take($0, .required) }
         required.removeAll(keepingCapacity: true)
@@ -65,14 +65,14 @@ public struct FlushSchedule {
         return due
     }
 
-    /// Whether `cell` is wanted with just this urgency; it is not wanted any more then.
+    /// Unschedules `cell` if it has exactly this urgency, and returns whether it did.
     private mutating func take(_ cell: PartitionCell, _ urgency: FlushUrgency) -> Bool {
         guard wanted[ObjectIdentifier(cell)] == urgency else { return false }
         wanted[ObjectIdentifier(cell)] = nil
         return true
     }
 
-    /// A round of syncs has taken from `began` to `now`.
+    /// Records that a round of syncs ran from `began` to `now`.
     public mutating func finished(began: Int64, now: Int64) {
         awaitedDue = now + min(now - began, pace.consumerMs.saturatingProduct(1_000_000))
     }

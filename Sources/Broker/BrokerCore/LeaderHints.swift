@@ -2,14 +2,14 @@ import ClusterController
 import KafkaProtocol
 import KafkaWire
 
-/// Who leads the partitions of which clients asked the wrong broker, and where they are (KIP-951):
-/// it saves them a request for metadata.
+/// The current leaders and their endpoints for partitions that a client requested from the wrong
+/// broker (KIP-951). They save the client a Metadata request.
 struct LeaderHints {
     private let view: BrokerView
     private let listener: String
-    /// The brokers that were named, in that order.
+    /// The endpoints of the reported leaders, in the order of first mention.
     ///
-    /// Fetch has the same fields for them as Produce.
+    /// Fetch and Produce use the same fields for them.
     private var nodes: [ProduceResponse.NodeEndpoint] = []
 
     init(_ view: BrokerView, listener: String) {
@@ -17,7 +17,7 @@ struct LeaderHints {
         self.listener = listener
     }
 
-    /// The leader to tell of along with `error`; `nil` when that is not about leadership.
+    /// Returns the leader to report with `error`, or `nil` if the error is not about leadership.
     mutating func leader(
         after error: KafkaError, id: KafkaUUID, name: String = "", _ partition: Int32
     ) -> (id: Int32, epoch: Int32)? {
@@ -36,7 +36,7 @@ struct LeaderHints {
         return (image.leader, image.leaderEpoch)
     }
 
-    /// Writes the tagged fields that end a response of Produce or Fetch: where the leaders are.
+    /// Writes the tagged fields that end a Produce or Fetch response, with the leaders' endpoints.
     func encodeNodes(to writer: inout WireWriter) throws(WireError) {
         guard !nodes.isEmpty else { return writer.writeUnsignedVarint(0) }
         writer.writeUnsignedVarint(1)

@@ -5,70 +5,71 @@ import KafkaWire
 import LogStorage
 import Replication
 
-/// What an event loop's core asks of its shell.
+/// An action that an event loop's core requests from its shell.
 ///
-/// Large cases are indirect, so that those of each request are cheap to move.
+/// Large cases are indirect, so that the cases used by every request are cheap to move.
 public enum LoopEffect {
     /// Send on this connection, in this order.
     case send(ConnectionID, OutgoingResponse)
     /// Close the connection and log why.
     case close(ConnectionID, reason: String)
-    /// Sync this partition's log; many requests before the sync share it.
+    /// Sync this partition's log. All requests made before the sync share it.
     case flush(PartitionCell, FlushUrgency = .required)
     /// Wake delayed requests, of this loop or of others.
     case wake([WaitTicket])
-    /// Ask the node's controller thread; the answer comes back as `completed`.
+    /// Submit a job to the node's controller thread; the response is delivered through `completed`.
     indirect case controller(ControllerJob)
-    /// Do slow work on a partition or directory; the answer comes back as `completed`.
+    /// Run slow work on a partition or directory; the response is delivered through `completed`.
     indirect case background(BackgroundJob)
-    /// Bring these records into memory off the loop; the ticket comes back as `warmed`.
+    /// Prefetch these records off the loop; the ticket is returned through `warmed`.
     case warm([FileSlice], WaitTicket)
-    /// Send this to another node; the outcome comes back as `peerAnswered`.
+    /// Send a request to another node; the outcome is delivered through `peerAnswered`.
     indirect case peer(PeerRequest)
-    /// Ask the controller for another in-sync set.
+    /// Propose an ISR change to the controller.
     indirect case isr(IsrProposal)
-    /// The connection broke over which a broker sent its heartbeats.
+    /// A broker's heartbeat connection was lost.
     case brokerDisconnected(Int32, epoch: Int64)
-    /// Answer a delayed request of another loop.
+    /// Complete a delayed request on another loop.
     indirect case complete(WaitTicket, any KafkaMessage)
-    /// A coordinator's log did not take a write: load the coordinator anew.
+    /// Reload a coordinator because a write to its log failed.
     case reloadCoordinator(PartitionCell)
-    /// A log directory answered with an error: serve no more from it.
+    /// Take a log directory offline after an I/O error.
     indirect case directoryFailed(path: String, FileError)
-    /// Tell the operator.
+    /// Report an event to the operator.
     indirect case report(NodeEvent)
-    /// Take in no more of this connection until `resumeReading` for the same reason.
+    /// Stop reading from this connection until `resumeReading` with the same reason.
     case pauseReading(ConnectionID, ReadingPause)
     case resumeReading(ConnectionID, ReadingPause)
-    /// Look at what a client shows who logs in; the verdict comes back as `loginChecked`.
+    /// Verify the credentials of an authenticating client; the verdict is delivered through
+    /// `loginChecked`.
     indirect case checkLogin(ConnectionID, listener: String, LoginEvidence)
-    /// The client has logged in: its frames may be as large as others'.
+    /// The client has authenticated, so the normal frame size limit applies.
     case loggedIn(ConnectionID)
-    /// Requests of this connection that are not answered yet hold so many bytes.
+    /// This connection's in-flight requests now hold `bytes` bytes.
     case holding(ConnectionID, bytes: Int)
 }
 
-/// Why nothing more is taken in of a connection.
+/// The reason why reading from a connection is paused.
 public enum ReadingPause: Sendable {
-    /// Its client has as many unanswered requests as it may have.
+    /// The client has reached its limit of in-flight requests.
     case outstanding
-    /// Its client is beyond a quota.
+    /// The client has exceeded a quota.
     case quota
 }
 
-/// Slow work off the loop, and the request that waits for its answer.
+/// Slow work to run off the loop, and the request that waits for its result.
 public struct BackgroundJob: Sendable {
     public let ticket: WaitTicket
     public let run: @Sendable () -> BackgroundResult
 }
 
-/// What slow work gives back to the loop.
+/// The result that a background job returns to the loop.
 public struct BackgroundResult {
     /// The response's message.
     public var message: any KafkaMessage
     /// Delayed requests that the work has satisfied.
     public var wakes: [WaitTicket] = []
-    /// Log directories that answered with an error.
+    /// The log directories that failed with an I/O error.
     public var failures: [(directory: String, error: FileError)] = []
     /// Metrics that a client has pushed.
     public var clientMetrics: ClientPush?

@@ -1,31 +1,32 @@
-/// The memory that connections hold for what is under way, all together, and who may take in more
-/// (`martlet.memory.max`).
+/// Tracks the total memory that connections hold for in-flight data and decides which connections
+/// may read more (`martlet.memory.max`).
 ///
-/// A connection that holds no more than `smallBytes` is read from always. Once the total has
-/// reached the limit, of the others only one is, the *favoured*: so a frame of any size gets whole,
-/// is served and gives its memory back, and the total stays below the limit and one frame. A
-/// favoured connection that makes no progress for `patienceMs` is closed. Below the limit all are
-/// read from again.
+/// A connection that holds at most `smallBytes` is always read. Once the total reaches the limit,
+/// only one of the other connections, the *favoured* one, is read. A frame of any size can
+/// therefore complete, be served and release its memory, and the total stays below the limit plus
+/// one frame. A favoured connection that makes no progress for `patienceMs` is closed. Below the
+/// limit, all connections are read again.
 ///
-/// Invariants: a paused connection is not the favoured one; while any is paused, one is favoured.
+/// Invariants: a paused connection is not the favoured one; while any connection is paused, one is
+/// favoured.
 public struct MemoryBudget {
-    /// What has to be done with a connection.
+    /// An action to apply to a connection.
     public enum Order: Equatable, Sendable {
         case pause(ConnectionID)
         case resume(ConnectionID)
         case close(ConnectionID)
     }
 
-    /// What each connection may hold in any case.
+    /// The bytes that each connection may always hold.
     public static let smallBytes = 65_536
-    /// How long the favoured connection may do nothing.
+    /// How long the favoured connection may go without progress.
     public static let patienceMs: Int64 = 5000
 
-    /// Bytes.
+    /// The limit in bytes.
     public let limit: Int
     /// Bytes held now.
     public private(set) var total = 0
-    /// The limit is reached: what is kept without need is to be given back.
+    /// Whether the limit is reached, in which case spare memory should be released.
     public var isShort: Bool { total >= limit }
     private var held: [ConnectionID: Int] = [:]
     private var paused: Set<ConnectionID> = []
@@ -34,7 +35,8 @@ public struct MemoryBudget {
 
     public init(limit: Int) { self.limit = limit }
 
-    /// A connection holds so many bytes now; 0 when it is closed.
+    /// Records that a connection now holds `bytes` (0 once it is closed) and returns the resulting
+    /// actions.
     ///
     /// - Parameter now: monotonic, in ns.
     public mutating func holds(_ connection: ConnectionID, _ bytes: Int, now: Int64) -> [Order] {
@@ -60,8 +62,7 @@ public struct MemoryBudget {
         return orders
     }
 
-    /// Closes the favoured connection if it has done nothing for too long; to be called every now
-    /// and then.
+    /// Closes the favoured connection if it has stalled for too long. Call this periodically.
     public mutating func check(now: Int64) -> [Order] {
         guard let favoured, now - lastProgress > Self.patienceMs * 1_000_000 else { return [] }
         lastProgress = now
@@ -80,7 +81,7 @@ public struct MemoryBudget {
         return paused.sorted { $0.rawValue < $1.rawValue }.map { .resume($0) }
     }
 
-    /// The one whose frame gives back most.
+    /// The paused connection whose frame will release the most memory.
     private var largestPaused: ConnectionID? {
         paused.max { (held[$0] ?? 0, $1.rawValue) < (held[$1] ?? 0, $0.rawValue) }
     }

@@ -9,13 +9,14 @@ public final class OutgoingResponse {
     private let writer: WireWriter
     /// Record bytes that the shell sends straight from their files, by the token of their splice.
     public let slices: [FileSlice]
-    /// When its request passed its stations; `nil` for one that is not timed.
+    /// The timestamps of the request's phases; `nil` if the request is not timed.
     var times: RequestTimes?
 
-    /// Has `body` write its fields behind the header that the request's API and version take.
+    /// Writes the response header for the request's API and version, then calls `body` to write the
+    /// fields.
     ///
-    /// - Throws: `WireError` when a field cannot be expressed in this version: a defect of the
-    /// handler.
+    /// - Throws: `WireError` if a field cannot be encoded in this version, which is a bug in the
+    ///   handler.
     init(
         to context: borrowing RequestContext, slices: [FileSlice] = [], capacity: Int = 256,
         _ body: (inout WireWriter) throws(WireError) -> Void
@@ -53,6 +54,6 @@ public final class OutgoingResponse {
     public func withUnsafeBytes(_ body: (UnsafeRawBufferPointer) -> Void) {
         unsafe writer.withUnsafeBytes(body)
     }
-    /// Where the slices go between them.
+    /// The positions at which the slices are inserted into those bytes.
     public var splices: [Splice] { writer.splices }
 }

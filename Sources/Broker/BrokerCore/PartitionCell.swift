@@ -17,25 +17,25 @@ extension PartitionLock {
     public func tryEnter() -> Bool { false }
 }
 
-/// One partition of this node: its replica behind the lock that the shell chose.
+/// One partition of this node: its replica, protected by a lock that the shell provides.
 ///
-/// `enter` returns the replica; whoever enters leaves, on the same thread, without waiting for
-/// anything in between.
+/// `enter` returns the replica. The caller must call `leave` on the same thread and must not wait
+/// for anything in between.
 public final class PartitionCell: @unchecked Sendable {
-    // Sendable: `replica` and `traffic` are reached only between `enter` and `leave`, `directory`
-    // with `directoryLock` held.
+    // Sendable: `replica` and `traffic` are accessed only between `enter` and `leave`, and
+    // `directory` only with `directoryLock` held.
     public let topicPartition: TopicPartition
     public let topicID: KafkaUUID
-    /// Whether it is of a topic that Kafka keeps its own state in.
+    /// Whether the partition belongs to one of Kafka's internal topics.
     public let isInternal: Bool
     private var directory: String
-    /// Of its own, so that who is inside `lock` may ask for the directory too.
+    /// A separate lock, so that a holder of `lock` can read the directory too.
     private let directoryLock: any PartitionLock
     private let lock: any PartitionLock
-    /// Held by the one flush that runs; taken before `lock`, never within it.
+    /// Held by the single running flush. It is taken before `lock`, never while holding it.
     private let flushLock: any PartitionLock
     private let replica: PartitionReplica
-    /// What has gone in and out; of whoever has entered.
+    /// The partition's traffic counters, protected by the cell's lock.
     var traffic = Traffic()
 
     public init(
@@ -60,7 +60,8 @@ public final class PartitionCell: @unchecked Sendable {
         return directory
     }
 
-    /// Notes where the replica is now; its log has been replaced, and the lock is still held.
+    /// Records the replica's new directory. Its log has just been replaced, and the lock is still
+    /// held.
     func moved(to logDirectory: String) {
         directoryLock.enter()
         directory = logDirectory
@@ -90,10 +91,11 @@ public final class PartitionCell: @unchecked Sendable {
         replica.log.closeIdleFiles()
     }
 
-    /// Syncs what `replica` holds now, where it wants it, on the caller's thread; whom to wake.
+    /// Syncs the log's current contents on the caller's thread if `isWanted` returns `true`.
+    /// Returns the requests to wake.
     ///
-    /// One flush of a log runs at a time: two would write the same `leader-epoch-checkpoint.tmp`,
-    /// and the older could put its epochs over the newer's.
+    /// Only one flush of a log runs at a time. Two would write the same
+    /// `leader-epoch-checkpoint.tmp`, and the older could overwrite the newer's epochs.
     public func flush(
         _ durability: Durability, where isWanted: (PartitionReplica) -> Bool = { _ in true }
     ) throws(FileError) -> [WaitTicket] {
@@ -103,16 +105,16 @@ public final class PartitionCell: @unchecked Sendable {
         return try completeFlush(ticket.run(), durability: durability)
     }
 
-    /// Runs `body` while no flush of the log is under way: one would write to the directory that is
-    /// there by then, were it renamed and made anew.
+    /// Runs `body` while no flush of the log is in progress. If the directory were renamed and
+    /// recreated during a flush, the flush would write to the new directory.
     func betweenFlushes<R>(_ body: () throws(LogError) -> R) throws(LogError) -> R {
         flushLock.enter()
         defer { flushLock.leave() }
         return try body()
     }
 
-    /// Takes over what came of a flush; whom to wake, for the high watermark may have moved. After
-    /// a failure the log takes and gives nothing any more.
+    /// Applies the result of a flush. Returns the requests to wake, since the high watermark may
+    /// have advanced. After a failure, the log rejects all reads and writes.
     public func completeFlush(
         _ result: FlushResult, durability: Durability
     ) throws(FileError) -> [WaitTicket] {
@@ -122,13 +124,14 @@ public final class PartitionCell: @unchecked Sendable {
     }
 }
 
-/// The partitions of one topic that this node holds, by number; `nil` where another node does.
+/// The partitions of one topic that this node holds, indexed by partition number; `nil` for those
+/// on other nodes only.
 public struct TopicCells: Sendable {
     public let name: String
     public let id: KafkaUUID
     public internal(set) var partitions: [PartitionCell?]
-    /// What has gone in and out of partitions that other nodes have now: the topic's sums only
-    /// grow.
+    /// The traffic of partitions that have moved to other nodes, kept so that the topic's totals
+    /// never decrease.
     var formerTraffic = Traffic()
 
     public init(name: String, id: KafkaUUID, partitions: [PartitionCell?]) {
@@ -144,7 +147,7 @@ public struct TopicCells: Sendable {
 }
 
 extension TopicCells {
-    /// Puts a cell at its number, with room for those before it.
+    /// Stores a cell at its partition number, growing the array if necessary.
     mutating func set(_ cell: PartitionCell, at partition: Int32) {
         while partitions.count <= Int(partition) { partitions.append(nil) }
         partitions[Int(partition)] = cell

@@ -2,12 +2,13 @@ import LogStorage
 import Replication
 
 extension PartitionCell {
-    /// When memory is so short that what was prefetched so often is gone again before it is used,
-    /// a lookup waits for the disk itself.
+    /// The maximum number of prefetches without progress. If memory is so scarce that the data is
+    /// evicted before use this many times, the lookup blocks on the disk itself.
     static let mostWarmings = 12
 
-    /// Runs `body`, which changes nothing, with the lock held, and as often as it lacks something.
-    /// That is read with the lock free, since event loops want it; they must not read this way.
+    /// Runs the read-only `body` with the lock held, retrying whenever it needs data that is not in
+    /// memory. That data is prefetched with the lock released, because event loops need the lock.
+    /// Event loops must not call this.
     func lookUp<T>(_ body: (PartitionReplica) throws(LogError) -> T) throws(LogError) -> T {
         var warmings = 0
         while true {

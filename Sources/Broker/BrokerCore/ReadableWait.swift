@@ -1,18 +1,18 @@
 import KafkaWire
 import Replication
 
-/// Reads that wait until all that was acknowledged before them can be read.
+/// Reads that wait until all previously acknowledged records are readable.
 ///
-/// With `acks=1` and `martlet.durability=flushed` a producer is answered before its records are on
-/// disk, and readers get nothing that a power cut could take back. A client that reads at once what
-/// it wrote finds it all the same: its request asks for the sync, which takes about a millisecond,
-/// and goes on after it (ADR 5).
+/// With `acks=1` and `martlet.durability=flushed`, a producer gets its response before its records
+/// are on disk, while readers see no record that a power failure could lose. A client can still
+/// read its own writes immediately: its request triggers the sync, which takes about a millisecond,
+/// and continues afterwards (ADR 5).
 extension BrokerLoop {
-    /// Longest wait of a read for the disk, in ms.
+    /// The maximum time that a read waits for the disk, in ms.
     static let mostMsUntilReadable: Int64 = 1000
 
-    /// Runs `body` once readers get all that has been acknowledged in `cells`, as far as followers
-    /// have it: at once when they do, and after `mostMs` in any case.
+    /// Runs `body` once all acknowledged records in `cells` are readable, as far as followers have
+    /// replicated them. Runs it immediately if they already are, and after `mostMs` at the latest.
     func whenReadable(
         _ cells: [PartitionCell], _ urgency: FlushUrgency, mostMs: Int64, now: ClockReading,
         _ body: @escaping (BrokerLoop) -> Void

@@ -4,44 +4,45 @@ public import KafkaSecurity
 import KafkaWire
 import Replication
 
-/// Names a client's connection on its event loop; never used twice.
+/// Identifies a client connection on its event loop; never reused.
 public struct ConnectionID: RawRepresentable, Hashable, Sendable {
     public var rawValue: UInt64
     public init(_ rawValue: UInt64) { self.rawValue = rawValue }
     public init(rawValue: UInt64) { self.rawValue = rawValue }
 
-    /// What sets and dictionaries call.
+    /// The hashing entry point that `Set` and `Dictionary` call.
     public func _rawHashValue(seed: Int) -> Int { rawValue.quickHash(seed: seed) }
 }
 
-/// What a handler knows of a request besides its body.
+/// The information about a request that a handler gets in addition to its body.
 public struct RequestContext: Sendable {
     public let connection: ConnectionID
-    /// The listener through which the client came (`PLAINTEXT`): it decides what is advertised.
+    /// The listener that the client connected to (`PLAINTEXT`). It determines the advertised
+    /// addresses.
     public let listener: String
-    /// Which APIs the listener serves.
+    /// The APIs that the listener serves.
     public let serves: APIListeners
-    /// Who sent it, and from where.
+    /// The sender's principal and host.
     public private(set) var requester: Requester
     var clientAddress: String { requester.host }
     public private(set) var apiKey: APIKey
     public private(set) var apiVersion: Int16
     public private(set) var correlationID: Int32
     public private(set) var clientID: String?
-    /// The request's place in the connection's order of responses.
+    /// The request's position in the connection's response order.
     let slot: UInt64
-    /// Bytes that the request holds until it is answered; 0 for a small one, and for Produce, whose
-    /// records are in the log before anything waits, or are counted while they are kept.
+    /// The bytes that the request holds until it completes. 0 for a small request and for Produce,
+    /// whose records are either appended before any wait or counted separately while stored.
     let heldBytes: Int
     public private(set) var now: ClockReading
-    /// When it passed its stations, for metrics.
+    /// The timestamps of the request's phases, for metrics.
     var times: RequestTimes
-    /// How long the client has to wait because of the time that its requests take.
+    /// The throttle time imposed by the client's request time quota.
     var throttleMs: Int32 = 0
-    /// The envelope that the request came in.
+    /// The envelope in which the request arrived, if any.
     private(set) var envelope: EnvelopeHeader?
 
-    /// The same request, taken up again.
+    /// Returns the same context with the current time, for a resumed request.
     func at(_ now: ClockReading) -> RequestContext {
         var context = self
         context.now = now
@@ -50,7 +51,7 @@ public struct RequestContext: Sendable {
 
     // MARK: Envelopes
 
-    /// The request within this one, which is an envelope, by whoever had sent it to a broker.
+    /// Returns the context of the request inside this envelope, attributed to its original sender.
     func unwrapped(
         _ key: APIKey, _ version: Int16, _ header: RequestHeader, of requester: Requester
     ) -> RequestContext {
@@ -64,7 +65,7 @@ public struct RequestContext: Sendable {
         return context
     }
 
-    /// The envelope that this request came in.
+    /// Returns the context of the envelope in which this request arrived.
     func wrapped(_ header: EnvelopeHeader) -> RequestContext {
         var context = withoutEnvelope
         context.apiKey = .envelope
@@ -80,7 +81,7 @@ public struct RequestContext: Sendable {
     }
 }
 
-/// What the answer of an envelope is addressed by.
+/// The header fields needed to respond to an envelope.
 struct EnvelopeHeader: Sendable {
     let version: Int16
     let correlationID: Int32

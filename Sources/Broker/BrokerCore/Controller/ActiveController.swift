@@ -5,32 +5,33 @@ import KafkaProtocol
 import KafkaWire
 import MetadataQuorum
 
-/// This node as the active controller of one epoch: decides over the metadata as they will be once
-/// all that it has appended is committed.
+/// This node's role as the active controller for one epoch. It makes decisions against the metadata
+/// as it will be once all appended records are committed.
 ///
-/// Decide, append, replay, answer after commit (as `CoordinatorShard`, ADR 4): a decision's records
-/// are appended and replayed at once into the image that the next decision sees; its answer, and
-/// each one that was made from that image, leaves once the high watermark has passed everything
-/// appended before it. So no answer tells of something that a failover could take back. Who leads
-/// no more drops the image and refuses all that wait (`resign`).
+/// The sequence is decide, append, replay, respond after commit (as in `CoordinatorShard`, ADR 4).
+/// A decision's records are appended and immediately replayed into the image that the next decision
+/// sees. Its response, like every response computed from that image, is sent once the high
+/// watermark has passed all records appended before it, so no response exposes state that a
+/// failover could undo. On losing leadership, the controller drops the image and fails all pending
+/// requests (`resign`).
 final class ActiveController {
-    /// A change that is appended and not known to be committed.
+    /// A change that is appended but not yet known to be committed.
     struct Change {
         /// The offset of its last record.
         let lastOffset: Offset
-        /// The image with it, and what it changed.
+        /// The image after the change, and the change's delta.
         let image: MetadataImage
         let delta: MetadataDelta
     }
     private struct Held {
-        /// The high watermark that lets it leave.
+        /// The high watermark at which the response may be sent.
         let required: Offset
         let request: any ControllerRequest
         let message: any KafkaMessage
         let sink: AnswerSink
     }
 
-    /// Decides over the metadata with all that is appended.
+    /// Makes decisions against the metadata, including all appended records.
     private(set) var decider: Controller
     let epoch: LeaderEpoch
     var sessions: BrokerSessions
@@ -40,15 +41,16 @@ final class ActiveController {
     private var random: SplitMix64
     private var changes = Deque<Change>()
     private var held = Deque<Held>()
-    /// Why the metadata log took no more: the node cannot go on.
+    /// The error that stopped writes to the metadata log. It is fatal for the node.
     private(set) var fault: QuorumError?
     let report: @Sendable (NodeEvent) -> Void
-    /// Something has changed since internal topics were last looked at.
+    /// Whether the metadata has changed since internal topics were last checked.
     private var mayGrowTopics = true
 
     /// - Parameters:
-    ///   - committed: all that the log holds, committed.
-    ///   - restarted: a broker that is known to have gone: it may register at once.
+    ///   - committed: the state of the whole log, all of which is committed.
+    ///   - restarted: a broker whose previous process is known to be gone; it may register
+    ///     immediately.
     init(
         committed: Controller, quorum: QuorumReplica, random: SplitMix64, restarted: Int32?,
         clock: @escaping @Sendable () -> ClockReading,
@@ -68,7 +70,7 @@ final class ActiveController {
         learnKRaftVersion()
     }
 
-    /// The level of `kraft.version` is the quorum's to keep.
+    /// Copies the level of `kraft.version` from the quorum, which owns it.
     func learnKRaftVersion() { decider.settings.kraftVersion = quorum.kraftVersion }
 
     var image: MetadataImage { decider.image }
@@ -77,8 +79,8 @@ final class ActiveController {
 
     // MARK: Decisions
 
-    /// Computes a decision, writes its records, and gives its response; one that tells which part
-    /// the metadata log did not take.
+    /// Computes a decision, writes its records and returns its response. If the write to the
+    /// metadata log fails, the response carries the error.
     func decide<Response: RefusableResponse>(
         _ decision: (Controller, inout SplitMix64) -> Decision<Response>
     ) -> Response {
@@ -91,7 +93,8 @@ final class ActiveController {
 
     /// Appends records and replays them into the image that decisions see.
     ///
-    /// - Parameter isAtomic: they must be seen together or not at all, and so are one batch.
+    /// - Parameter isAtomic: whether the records must become visible all together, and so form one
+    ///   batch.
     func write(_ records: [MetadataRecord], isAtomic: Bool = true) -> KafkaError {
         guard fault == nil else { return .kafkaStorageError }
         let size = isAtomic ? max(1, records.count) : Controller.maxRecordsPerRequest
@@ -131,8 +134,8 @@ final class ActiveController {
         return .none
     }
 
-    /// Gives internal topics the replicas that joining brokers make possible; `false` when there is
-    /// nothing to change.
+    /// Adds replicas to internal topics as joining brokers make that possible. Returns `false` if
+    /// there is nothing to change.
     func growInternalTopics() -> Bool {
         guard mayGrowTopics else { return false }
         mayGrowTopics = false
@@ -146,7 +149,8 @@ final class ActiveController {
 
     // MARK: After the commit
 
-    /// Answers `request` for `sink` once all that is appended then is committed.
+    /// Handles `request` and holds its response for `sink` until all records appended so far are
+    /// committed.
     func answer(
         _ request: any ControllerRequest, _ context: DecisionContext, for sink: AnswerSink
     ) {
@@ -154,14 +158,14 @@ final class ActiveController {
         held.append(Held(required: endOffset, request: request, message: message, sink: sink))
     }
 
-    /// The change whose last record is at `offset`, once that is committed; `nil` when it is of an
-    /// earlier controller.
+    /// Removes and returns the committed change whose last record is at `offset`, or `nil` if an
+    /// earlier controller wrote that record.
     func takeChange(endingAt offset: Offset) -> Change? {
         guard let first = changes.first, first.lastOffset == offset else { return nil }
         return changes.removeFirst()
     }
 
-    /// The next answer that may leave.
+    /// Removes and returns the next response that may be sent.
     func nextAnswer(
         at highWatermark: Offset
     ) -> (sink: AnswerSink, message: any KafkaMessage)? {
@@ -170,8 +174,8 @@ final class ActiveController {
         return (first.sink, first.message)
     }
 
-    /// Refuses all that wait, as nobody knows whether their changes will come to be, nor those that
-    /// made it say no to what was asked.
+    /// Fails all pending requests. It is unknown whether their changes will be committed, or the
+    /// changes on which a rejection was based.
     func resign(_ error: KafkaError) -> [(sink: AnswerSink, message: any KafkaMessage)] {
         var refused: [(sink: AnswerSink, message: any KafkaMessage)] = []
         while let next = held.first {

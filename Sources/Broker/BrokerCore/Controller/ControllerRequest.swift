@@ -4,24 +4,24 @@ import KafkaWire
 import MetadataQuorum
 import Replication
 
-/// A request that can be refused as a whole.
+/// A request that can be rejected as a whole.
 protocol RefusableRequest: KafkaRequest where Response: RefusableResponse {
-    /// The answer before it tells of anything: with an item for each that was asked for.
+    /// A response without results, with one entry for each requested item.
     var blankAnswer: Response { get }
 }
 
-/// A request that only the active controller answers, from whomever it comes: a client through this
-/// node or another, another node, or the broker in this very process.
+/// A request that only the active controller handles. The sender may be a client (through this node
+/// or another), another node, or the broker in this process.
 protocol ControllerRequest: RefusableRequest {
-    /// Decides over the request: what is answered once all that the active controller has appended
-    /// by then is committed.
+    /// Handles the request and returns the response to send once all records that the active
+    /// controller has appended so far are committed.
     func answer(by active: ActiveController, _ context: DecisionContext) -> Response
 }
 
 extension RefusableRequest {
     var blankAnswer: Response { Response() }
 
-    /// The answer that refuses the whole request.
+    /// Returns a response that rejects the whole request.
     func refusal(_ error: KafkaError) -> Response {
         var response = blankAnswer
         response.fail(error)
@@ -29,13 +29,13 @@ extension RefusableRequest {
     }
 }
 
-/// An answer that can say that nothing was done.
+/// A response that can report that the whole request failed.
 protocol RefusableResponse: KafkaResponse {
-    /// Marks what the answer claims to be done as failed.
+    /// Marks every successful result in the response as failed.
     mutating func fail(_ error: KafkaError)
 }
 
-/// An answer with one error for all that was asked.
+/// A response with one error code for the whole request.
 protocol WholeResponse: RefusableResponse {
     var errorCode: Int16 { get set }
 }
@@ -46,7 +46,7 @@ extension WholeResponse {
     }
 }
 
-/// One of several things that a request asked for.
+/// The result for one of several items in a request.
 protocol AnswerItem {
     var errorCode: Int16 { get set }
     var errorMessage: String? { get set }
@@ -61,31 +61,33 @@ extension MutableCollection where Element: AnswerItem {
     }
 }
 
-/// Who gets an answer of the active controller.
+/// The recipient of a response from the active controller.
 enum AnswerSink {
     /// A request of an event loop.
     case request(WaitTicket)
-    /// The same, of one that came in an envelope.
+    /// A request of an event loop that arrived in an Envelope.
     case forwarded(WaitTicket)
     /// This process itself.
     case own((any KafkaMessage) -> Void)
 }
 
-/// What an event loop asks of the node's controller thread, and the request that waits for it.
+/// Work that an event loop submits to the node's controller thread, and the request that waits for
+/// it.
 public struct ControllerJob: Sendable {
     public let ticket: WaitTicket
     let work: ControllerWork
 }
 
 enum ControllerWork: Sendable {
-    /// A request for the active controller, refused where this node is not.
+    /// A request for the active controller. It is rejected if this node is not the active
+    /// controller.
     case decide(any ControllerRequest, DecisionContext, isForwarded: Bool)
-    /// A producer id that nobody has had, of this broker's block.
+    /// Allocates an unused producer id from this broker's block.
     case producerID(@Sendable (Result<ProducerID, KafkaError>) -> any KafkaMessage)
-    /// Topics that a request needs are made on the way, by whatever node is active; the answer is
-    /// put together from what came of it and from the metadata as this node knows them then.
+    /// Auto-creates the topics that a request needs, on whichever node is the active controller.
+    /// The response is built from the result and from this node's metadata at that time.
     case createTopics(
         CreateTopicsRequest, @Sendable (CreateTopicsResponse, Controller) -> any KafkaMessage)
-    /// A request of another node to this member of the metadata quorum.
+    /// A request from another node to this member of the metadata quorum.
     case quorum(QuorumMessage, version: Int16)
 }

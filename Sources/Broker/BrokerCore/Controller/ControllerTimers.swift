@@ -3,34 +3,35 @@ import KafkaConfig
 import KafkaProtocol
 import KafkaWire
 
-/// What the active controller does by the clock besides ending sessions. Soft state: a new
-/// controller starts anew.
+/// The active controller's timers, apart from session expiry. This is soft state, which a new
+/// controller resets.
 struct ControllerTimers {
     /// `leader.imbalance.check.interval.seconds` in ms; `nil` without
     /// `auto.leader.rebalance.enable`.
     private let rebalanceMs: Int64?
     /// `unclean.leader.election.interval.ms`
     private let uncleanMs: Int64
-    /// `metadata.max.idle.interval.ms`: how long the log may stand still; `nil` for ever.
+    /// `metadata.max.idle.interval.ms`: the maximum time without a write to the log; `nil` for no
+    /// limit.
     private let idleMs: Int64?
     /// `martlet.fast.failover.ms`; 0 turns it off.
     let fastFailoverMs: Int64
-    /// `delegation.token.expiry.check.interval.ms`; `nil` where there are no tokens.
+    /// `delegation.token.expiry.check.interval.ms`; `nil` if delegation tokens are disabled.
     private let tokenCheckMs: Int64?
     private var nextTokenCheck: Int64
     private var nextRebalance: Int64
     private var nextUnclean: Int64
-    /// When the log has stood still for so long that members cannot tell it from one that does not
-    /// get on.
+    /// When the next no-op record is due. Without it, members cannot distinguish an idle log from a
+    /// stalled one.
     private(set) var nextNoOp = Int64.max
     /// Brokers whose connection broke.
     private var suspects: [Int32: Suspect] = [:]
 
     private struct Suspect {
         let epoch: Int64
-        /// When it will be fenced if nothing is heard of it, in monotonic ms.
+        /// When the broker will be fenced unless it makes contact, in monotonic ms.
         let due: Int64
-        /// When to look whether its process is there.
+        /// When to probe whether the broker's process is alive.
         var nextProbe: Int64
     }
 
@@ -59,7 +60,7 @@ struct ControllerTimers {
             tokenCheckMs == nil ? .max : nextTokenCheck)
     }
 
-    /// Records were written.
+    /// Records a write to the log, which postpones the next no-op record.
     mutating func noteWritten(_ now: Int64) { nextNoOp = idleMs.map { now + $0 } ?? .max }
 
     mutating func takesRebalance(_ now: Int64) -> Bool {
@@ -68,7 +69,7 @@ struct ControllerTimers {
         return true
     }
 
-    /// Whether to look for tokens whose time has passed.
+    /// Returns whether a check for expired tokens is due, and if so schedules the next one.
     mutating func takesTokenCheck(_ now: Int64) -> Bool {
         guard let tokenCheckMs, now >= nextTokenCheck else { return false }
         nextTokenCheck = now + tokenCheckMs
@@ -81,31 +82,33 @@ struct ControllerTimers {
         return true
     }
 
-    /// The connection over which a broker reported has broken: its process may have died.
+    /// Marks a broker as suspect because its heartbeat connection broke; its process may have died.
     mutating func noteBroken(_ broker: Int32, epoch: Int64, now: Int64) {
         guard fastFailoverMs > 0, suspects[broker]?.epoch != epoch else { return }
         suspects[broker] = Suspect(epoch: epoch, due: now + fastFailoverMs, nextProbe: now)
     }
 
-    /// Brokers to look after now, in order of their ids; each once, until `probeAgain`.
+    /// Returns the brokers to probe now, in id order. Each is returned once, until `probeAgain` is
+    /// called.
     mutating func takeProbes(_ now: Int64) -> [(broker: Int32, epoch: Int64)] {
         let due = suspects.filter { $0.value.nextProbe <= now }.sorted { $0.key < $1.key }
         for (broker, _) in due { suspects[broker]?.nextProbe = .max }
         return due.map { ($0.key, $0.value.epoch) }
     }
 
-    /// A look told nothing: look again at `instant`.
+    /// Schedules another probe at `instant` after an inconclusive one.
     mutating func probeAgain(_ broker: Int32, epoch: Int64, at instant: Int64) {
         if isSuspect(broker, epoch: epoch) { suspects[broker]?.nextProbe = instant }
     }
 
-    /// Whether nothing was heard of the broker since its connection broke.
+    /// Returns whether the broker has made no contact since its connection broke.
     func isSuspect(_ broker: Int32, epoch: Int64) -> Bool { suspects[broker]?.epoch == epoch }
 
-    /// A broker was heard of.
+    /// Clears the suspicion of a broker that has made contact.
     mutating func noteHeard(_ broker: Int32) { suspects[broker] = nil }
 
-    /// Brokers that were not heard of since their connection broke, in order of their ids.
+    /// Removes and returns, in id order, the suspect brokers that made no contact before their
+    /// deadline.
     mutating func takeBroken(_ now: Int64) -> [(broker: Int32, epoch: Int64)] {
         let due = suspects.filter { now >= $0.value.due }.sorted { $0.key < $1.key }
         for (broker, _) in due { suspects[broker] = nil }
@@ -117,7 +120,7 @@ extension ActiveController {
     /// When `timersDue` is to be called, in monotonic ms.
     var nextDeadline: Int64 { min(timers.next, nextNoOp, sessions.nextExpiry ?? .max) }
 
-    /// No-op records are for other nodes: one that is alone lets its disk rest.
+    /// No-op records only serve other nodes, so a lone node skips them and leaves its disk idle.
     private var nextNoOp: Int64 {
         let own = quorum.nodeID.rawValue
         let isAlone =
@@ -126,8 +129,8 @@ extension ActiveController {
         return isAlone ? .max : timers.nextNoOp
     }
 
-    /// Fences who was not heard of, gives leadership back to preferred leaders, and elects leaders
-    /// where that is allowed at the cost of records.
+    /// Fences unresponsive brokers, restores preferred leaders, and runs unclean leader elections
+    /// where they are allowed.
     func timersDue() {
         let now = clock().monotonicMs
         for (broker, epoch) in timers.takeBroken(now)
@@ -143,7 +146,7 @@ extension ActiveController {
             write(decider.removeExpiredTokens(now: clock().wallMs))
         }
         if now >= nextNoOp {
-            // Also when the log does not take it: not again before its time.
+            // Even if the write fails, do not retry before the next interval.
             timers.noteWritten(now)
             _ = write([.noOpRecord(NoOpRecord())])
         }
@@ -159,17 +162,17 @@ extension ActiveController {
     }
 
     private func write(_ decision: Decision<Void>) {
-        // What could not be written is found again at the next occasion, or has ended the node.
+        // A failed write is either detected again by the next check or fatal for the node.
         _ = write(decision.records, isAtomic: decision.isAtomic)
     }
 
-    /// The node that led before may have died, and its broker with it.
+    /// Marks the previous leader's broker as suspect, because it may have died with that node.
     func suspect(_ broker: Int32) {
         guard let known = image.brokers[broker], !known.isFenced else { return }
         timers.noteBroken(broker, epoch: known.epoch, now: clock().monotonicMs)
     }
 
-    /// Connections to a broker are refused whose own one broke.
+    /// Fences a suspect broker after a probe failed with "connection refused".
     func brokerDied(_ broker: Int32, epoch: Int64) {
         guard timers.isSuspect(broker, epoch: epoch), image.brokers[broker]?.epoch == epoch else {
             return
@@ -177,11 +180,12 @@ extension ActiveController {
         fence(broker, "its connection broke and its process is gone")
     }
 
-    /// The connection over which a broker sent its heartbeats has broken.
+    /// Handles the loss of the connection over which a broker sent its heartbeats.
     func brokerDisconnected(_ broker: Int32, epoch: Int64) {
         guard let known = image.brokers[broker], known.epoch == epoch, timers.fastFailoverMs > 0
         else { return }
-        // Nothing hangs on a fenced one: its next process need not wait for the session to end.
+        // Nothing depends on a fenced broker, so its next process need not wait for the session to
+        // expire.
         if known.isFenced { return sessions.end(broker) }
         timers.noteBroken(broker, epoch: epoch, now: clock().monotonicMs)
     }

@@ -2,7 +2,7 @@ import ClusterController
 import KafkaProtocol
 import MetadataQuorum
 
-/// New feature levels; `kraft.version` is the quorum's own, and goes into control records.
+/// Feature level updates. The quorum owns `kraft.version` and stores it in control records.
 extension ActiveController {
     func updateFeatures(
         _ request: UpdateFeaturesRequest, _ context: DecisionContext

@@ -1,10 +1,11 @@
-/// Collects the answers to several questions that this loop has asked, in their order.
+/// Collects the responses to several requests that this loop issued, in request order.
 final class AnswerCollector<Answer> {
     private var answers: [Answer?]
     private var missing: Int
     private let done: ([Answer]) -> Void
 
-    /// Calls `done` once all are there: at once when there are none.
+    /// Creates a collector that calls `done` once all responses have arrived, or immediately if
+    /// `count` is 0.
     init(count: Int, done: @escaping ([Answer]) -> Void) {
         answers = Array(repeating: nil, count: count)
         missing = count
@@ -12,7 +13,7 @@ final class AnswerCollector<Answer> {
         if count == 0 { done([]) }
     }
 
-    /// Takes the answer to the question of that number, which comes once.
+    /// Stores the response to request `index`. Call this once for each index.
     func set(_ index: Int, _ answer: Answer) {
         answers[index] = answer
         missing -= 1

@@ -4,14 +4,15 @@ import KafkaWire
 import LogStorage
 import Replication
 
-/// A coordinator's log on this node: its partition's cell, whose lock is taken for each call.
+/// A coordinator's log on this node, backed by its partition's cell. Each call takes the cell's
+/// lock.
 struct CellLog: CoordinatorLog {
     let cell: PartitionCell
     let durability: Durability
     let now: Int64
-    /// What records of a transaction have to show.
+    /// The check that transactional records must pass.
     var check = TransactionCheck.none
-    /// What the event loop has to do after the appends.
+    /// The follow-up work for the event loop after the appends.
     private(set) var wakes: [WaitTicket] = []
     private(set) var appended = false
     private(set) var fault: FileError?

@@ -4,31 +4,31 @@ import KafkaRecords
 import KafkaWire
 import LogStorage
 
-/// A coordinator's partition that this node has begun to lead: its log is to be replayed, on an I/O
-/// thread.
+/// A job that replays, on an I/O thread, the log of a coordinator partition that this node has
+/// started to lead.
 public struct CoordinatorLoad: Sendable {
     let run: @Sendable () -> CoordinatorTask?
 
-    /// Replays the log; what an event loop then has to do to put the coordinator to work. `nil`
-    /// when that failed (reported).
+    /// Replays the log. Returns the task that an event loop must run to activate the coordinator,
+    /// or `nil` after reporting a failure.
     public func load() -> CoordinatorTask? { run() }
 }
 
-/// Something that an event loop, whichever it is, has to do with a coordinator.
+/// A coordinator task that may run on any event loop.
 public struct CoordinatorTask: Sendable {
     let run: @Sendable (BrokerLoop, ClockReading) -> Void
 }
 
-/// Carries a machine from the I/O thread that made it to the loop that puts it to work.
+/// Transfers a state machine from the I/O thread that built it to the loop that activates it.
 private final class Handover<Machine>: @unchecked Sendable {
-    // Sendable: the I/O thread lets go of the machine when it hands it over, and each loaded
+    // Sendable: the I/O thread stops using the machine when it hands it over, and each loaded
     // coordinator is activated once.
     let machine: Machine
     init(_ machine: Machine) { self.machine = machine }
 }
 
 extension ShardCell {
-    /// The work of loading this shard for `epoch` into what `make` gives.
+    /// Returns a job that loads this shard for `epoch` into the machine that `make` creates.
     func loading(
         _ epoch: LeaderEpoch, report: @escaping @Sendable (NodeEvent) -> Void,
         _ make: @escaping @Sendable () -> Machine

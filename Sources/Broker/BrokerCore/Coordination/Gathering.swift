@@ -2,7 +2,7 @@ import Coordinators
 import KafkaProtocol
 import KafkaWire
 
-/// A request whose answer is put together from those of several shards.
+/// Merges the responses of several shards into the response to one request.
 final class Gathering {
     private var parts: [(any KafkaMessage)?]
     private var missing: Int
@@ -14,7 +14,7 @@ final class Gathering {
         self.merge = merge
     }
 
-    /// Takes a part; the whole answer when it was the last one.
+    /// Stores one part. Returns the merged response if it was the last part.
     func take(_ message: any KafkaMessage, as part: Int) -> (any KafkaMessage)? {
         parts[part] = message
         missing -= 1
@@ -22,18 +22,18 @@ final class Gathering {
     }
 }
 
-/// One shard's part in an answer.
+/// One shard's part of a response.
 struct GatheredPart<Machine: HostedMachine> {
-    /// Or why there is none for the request.
+    /// The shard, or the error if the request has none.
     var cell: Result<ShardCell<Machine>, KafkaError>
-    /// The part that says that the operation did not run, or was lost.
+    /// Builds the partial response for an operation that did not run or was lost.
     var failed: (KafkaError) -> any KafkaMessage
     var operation: (Machine, Caller, Moment) -> Void
 }
 
 extension BrokerLoop {
-    /// Runs an operation on each of several shards and answers with what `merge` makes of the
-    /// parts, which come in the order of `parts`.
+    /// Runs an operation on each of several shards and responds with the result of `merge`, which
+    /// receives the partial responses in the order of `parts`.
     func gather<Machine>(
         _ context: RequestContext, _ parts: [GatheredPart<Machine>],
         merge: @escaping ([any KafkaMessage]) -> any KafkaMessage

@@ -6,7 +6,7 @@ import KafkaWire
 /// The metadata image as group coordinators see it.
 struct ImageGroupMetadata: GroupMetadataSource {
     let image: MetadataImage
-    /// The last offset of the metadata log that `image` knows.
+    /// The last metadata log offset included in `image`.
     let version: Int64
     let changes: GroupTopicChanges
 

@@ -4,14 +4,14 @@ import KafkaWire
 import LogStorage
 import Replication
 
-/// How an event loop works with coordinator shards.
+/// The event loop's interface to coordinator shards.
 extension BrokerLoop {
-    /// Runs an operation of a coordinator for a request; the machine answers it by its caller.
+    /// Runs a coordinator operation for a request. The state machine responds through the `Caller`.
     ///
     /// - Parameters:
-    ///   - found: the shard, or why there is none for the request.
-    ///   - check: what records of a transaction have to show to the log.
-    ///   - failed: the response that says that the operation did not run, or was lost.
+    ///   - found: the shard, or the error if the request has none.
+    ///   - check: the check that the log applies to transactional records.
+    ///   - failed: builds the response for an operation that did not run or was lost.
     func coordinate<Machine>(
         _ found: Result<ShardCell<Machine>, KafkaError>, _ context: RequestContext,
         check: TransactionCheck = .none, failed: (KafkaError) -> any KafkaMessage,
@@ -30,8 +30,8 @@ extension BrokerLoop {
         if let refusal { completed(ticket, message: failed(refusal), now: context.now) }
     }
 
-    /// Runs an operation of a coordinator on behalf of this loop; `then` gets what the machine says
-    /// to its caller.
+    /// Runs a coordinator operation on behalf of this loop and passes the state machine's response
+    /// to `then`.
     func consult<Machine>(
         _ cell: ShardCell<Machine>?, now: ClockReading,
         failed: (KafkaError) -> any KafkaMessage,
@@ -47,7 +47,8 @@ extension BrokerLoop {
         if let refusal { completed(ticket, message: failed(refusal), now: now) }
     }
 
-    /// Asks the node's controller thread on behalf of this loop; `then` gets the answer.
+    /// Submits work to the node's controller thread on behalf of this loop and passes the response
+    /// to `then`.
     func consultController(
         _ work: ControllerWork,
         then: @escaping (any KafkaMessage, ClockReading) -> Void
@@ -57,7 +58,7 @@ extension BrokerLoop {
         emit(.controller(ControllerJob(ticket: ticket, work: work)))
     }
 
-    /// Has done what appends to a coordinator's log have made necessary.
+    /// Emits the effects that appends to a coordinator's log require.
     func follow(_ log: CellLog) {
         if !log.wakes.isEmpty { emit(.wake(log.wakes)) }
         if log.appended, view.settings.durability == .flushed { emit(.flush(log.cell)) }
@@ -66,7 +67,7 @@ extension BrokerLoop {
         }
     }
 
-    /// Gives an answer to a request of this loop or of another.
+    /// Delivers a response to a request on this loop or another.
     func deliver(_ message: any KafkaMessage, to ticket: WaitTicket, now: ClockReading) {
         if ticket.loop == index {
             completed(ticket, message: message, now: now)
@@ -81,7 +82,8 @@ extension BrokerLoop {
         resumptions[ticket.request] = shard
         let isThere = shard.partition.locked { replica in
             if replica.highWatermark >= required { return true }
-            // Without a leader the shard is about to be given up, which answers all that wait.
+            // If this node is no longer the leader, the shard is about to be unloaded, which
+            // completes all pending requests.
             if replica.leaderEpoch != nil {
                 replica.awaitHighWatermark(required, ticket: ticket)
             }
@@ -97,6 +99,6 @@ extension BrokerLoop {
         deadlines.add(ticket.request, at: instant * 1_000_000)
     }
 
-    /// Does what the controller or the load of a coordinator's log has left to be done.
+    /// Runs a task handed over by the controller or by the load of a coordinator's log.
     public func run(_ task: CoordinatorTask, now: ClockReading) { task.run(self, now) }
 }

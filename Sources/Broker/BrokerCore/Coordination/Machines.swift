@@ -23,7 +23,7 @@ extension GroupMachine: HostedMachine {
     }
 
     func adopt(_ view: BrokerView) {
-        // Event loops see a new view at different instants; the shard does not go back.
+        // Event loops receive a new view at different times; never revert to an older one.
         let next = view.groupEnvironment
         guard next !== environment, next.metadata.version >= environment.metadata.version else {
             return
@@ -33,8 +33,8 @@ extension GroupMachine: HostedMachine {
 }
 
 extension BrokerView {
-    /// The partition that a group's offsets are in, or will be: the topic is made when somebody
-    /// looks for the group's coordinator.
+    /// Returns the partition that stores a group's offsets. The topic may not exist yet; it is
+    /// created when a client looks up the group's coordinator.
     func offsetsPartition(of group: String) -> TopicPartition {
         let count = controller.partitionCount(of: .groups)
         return TopicPartition(
@@ -42,7 +42,7 @@ extension BrokerView {
             partition: CoordinatorPartition.of(group, partitions: count))
     }
 
-    /// The shard that coordinates a group; `nil` where this broker does not.
+    /// Returns the shard that coordinates a group, or `nil` if this broker is not its coordinator.
     func groupShard(of group: String) -> ShardCell<GroupMachine>? {
         guard let count = image.topics[TopicName.consumerOffsets]?.partitions.count, count > 0
         else { return nil }
@@ -50,7 +50,8 @@ extension BrokerView {
             CoordinatorPartition.of(group, partitions: Int32(clamping: count))]
     }
 
-    /// The shard that coordinates a transactional id; `nil` where this broker does not.
+    /// Returns the shard that coordinates a transactional id, or `nil` if this broker is not its
+    /// coordinator.
     func transactionShard(of id: String) -> ShardCell<TransactionMachine>? {
         guard let count = image.topics[TopicName.transactionState]?.partitions.count, count > 0
         else { return nil }

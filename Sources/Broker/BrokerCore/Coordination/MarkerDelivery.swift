@@ -4,21 +4,21 @@ import KafkaProtocol
 import KafkaRecords
 import KafkaWire
 
-/// Where the marker of a transaction has to go.
+/// The destination of a transaction marker for one partition.
 private enum MarkerDestination {
     /// The partition does not exist any more, and neither do the transaction's records.
     case gone
-    /// This node leads it.
+    /// This node is the leader.
     case here
-    /// Another broker leads it.
+    /// Another broker is the leader.
     case there(Int32)
-    /// Nobody leads it: to be tried again.
+    /// The partition has no leader; retry later.
     case nobody
 }
 
 extension BrokerLoop {
-    /// Carries out a coordinator's order; `then` gets an error, or `none`, for each partition, in
-    /// one part or several.
+    /// Writes the markers that a coordinator requested. `then` receives an error or `none` for each
+    /// partition, in one or several calls.
     func deliver(
         _ order: MarkerOrder, now: ClockReading,
         then: @escaping ([TopicPartition: KafkaError], ClockReading) -> Void
@@ -40,7 +40,7 @@ extension BrokerLoop {
                 isCommit: order.commits, coordinatorEpoch: order.coordinatorEpoch),
             transactionVersion: order.version)
         if !results.isEmpty || there.isEmpty && here.isEmpty { then(results, now) }
-        // Each broker's word counts by itself: a slow one holds up no other.
+        // Report each broker's results separately, so that a slow broker does not delay the others.
         if !here.isEmpty { write(marker, to: here, now: now, then: then) }
         for (broker, partitions) in there.sorted(by: { $0.key < $1.key }) {
             send(marker, to: partitions, of: broker, now: now, then: then)
@@ -59,8 +59,8 @@ extension BrokerLoop {
 extension TransactionMachine: HostedMachine {
     func adopt(_ view: BrokerView) { settings = view.transactionSettings }
 
-    /// What comes of a command goes to whatever machine the shard has by then; one that it does not
-    /// concern ignores it.
+    /// Executes a command. The result goes to the shard's machine at that later time, which ignores
+    /// it if it no longer applies.
     static func perform(
         _ command: TransactionCommand, of cell: ShardCell<TransactionMachine>,
         on loop: BrokerLoop, now: ClockReading

@@ -2,8 +2,8 @@ import Coordinators
 import KafkaProtocol
 import KafkaWire
 
-/// Markers that go to other brokers, as one event loop sends them: what comes while a broker has
-/// enough to do goes to it in one request.
+/// One event loop's queue of transaction markers for other brokers. Markers that arrive while a
+/// broker is at its in-flight limit are batched into one request.
 struct MarkerOutbox {
     /// One transaction's marker for the partitions of one broker.
     struct Item {
@@ -14,14 +14,14 @@ struct MarkerOutbox {
     private var queues: [Int32: [Item]] = [:]
     private var inFlight: [Int32: Int] = [:]
 
-    /// Most requests of markers that a broker has from one loop.
+    /// The maximum number of in-flight marker requests from one loop to one broker.
     static let maxInFlight = 5
-    /// Most partitions in one request.
+    /// The maximum number of partitions in one request.
     static let maxPartitions = 5000
 
     mutating func add(_ item: Item, to broker: Int32) { queues[broker, default: []].append(item) }
 
-    /// What the next request to a broker takes with it; `nil` when nothing is to be sent now.
+    /// Dequeues the items for the next request to a broker; `nil` if nothing can be sent now.
     mutating func next(for broker: Int32) -> [Item]? {
         guard let queue = queues[broker], !queue.isEmpty,
             inFlight[broker, default: 0] < Self.maxInFlight
@@ -39,7 +39,7 @@ struct MarkerOutbox {
         return Array(queue[..<count])
     }
 
-    /// A request to a broker has its outcome.
+    /// Records that a request to a broker has completed.
     mutating func finished(for broker: Int32) {
         let left = inFlight[broker, default: 1] - 1
         inFlight[broker] = left > 0 ? left : nil
@@ -47,8 +47,8 @@ struct MarkerOutbox {
 }
 
 extension BrokerLoop {
-    /// Has another broker write a marker to partitions that it leads; `then` gets an error, or
-    /// `none`, for each.
+    /// Sends a marker to another broker for partitions that it leads. `then` receives an error or
+    /// `none` for each partition.
     func send(
         _ marker: CoordinatorMarker, to partitions: [TopicPartition], of broker: Int32,
         now: ClockReading,
@@ -97,7 +97,8 @@ extension MarkerOutbox.Item {
             transactionVersion: Int8(clamping: marker.transactionVersion))
     }
 
-    /// What the broker says of each partition. Without a word of it, it is to be tried again.
+    /// Returns the broker's result for each partition. A partition missing from the response gets a
+    /// retriable error.
     fileprivate func results(in answer: WriteTxnMarkersResponse?) -> [TopicPartition: KafkaError] {
         var results = partitions.mapped { _ in .networkException }
         for written in answer?.markers ?? [] where written.producerID == marker.producerID.rawValue

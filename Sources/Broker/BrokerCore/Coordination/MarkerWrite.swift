@@ -6,8 +6,8 @@ import LogStorage
 import Replication
 
 extension BrokerLoop {
-    /// Writes a marker to partitions that this node leads; `then` gets an error, or `none`, for
-    /// each once it is replicated as `acks=all` asks.
+    /// Writes a marker to partitions that this node leads. `then` receives an error or `none` for
+    /// each partition once the marker is replicated as for `acks=all`.
     func write(
         _ marker: CoordinatorMarker, to partitions: [TopicPartition], now: ClockReading,
         then: @escaping ([TopicPartition: KafkaError], ClockReading) -> Void
@@ -19,12 +19,12 @@ extension BrokerLoop {
     }
 }
 
-/// One transaction's marker on its way into partitions of this node.
+/// An in-progress write of one transaction marker to partitions of this node.
 ///
-/// A partition of `__consumer_offsets` takes it through the shard of its groups, which then counts
-/// or drops the transaction's offsets; any other by itself.
+/// A marker for `__consumer_offsets` goes through the partition's group shard, which then commits
+/// or discards the transaction's offsets. Other partitions are appended to directly.
 private final class MarkerWrite: Resumable {
-    /// A partition that has the marker and has yet to replicate it.
+    /// A partition that has appended the marker but not yet replicated it.
     private struct Wait {
         let partition: TopicPartition
         let cell: PartitionCell
@@ -32,11 +32,12 @@ private final class MarkerWrite: Resumable {
         let ticket: WaitTicket
     }
     private let marker: CoordinatorMarker
-    /// When what is not replicated counts as failed (monotonic ns).
+    /// The time at which unreplicated markers count as failed (monotonic ns).
     private let deadline: Int64
     private var done: (([TopicPartition: KafkaError], ClockReading) -> Void)?
     private var waits: [Wait] = []
-    /// Shards that have not answered, and one while the marker is being handed out.
+    /// The number of shards that have not responded, plus one while the marker is being
+    /// distributed.
     private var outstanding = 1
     private var results: [TopicPartition: KafkaError] = [:]
     private var alarm: UInt64?
@@ -121,7 +122,8 @@ private final class MarkerWrite: Resumable {
             })
     }
 
-    /// A transaction's coordinator knows partitions and no group coordinators.
+    /// Maps group coordinator errors to a partition error, which is all that the transaction
+    /// coordinator expects.
     private static func translated(_ error: KafkaError) -> KafkaError {
         switch error {
         case .coordinatorNotAvailable, .coordinatorLoadInProgress, .notCoordinator:

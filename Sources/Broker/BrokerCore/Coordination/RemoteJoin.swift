@@ -3,13 +3,15 @@ import KafkaProtocol
 import KafkaWire
 
 extension BrokerLoop {
-    /// Has the coordinator of a transaction, here or on another broker, add partitions of this
-    /// broker to it, or say whether they belong to it; `then` gets an error, or `none`, for each.
+    /// Adds partitions of this broker to a transaction, or verifies that they belong to it, through
+    /// the local or remote transaction coordinator. `then` receives an error or `none` for each
+    /// partition.
     func joinAnywhere(
         _ addition: PartitionAddition, verifyOnly: Bool, now: ClockReading,
         then: @escaping ([TopicPartition: KafkaError], ClockReading) -> Void
     ) {
-        // Who leads counts, not whether there is a shard: one that led before is here still, idle.
+        // Decide by leadership, not by the presence of a shard: a former leader keeps an idle
+        // shard.
         guard view.remoteCoordinator(ofTransaction: addition.transactionalID) != nil else {
             return join(addition, verifyOnly: verifyOnly, now: now, then: then)
         }
@@ -20,18 +22,18 @@ extension BrokerLoop {
     }
 }
 
-/// One question to a transaction's coordinator on another broker (AddPartitionsToTxn 4 and later).
+/// One request to a transaction coordinator on another broker (AddPartitionsToTxn 4 and later).
 ///
-/// Where the transaction before is not complete yet the coordinator says so, and is asked again for
-/// a while (KIP-890): the client could do no better.
+/// If the coordinator reports that the previous transaction is not yet complete, the request is
+/// retried for a limited time (KIP-890), which is all that the client could do.
 private final class RemoteJoin: Resumable {
     private let addition: PartitionAddition
     private let verifyOnly: Bool
-    /// Until when the transaction before may be waited for (monotonic ns).
+    /// The deadline for waiting for the previous transaction (monotonic ns).
     private let deadline: Int64
     private let done: ([TopicPartition: KafkaError], ClockReading) -> Void
 
-    /// Pause before the coordinator is asked again.
+    /// The backoff before the request is retried.
     private static let retryMs: Int64 = 20
 
     init(
@@ -44,7 +46,7 @@ private final class RemoteJoin: Resumable {
         self.done = done
     }
 
-    /// Asks, for the first time or again: whoever coordinates by now.
+    /// Sends or retries the request to the current coordinator.
     func resume(on loop: BrokerLoop, now: ClockReading) {
         let id = addition.transactionalID
         guard let coordinator = loop.view.remoteCoordinator(ofTransaction: id) else {

@@ -5,29 +5,31 @@ import KafkaWire
 import LogStorage
 import Replication
 
-/// A machine that this node hosts: what it learns of the node, how its commands are carried out.
+/// A coordinator state machine hosted by this node: how it receives the node's state and how its
+/// commands are executed.
 protocol HostedMachine: CoordinatorMachine {
-    /// Takes over what it needs of the cluster and of the settings; called before each operation.
+    /// Copies the cluster metadata and settings that the machine needs. Called before each
+    /// operation.
     func adopt(_ view: BrokerView)
 
-    /// Carries out a command of the machine in `cell`, on whatever loop has just run it.
+    /// Executes a command of the machine in `cell`, on the loop that has just run the machine.
     static func perform(
         _ command: Command, of cell: ShardCell<Self>, on loop: BrokerLoop, now: ClockReading)
 }
 
-/// What waits on an event loop for the high watermark of partitions or for an instant.
+/// An operation that waits on an event loop for a high watermark or a deadline.
 protocol Resumable: AnyObject {
-    /// Does what has become possible or due, and waits anew for the rest.
+    /// Performs the work that is now possible or due, and waits again for the rest.
     func resume(on loop: BrokerLoop, now: ClockReading)
 }
 
-/// One coordinator shard of this node, behind a lock that the shell chose.
+/// One coordinator shard of this node, protected by a lock that the shell provides.
 ///
-/// Whatever event loop has a request for the shard takes the lock, runs the machine, appends to the
-/// partition and leaves; answers to callers of other loops go there as effects. The shard's lock is
-/// taken before the partition's, never the other way round.
+/// Any event loop with a request for the shard takes the lock, runs the machine, appends to the
+/// partition and unlocks. Responses for callers on other loops are emitted as effects. The shard's
+/// lock is always taken before the partition's.
 final class ShardCell<Machine: HostedMachine>: Resumable, @unchecked Sendable {
-    // Sendable: all state is reached only with `lock` held.
+    // Sendable: all state is accessed only with `lock` held.
     let partition: PartitionCell
     private let lock: any PartitionLock
     private let shard = CoordinatorShard<Machine>()
@@ -35,7 +37,7 @@ final class ShardCell<Machine: HostedMachine>: Resumable, @unchecked Sendable {
     private var awaited: Offset?
     private var armed: Int64?
 
-    /// - Parameter compression: of the batches that the coordinator writes.
+    /// - Parameter compression: the codec for the batches that the coordinator writes.
     init(
         _ partition: PartitionCell, lock: any PartitionLock, compression: CompressionType = .none
     ) {
@@ -44,7 +46,7 @@ final class ShardCell<Machine: HostedMachine>: Resumable, @unchecked Sendable {
         shard.compression = compression
     }
 
-    /// What one entry asks of the event loop.
+    /// The work that one critical section leaves for the event loop.
     private struct Outcome {
         var output = CoordinatorShard<Machine>.Output()
         var log: CellLog
@@ -54,9 +56,9 @@ final class ShardCell<Machine: HostedMachine>: Resumable, @unchecked Sendable {
 
     // MARK: Operations
 
-    /// Runs `operation`; the error of a shard that is not active, `nil` when it ran.
+    /// Runs `operation`. Returns `nil` if it ran, or the error of an inactive shard.
     ///
-    /// - Parameter check: what records of a transaction have to show to the log.
+    /// - Parameter check: the check that the log applies to transactional records.
     func run(
         on loop: BrokerLoop, now: ClockReading, check: TransactionCheck = .none,
         _ operation: (Machine, Moment) -> Void
@@ -75,7 +77,7 @@ final class ShardCell<Machine: HostedMachine>: Resumable, @unchecked Sendable {
         return refusal
     }
 
-    /// Looks at the machine's state; `nil` while the shard is not active. For short looks only.
+    /// Reads the machine's state; returns `nil` while the shard is inactive. `body` must be brief.
     func read<R>(_ body: (Machine) -> R) -> R? {
         lock.enter()
         defer { lock.leave() }
@@ -84,7 +86,7 @@ final class ShardCell<Machine: HostedMachine>: Resumable, @unchecked Sendable {
 
     func resume(on loop: BrokerLoop, now: ClockReading) {
         let outcome = locked(loop, now) { outcome in
-            // Whoever waited has come back; what still waits is asked for again.
+            // The wait has ended; any remaining wait is registered again.
             awaited = nil
             if let due = armed, due <= now.moment.monotonicMs { armed = nil }
             guard shard.isActive else { return }
@@ -134,7 +136,7 @@ final class ShardCell<Machine: HostedMachine>: Resumable, @unchecked Sendable {
         if outcome.output.failure != nil { loop.emit(.reloadCoordinator(partition)) }
     }
 
-    /// Whether this shard serves in `epoch` already, or is about to.
+    /// Returns whether this shard is already active or loading in `epoch`.
     func serves(_ epoch: LeaderEpoch) -> Bool {
         lock.enter()
         defer { lock.leave() }
@@ -143,7 +145,7 @@ final class ShardCell<Machine: HostedMachine>: Resumable, @unchecked Sendable {
 
     // MARK: Leadership, on the controller's thread
 
-    /// Begins to load; whom that leaves without an answer.
+    /// Starts loading. Returns the responses for the callers that were still waiting.
     func beginLoading(_ epoch: LeaderEpoch) -> [(caller: Caller, message: any KafkaMessage)] {
         lock.enter()
         defer { lock.leave() }
@@ -152,7 +154,7 @@ final class ShardCell<Machine: HostedMachine>: Resumable, @unchecked Sendable {
         return shard.beginLoading(epoch).replies
     }
 
-    /// Gives the partition up; whom that leaves without an answer.
+    /// Unloads the shard. Returns the responses for the callers that were still waiting.
     func deactivate() -> [(caller: Caller, message: any KafkaMessage)] {
         lock.enter()
         defer { lock.leave() }
@@ -161,7 +163,7 @@ final class ShardCell<Machine: HostedMachine>: Resumable, @unchecked Sendable {
         return shard.deactivate(.notCoordinator).replies
     }
 
-    /// The log has been replayed into `machine`: serves from now on.
+    /// Activates the shard after its log has been replayed into `machine`.
     func finishLoading(
         _ epoch: LeaderEpoch, _ machine: Machine, on loop: BrokerLoop, now: ClockReading
     ) {

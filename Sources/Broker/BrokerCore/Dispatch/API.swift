@@ -2,24 +2,24 @@ import KafkaProtocol
 import KafkaSecurity
 import KafkaWire
 
-/// One API that this node serves: who answers it, and what a caller has to be allowed.
+/// One API that this node serves: its handler and the permissions that it requires.
 ///
-/// Declared in the file of its handler and listed in `all`; what is dispatched, advertised by
-/// ApiVersions and forwarded follows from there. Which listeners serve it, and in which versions,
-/// is in its schema.
+/// Each API is declared in its handler's file and listed in `all`, which drives dispatch, the
+/// ApiVersions response and forwarding. The API's schema defines its listeners and versions.
 struct API: Sendable {
-    /// Decodes the request in a frame, whose body begins at an offset, and answers it.
+    /// Decodes the request whose body starts at the given offset of a frame, and responds to it.
     typealias Handler =
         @Sendable (BrokerLoop, inout MutableRawSpan, Int, RequestContext) throws(RequestError)
         -> Void
 
     let key: APIKey
-    /// Only the active controller answers: a broker forwards to it what clients ask (KIP-590).
+    /// Whether only the active controller handles the API. A broker forwards client requests to it
+    /// (KIP-590).
     let isDecidedByController: Bool
     let access: Access
     let handle: Handler
 
-    /// An API whose handler gets the decoded request.
+    /// Creates an API whose handler receives the decoded request.
     init<Request: KafkaRequest>(
         _: Request.Type, needs access: Access, isDecidedByController: Bool = false,
         _ answer:
@@ -35,9 +35,10 @@ struct API: Sendable {
         }
     }
 
-    /// An API for those who may do one of `operations` with the cluster; it refuses others.
+    /// Creates an API that requires one of `operations` on the cluster and rejects other callers.
     ///
-    /// - Parameter isDecidedByController: the active controller asks whether they may, where it is.
+    /// - Parameter isDecidedByController: if `true`, the request is authorized on the active
+    ///   controller's node.
     init<Request: RefusableRequest>(
         _: Request.Type, needsOfCluster operations: ACLOperation...,
         isDecidedByController: Bool = false,
@@ -58,7 +59,7 @@ struct API: Sendable {
         }
     }
 
-    /// An API whose handler reads the frame itself, and may change records in it.
+    /// Creates an API whose handler parses the frame itself and may modify its records in place.
     init(inPlace key: APIKey, needs access: Access, _ handle: @escaping Handler) {
         self.key = key
         isDecidedByController = false
@@ -66,12 +67,13 @@ struct API: Sendable {
         self.handle = handle
     }
 
-    /// An API that the active controller decides.
+    /// Creates an API that the active controller handles.
     init<Request: ControllerRequest>(decided request: Request.Type, needs access: Access) {
         self.init(request, needs: access, isDecidedByController: true) { $0.toController($1, $2) }
     }
 
-    /// The same for those who may do `operation` with the cluster.
+    /// Creates an API that the active controller handles and that requires `operation` on the
+    /// cluster.
     init<Request: ControllerRequest>(
         decided request: Request.Type, needsOfCluster operation: ACLOperation
     ) {
@@ -82,7 +84,7 @@ struct API: Sendable {
 }
 
 extension API {
-    /// All that a node serves.
+    /// All APIs that a node serves.
     static let all: [API] =
         [
             produce, fetch, listOffsets, metadata, findCoordinator, apiVersions, deleteRecords,
@@ -99,7 +101,7 @@ extension API {
         initProducerID, addPartitionsToTxn, addOffsetsToTxn, endTxn, txnOffsetCommit,
         writeTxnMarkers, describeProducers, describeTransactions, listTransactions,
     ]
-    /// Clients bring their metrics (KIP-714).
+    /// The APIs for client metrics (KIP-714).
     static let telemetry = [getTelemetrySubscriptions, pushTelemetry]
     private static let admin = [
         createTopics, deleteTopics, createPartitions, describeConfigs, alterConfigs,
@@ -116,7 +118,7 @@ extension API {
         allocateProducerIDs, controllerRegistration, alterPartition, assignReplicasToDirs, envelope,
     ]
 
-    /// By the number of their keys.
+    /// The APIs, indexed by API key.
     private static let byKey: [API?] = {
         let highest = all.map(\.key.rawValue).max() ?? 0
         var table = [API?](repeating: nil, count: Int(highest) + 1)
@@ -124,18 +126,18 @@ extension API {
         return table
     }()
 
-    /// The API with that key; `nil` when this node does not serve it.
+    /// Returns the API with the given key, or `nil` if this node does not serve it.
     static func with(key: Int16) -> API? {
         let index = Int(key)
         return byKey.indices.contains(index) ? byKey[index] : nil
     }
 
-    /// Whether a listener of that kind serves it.
+    /// Returns whether the given kind of listener serves this API.
     func isServed(on listeners: APIListeners) -> Bool {
         key.listeners.contains(listeners.contains(.controller) ? .controller : .broker)
     }
 
-    /// What a listener of that kind serves, and so advertises, in order of the keys.
+    /// Returns the APIs that the given kind of listener serves and advertises, in key order.
     static func served(on listeners: APIListeners) -> [API] {
         listeners.contains(.controller) ? servedByControllers : servedByBrokers
     }
@@ -146,6 +148,6 @@ extension API {
         $0.isServed(on: .controller)
     }
 
-    /// Whether clients ask it of the active controller through a broker.
+    /// Whether brokers forward client requests for this API to the active controller.
     var isForwarded: Bool { isDecidedByController && isServed(on: .broker) }
 }

@@ -6,11 +6,11 @@ import KafkaText
 import KafkaWire
 
 extension BrokerView {
-    /// Whether who sent a request may do something with a thing. `true` where nobody set an
-    /// authorizer.
+    /// Returns whether the requester may perform an operation on a resource; always `true` without
+    /// an authorizer.
     ///
-    /// - Parameter isAsked: whether the request is refused for a no; it is not where the answer
-    ///   just leaves out what the caller may not see.
+    /// - Parameter isAsked: whether a denial rejects the request. Pass `false` if the response
+    ///   merely omits resources that the caller may not see.
     func allows(
         _ operation: ACLOperation, _ resource: ACLResource, _ name: String,
         _ context: RequestContext, isAsked: Bool = true
@@ -27,7 +27,7 @@ extension BrokerView {
         return isAllowed
     }
 
-    /// The same of the cluster as a whole.
+    /// Returns whether the requester may perform an operation on the cluster.
     func allows(
         _ operation: ACLOperation, _ context: RequestContext, isAsked: Bool = true
     ) -> Bool {
@@ -36,17 +36,17 @@ extension BrokerView {
 }
 
 extension BrokerView {
-    /// What who sent a request may do, for the controller.
+    /// Returns the requester's authorization check, for use by the controller.
     func access(of context: RequestContext) -> AccessCheck {
         { self.allows($0, $1, $2, context, isAsked: $3) }
     }
 }
 
-/// Handlers reach what a request names by these look-ups only: each says what it is for, and gives
-/// nothing to a caller who may not do that.
+/// Handlers access the resources that a request names only through these lookups. Each takes the
+/// intended operation and returns no resource to an unauthorized caller.
 extension BrokerLoop {
-    /// Whether who sent a request may do something with a thing. A yes is remembered for the
-    /// connection until the rules change.
+    /// Returns whether the requester may perform an operation on a resource. A grant is cached for
+    /// the connection until the ACLs change.
     func allows(
         _ operation: ACLOperation, _ resource: ACLResource, _ name: String,
         _ context: RequestContext, isAsked: Bool = true
@@ -60,8 +60,8 @@ extension BrokerLoop {
         return isAllowed
     }
 
-    /// Why a request is refused as a whole that needs to be allowed something of the cluster; `nil`
-    /// when it is not.
+    /// Returns the error for a request that lacks a required cluster permission, or `nil` if it is
+    /// not rejected.
     func clusterRefusal(_ context: RequestContext) -> KafkaError? {
         guard view.authorizer != nil,
             case .cluster(let operations) = API.with(key: context.apiKey.rawValue)?.access
@@ -75,7 +75,7 @@ extension BrokerLoop {
         return .clusterAuthorizationFailed
     }
 
-    /// A topic that a request names, to do `operation` with it.
+    /// Looks up a topic that a request names and authorizes `operation` on it.
     func topic(
         named name: String, for operation: ACLOperation, _ context: RequestContext
     ) -> FoundTopic {
@@ -83,13 +83,14 @@ extension BrokerLoop {
         return FoundTopic(cells: view.topic(named: name))
     }
 
-    /// A topic that Produce or Fetch names: by id from version 13 on, by name before.
+    /// Looks up and authorizes a topic of Produce or Fetch: by id from version 13, by name in
+    /// earlier versions.
     func topic(
         id: KafkaUUID, name: String, for operation: ACLOperation, _ context: RequestContext
     ) -> FoundTopic {
         if view.authorizer != nil {
             let name = context.apiVersion >= 13 ? view.image.topics[id]?.name : name
-            // An id says nothing of what it names, so one that is not known is no secret.
+            // An id does not reveal a topic name, so an unknown id need not be hidden.
             if let name, !allows(operation, .topic, name, context) { return .forbidden }
         }
         let isNamed = context.apiVersion < 13
@@ -101,7 +102,7 @@ extension BrokerLoop {
         return FoundTopic(cells: cells)
     }
 
-    /// The shard that coordinates a group, to do `operation` with the group.
+    /// Authorizes `operation` on a group and returns the shard that coordinates it.
     func groupShard(
         of group: String, for operation: ACLOperation, _ context: RequestContext
     ) -> Result<ShardCell<GroupMachine>, KafkaError> {
@@ -111,7 +112,7 @@ extension BrokerLoop {
         return view.groupShard(of: group).map { .success($0) } ?? .failure(.notCoordinator)
     }
 
-    /// The shard that coordinates a transactional id, to do `operation` with the id.
+    /// Authorizes `operation` on a transactional id and returns the shard that coordinates it.
     func transactionShard(
         of id: String, for operation: ACLOperation, _ context: RequestContext
     ) -> Result<ShardCell<TransactionMachine>, KafkaError> {
@@ -122,17 +123,19 @@ extension BrokerLoop {
     }
 }
 
-/// What a look-up of a topic gives: its partitions here, or why the caller gets none.
+/// The result of a topic lookup: the topic's local partitions, or the error that denies access to
+/// them.
 struct FoundTopic: Sendable {
     typealias Known = (name: String, id: KafkaUUID, partitions: [PartitionCell?])
 
     let partitions: [PartitionCell?]
-    /// `nil` also where the topic is elsewhere or nowhere, which the view tells.
+    /// The authorization error. Also `nil` if the topic is remote or does not exist; the view
+    /// provides those errors.
     var refusal: KafkaError?
 
     static let forbidden = FoundTopic(partitions: [], refusal: .topicAuthorizationFailed)
 
-    /// The partition's cell; `nil` when it is elsewhere, or the caller may not reach it.
+    /// The partition's cell; `nil` if it is not on this node or the caller is not authorized.
     subscript(partition: Int32) -> PartitionCell? {
         partitions.indices.contains(Int(partition)) ? partitions[Int(partition)] : nil
     }
@@ -142,23 +145,24 @@ extension FoundTopic {
     init(cells: TopicCells?) { self.init(partitions: cells?.partitions ?? []) }
 }
 
-/// Something that a caller was allowed.
+/// A permission that was granted to a caller.
 struct Grant: Hashable {
     let operation: ACLOperation
     let resource: ACLResource
     let name: UTF8Key
 }
 
-/// What a connection's client was allowed by the rules in force.
+/// A cache of the permissions that the current ACLs have granted to a connection's client.
 struct Grants {
     private var authorizer: Authorizer?
     private var known: Set<Grant> = []
-    /// Clients mostly do the same again.
+    /// The most recent hit; clients usually repeat the same operation.
     private var last: Grant?
-    /// Beyond so many all are forgotten.
+    /// The cache is cleared when it reaches this size.
     static let limit = 4096
 
-    /// Whether it was allowed by this authorizer; those of an earlier one are forgotten.
+    /// Returns whether `authorizer` has granted the permission. Discards grants from an earlier
+    /// authorizer.
     mutating func contains(_ grant: Grant, of authorizer: Authorizer) -> Bool {
         if self.authorizer === authorizer {
             if grant == last { return true }
@@ -178,10 +182,10 @@ struct Grants {
     }
 }
 
-/// One decision over what somebody wanted to do, for the audit log.
+/// One authorization decision, for the audit log.
 public struct AuditEvent: Sendable {
     public let requester: Requester
-    /// The listener through which the request came.
+    /// The listener that received the request.
     public let listener: String
     public let clientID: String?
     public let api: APIKey

@@ -3,15 +3,15 @@ import KafkaWire
 import LogStorage
 import Replication
 
-/// Writes findings as `FetchResponse` would, without building one (ADR 25).
+/// Encodes fetch results in the format of `FetchResponse`, without building one (ADR 25).
 struct FetchAnswer {
     let session: FetchSession
     let told: [FetchFindings.Told]
     let version: Int16
-    /// Who leads, for those that asked the wrong broker (KIP-951).
+    /// The current leaders, for clients that fetched from the wrong broker (KIP-951).
     var hints: LeaderHints
 
-    /// Records are spliced in; their tokens count the slices from 0.
+    /// Encodes the response. Records are spliced in; each token is the zero-based index of a slice.
     mutating func encode(to writer: inout WireWriter, throttleMs: Int32) throws(WireError) {
         let flexible = version >= 12
         writer.write(throttleMs)
@@ -38,7 +38,8 @@ struct FetchAnswer {
         if flexible { try hints.encodeNodes(to: &writer) }
     }
 
-    /// Has the session remember what its client was told, and who was served.
+    /// Records in the session the values sent to the client and the partitions that returned
+    /// records.
     func noteInSession() {
         var served: [FetchSession.Place] = []
         for item in told {
@@ -54,7 +55,7 @@ struct FetchAnswer {
         index == 0 || !session.isOneTopic(told[index - 1].place, told[index].place)
     }
 
-    /// Clients of versions up to 5 do not know a failed disk as something to retry.
+    /// Clients using versions up to 5 do not treat KAFKA_STORAGE_ERROR as retriable.
     private func errorCode(of fetch: PartitionFetch) -> KafkaError {
         version <= 5 && fetch.error == .kafkaStorageError ? .notLeaderOrFollower : fetch.error
     }

@@ -3,40 +3,41 @@ import KafkaWire
 import LogStorage
 import Replication
 
-/// What reading one partition gave.
+/// The result of reading one partition.
 struct PartitionFetch {
     var highWatermark = Offset(-1)
     var lastStableOffset = Offset(-1)
     var logStartOffset = Offset(-1)
     var records: FetchedRecords?
-    /// Where the client's log has left the leader's (KIP-595); only for those that said their
-    /// epoch.
+    /// The point where the fetcher's log diverges from the leader's (KIP-595). Set only if the
+    /// fetcher sent its last fetched epoch.
     var divergingEpoch: (epoch: LeaderEpoch, endOffset: Offset)?
-    /// The follower that the consumer shall read from instead (KIP-392).
+    /// The follower that the consumer should read from instead (KIP-392).
     var preferredReadReplica: BrokerID?
     var error: KafkaError = .none
-    /// The reader is told of aborted transactions, be there none.
+    /// Whether the response includes the list of aborted transactions, even if it is empty.
     var listsAborted = false
-    /// All that can be read was read, and records that are acknowledged follow.
+    /// Whether the read reached the end of the readable records and acknowledged records follow.
     var endsBeforeAcknowledged = false
 
     static func failed(_ error: KafkaError) -> PartitionFetch { PartitionFetch(error: error) }
 
-    /// An error, a divergence or another replica: nothing to wait for.
+    /// Whether the result must be sent without waiting: an error, a divergence or a preferred read
+    /// replica.
     var isUrgent: Bool { error != .none || divergingEpoch != nil || preferredReadReplica != nil }
 }
 
-/// The records that a partition has for a fetch. A class, since most partitions have none, and what
-/// is found of those is then cheap to copy.
+/// The records read from one partition. A class, because most partitions have no records and their
+/// results are then cheap to copy.
 final class FetchedRecords {
     let slice: FileSlice?
-    /// What has to be prefetched first; then the read is to be tried again.
+    /// The range to prefetch before the read is retried.
     let cold: FileSlice?
     let byteCount: Int
     let aborted: [AbortedTransaction]
-    /// They count against the rate of throttled replicas.
+    /// Whether the records count against the replication throttle.
     var isThrottled = false
-    /// The partition that a consumer has them of.
+    /// The partition that the records were read from; set for consumers only.
     var cell: PartitionCell?
 
     init(_ read: LogRead) {
@@ -47,38 +48,40 @@ final class FetchedRecords {
     }
 }
 
-/// What reading all partitions of a session gave, in the order of service.
+/// The results of reading a session's partitions, in the order in which they are served.
 struct FetchFindings {
-    /// A partition that the answer tells of.
+    /// A partition that is included in the response.
     struct Told {
         let place: FetchSession.Place
         let partition: Int32
         let fetch: PartitionFetch
     }
 
-    /// An incremental answer holds only the partitions that have something to say.
+    /// The partitions in the response. An incremental response includes only those with records,
+    /// changes or errors.
     private(set) var told: [Told] = []
-    /// Those that have a slice.
+    /// The results that have a slice.
     private(set) var served: [FetchedRecords] = []
     private(set) var bytes = 0
-    /// What is not in memory.
+    /// The slices that are not in memory.
     private(set) var cold: [FileSlice] = []
     private let leastBytes: Int
     private let budget: Int
-    /// The client is beyond its quota, and gets nothing.
+    /// Whether the client has exceeded its quota and receives no records.
     private let isThrottled: Bool
     private let cachedOnly: Bool
     private let isIncremental: Bool
-    /// The fetcher pauses by itself after an error, as followers do, to which a partition that is
-    /// new may be known before it is here.
+    /// Whether the fetcher backs off by itself after an error. Followers do, and they may learn of
+    /// a new partition before this node has it.
     private let pauses: Bool
     private var mustAnswer = false
-    /// Partitions that exist: one that does not shall not make its client ask without a pause.
+    /// The number of partitions that exist. A missing partition must not make its client fetch in a
+    /// busy loop.
     private var known: Int
 
     /// - Parameters:
-    ///   - reading: how many partitions of the session are read.
-    ///   - mostBytes: of any answer.
+    ///   - reading: the number of the session's partitions that are read.
+    ///   - mostBytes: the maximum size of any response.
     init(of state: PendingFetch, reading: Int, mostBytes: Int32) {
         let mostBytes = Int(min(state.request.maxBytes, mostBytes))
         leastBytes = min(Int(state.request.minBytes), mostBytes)
@@ -91,14 +94,14 @@ struct FetchFindings {
         if !isIncremental { told.reserveCapacity(reading) }
     }
 
-    /// What the next partition may give.
+    /// Returns the limits for reading the next partition.
     func bounds(_ interest: FetchInterest) -> FetchBounds {
         FetchBounds(
             maxBytes: min(budget - min(budget, bytes), Int(interest.maxBytes)),
             atLeastOneBatch: bytes == 0 && !isThrottled, cachedOnly: cachedOnly)
     }
 
-    /// Whether the answer would tell of it.
+    /// Adds a partition's result. Returns whether the response includes it.
     @discardableResult
     mutating func add(
         _ fetch: PartitionFetch, for interest: FetchInterest, at place: FetchSession.Place
@@ -124,6 +127,6 @@ struct FetchFindings {
         return isNews
     }
 
-    /// Whether the answer need not wait for more.
+    /// Whether the response can be sent without waiting for more data.
     var isEnough: Bool { mustAnswer || known == 0 || bytes >= leastBytes }
 }

@@ -6,11 +6,11 @@ import Replication
 
 /// One pass of a fetch over its partitions.
 extension BrokerLoop {
-    /// Reads the partitions of the session, of a watched one those that are stirred, within the
-    /// request's byte budget.
+    /// Reads the session's partitions within the request's byte budget. In a watched session, only
+    /// stirred partitions are read.
     ///
-    /// - Parameter ticket: woken by what comes to a partition after it was read. Once enough is
-    ///   found, it is not registered with the remaining ones.
+    /// - Parameter ticket: woken when a partition changes after it was read. Once enough data is
+    ///   found, it is not registered with the remaining partitions.
     func readAll(
         _ state: PendingFetch, _ context: RequestContext, awaiting ticket: WaitTicket? = nil
     ) -> FetchFindings {
@@ -61,7 +61,7 @@ extension BrokerLoop {
             interest.partition)
     }
 
-    /// `cell` is entered.
+    /// Reads one partition. The caller holds the lock of `cell`.
     private func read(
         _ interest: FetchInterest, from replica: PartitionReplica, in cell: PartitionCell,
         _ state: PendingFetch, _ bounds: FetchBounds, _ context: RequestContext

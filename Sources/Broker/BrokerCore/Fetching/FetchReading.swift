@@ -3,11 +3,11 @@ import KafkaWire
 import LogStorage
 import Replication
 
-/// Who fetches, and so what may be read.
+/// The kind of fetcher, which determines the readable records.
 enum FetchReader: Equatable, Sendable {
-    /// A consumer reads committed records; from version 11 on from followers too (KIP-392).
+    /// A consumer reads committed records and, from version 11, may fetch from followers (KIP-392).
     case consumer(readCommitted: Bool, mayReadFollower: Bool)
-    /// A follower reads to the log's end.
+    /// A follower reads up to the log end offset.
     case replica(BrokerID, brokerEpoch: Int64)
 
     init(_ request: FetchRequest, version: Int16) {
@@ -36,7 +36,7 @@ struct FetchBounds {
 }
 
 extension PartitionReplica {
-    /// Reads for a consumer; checks epochs and range as KIP-320 says.
+    /// Reads for a consumer, validating the epochs and the offset range according to KIP-320.
     func fetch(
         _ interest: FetchInterest, readCommitted: Bool, mayReadFollower: Bool,
         _ bounds: FetchBounds
@@ -56,15 +56,16 @@ extension PartitionReplica {
         return fetch
     }
 
-    /// Reads for a follower. `report` takes in where it fetches from, before its answer tells the
-    /// high watermark.
+    /// Reads for a follower. `report` records the follower's fetch offset before the high watermark
+    /// is read for the response.
     func fetch(
         _ interest: FetchInterest, asFollower broker: BrokerID, _ bounds: FetchBounds,
         report: () -> Void
     ) throws(LogError) -> PartitionFetch {
         if let refusal = refusal(of: interest, epoch: leaderEpoch) { return .failed(refusal) }
         guard follows(broker) else {
-            // This leader may be the one that is late: the follower asks again.
+            // This leader's metadata may be the stale one, so return an error that the follower
+            // retries.
             return .failed(
                 interest.currentLeaderEpoch == .none ? .notLeaderOrFollower : .unknownLeaderEpoch)
         }
@@ -76,7 +77,8 @@ extension PartitionReplica {
         return fetch
     }
 
-    /// Whether the reader has all that there is for it, so that only a wake brings more.
+    /// Returns whether the reader has consumed everything available, so that new data always
+    /// triggers a wake.
     func isQuiet(_ interest: FetchInterest, for reader: FetchReader) -> Bool {
         switch reader {
         case .consumer(let readCommitted, _):
@@ -85,7 +87,8 @@ extension PartitionReplica {
         }
     }
 
-    /// Why a fetch in the client's epoch is refused by this replica, which may serve in `epoch`.
+    /// Validates the fetcher's leader epoch against `epoch`, in which this replica may serve.
+    /// Returns the error, or `nil` if the fetch may proceed.
     private func refusal(of interest: FetchInterest, epoch: LeaderEpoch?) -> KafkaError? {
         guard let epoch else { return refusal }
         guard interest.currentLeaderEpoch != .none, !PlantedBug.unfencedFetch.isPlanted
@@ -98,8 +101,8 @@ extension PartitionReplica {
         return interest.currentLeaderEpoch > epoch ? .unknownLeaderEpoch : nil
     }
 
-    /// What is known before anything is read: where the logs have parted, or that the offset is out
-    /// of range.
+    /// Returns the partition's offsets before any read, with the divergence point or an
+    /// out-of-range error if either applies.
     private func checked(_ interest: FetchInterest) throws(LogError) -> PartitionFetch {
         let log = log
         var fetch = PartitionFetch()
@@ -124,7 +127,7 @@ extension PartitionReplica {
         return fetch
     }
 
-    /// Reads what lies below `end`; where a next read goes on.
+    /// Reads records below `end`. Returns the offset at which the next read continues.
     private func read(
         _ interest: FetchInterest, upTo end: Offset, _ bounds: FetchBounds,
         into fetch: inout PartitionFetch

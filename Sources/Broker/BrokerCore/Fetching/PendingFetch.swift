@@ -8,25 +8,26 @@ final class PendingFetch {
     let keepsSession: Bool
     let request: FetchRequest
     let reader: FetchReader
-    /// Whoever asks as a follower may not.
+    /// Whether the requester fetches as a follower without being authorized to.
     var isForbidden = false
-    /// The partitions' leaders have been told where the follower is.
+    /// Whether the follower's position has been reported to the partitions' leaders.
     var hasReported = false
     /// The partitions that wake it, unless its session is watched.
     var waitingOn: [PartitionCell] = []
-    /// The partitions that it has read to the end but for what is acknowledged and not synced, and
-    /// whether it has waited for that sync.
+    /// The partitions read to the end except for records that are acknowledged but not synced, and
+    /// whether the fetch has already waited for that sync.
     var unsynced: [PartitionCell] = []
     var hasAwaitedSync = false
-    /// So many ms it may wait for that, however little it has asked to wait.
+    /// The time in ms that a fetch may wait for that sync, even if it requested a shorter wait.
     static let graceMs: Int64 = 20
-    /// The client's quota; how long it has to wait because of it, and bytes that it may get.
+    /// The client's quota, the resulting throttle time, and the number of bytes that the quota
+    /// allows.
     var limit: ClientLimit?
     var throttleMs: Int32 = 0
     var quotaBytes = Int.max
-    /// Waits for the disk; nothing else wakes it.
+    /// Whether the fetch is waiting for a prefetch from disk; nothing else wakes it then.
     var isWarming = false
-    /// How often it has waited for the disk.
+    /// The number of times the fetch has waited for a prefetch.
     var warmings = 0
 
     init(
@@ -45,7 +46,8 @@ final class PendingFetch {
         min(max(Self.graceMs, Int64(request.maxWaitMs)), BrokerLoop.mostMsUntilReadable)
     }
 
-    /// Whether it waits long enough for the wake of a record that was acknowledged before it came.
+    /// Whether the fetch waits long enough to be woken for a record that was acknowledged before
+    /// the fetch arrived.
     var waitsForWakes: Bool { request.minBytes > 0 && request.maxWaitMs >= Self.graceMs }
 
     func cancel(_ ticket: WaitTicket) {

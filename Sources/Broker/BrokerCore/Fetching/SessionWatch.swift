@@ -1,29 +1,31 @@
 import KafkaWire
 import Replication
 
-/// Which partitions of a fetch session have to be read, so that fetching from one costs the same
-/// however many others are quiet (ADR 26).
+/// Tracks which partitions of a fetch session must be read, so that the cost of fetching from one
+/// does not depend on the number of idle ones (ADR 26).
 ///
-/// States of a partition: *stirred*, so that the next pass reads it, or *quiet*. A pass leaves it
-/// quiet only if the reader knows all of it, and a follower is in sync. A quiet one is registered
-/// with its replica, or its wake is on the way. Requests that name it, wakes, and new metadata stir
-/// it, and so does time: leaders have to hear of their followers, and readers of a new log start.
+/// A partition is either *stirred*, so that the next pass reads it, or *quiet*. A pass leaves it
+/// quiet only if the reader is up to date and, if it is a follower, in sync. A quiet partition is
+/// registered with its replica or has a wake in flight. It is stirred by a request that names it,
+/// by a wake, by new metadata, and periodically, because leaders must see their followers fetch and
+/// readers must learn of a new log start offset.
 final class SessionWatch {
     let session: FetchSession
     let reader: FetchReader
-    /// By the slots of the session.
+    /// The watched partitions, indexed by session slot.
     private var partitions: [WatchedPartition?] = []
     private var stirred: [WatchedPartition] = []
     private var hasNewView = true
-    /// The slot that time stirs next, and up to when it has done so (monotonic, ns).
+    /// The sweep's current slot, and the time up to which the sweep has run (monotonic, ns).
     private var cursor = 0
     private var sweptUntil: Int64 = 0
-    /// Whether a request has come since somebody reset this.
+    /// Whether a request has arrived since this flag was last reset.
     var isUsed = true
 
-    /// How often each partition is read for a follower within `replica.lag.time.max.ms`, at least.
+    /// The minimum number of times that each partition is read for a follower per
+    /// `replica.lag.time.max.ms`.
     static let sweepsPerLag: Int64 = 10
-    /// Within so many ms each is read for a consumer.
+    /// The interval in ms within which each partition is read for a consumer.
     static let consumerSweepMs: Int64 = 3000
 
     init(_ session: FetchSession, _ reader: FetchReader) {
@@ -33,10 +35,10 @@ final class SessionWatch {
 
     // MARK: Stirring
 
-    /// The cluster has changed: the next request reads all.
+    /// Makes the next request read all partitions, because the cluster has changed.
     func viewChanged() { hasNewView = true }
 
-    /// A request has come that names these partitions.
+    /// Stirs the partitions that a new request names, and those that are due for the sweep.
     func requested(_ named: [FetchInterest], on loop: BrokerLoop, now: Int64) {
         isUsed = true
         guard !hasNewView else {
@@ -53,7 +55,7 @@ final class SessionWatch {
         sweep(every: periodMs, now: now)
     }
 
-    /// Stirs as many as the time since the last sweep calls for.
+    /// Stirs a number of partitions proportional to the time since the last sweep.
     private func sweep(every periodMs: Int64, now: Int64) {
         let eachNs = max(1, periodMs.saturatingProduct(1_000_000) / Int64(max(1, partitions.count)))
         let due = max(0, now - sweptUntil) / eachNs
@@ -74,7 +76,8 @@ final class SessionWatch {
 
     // MARK: Passes
 
-    /// What a pass has to read, in the order of service. All is quiet afterwards.
+    /// Returns the partitions that a pass must read, in serving order, and marks all partitions as
+    /// quiet.
     func takeStirred(on loop: BrokerLoop) -> [FetchSession.Place] {
         var places: [FetchSession.Place] = []
         places.reserveCapacity(stirred.count)
@@ -91,7 +94,7 @@ final class SessionWatch {
         return places
     }
 
-    /// The ticket to register with the partition's replica; the caller holds no lock.
+    /// Returns the ticket to register with the partition's replica. The caller must hold no lock.
     func ticket(
         for place: FetchSession.Place, in cell: PartitionCell, on loop: BrokerLoop
     ) -> WaitTicket {
@@ -121,9 +124,9 @@ final class SessionWatch {
 private final class WatchedPartition: Resumable {
     let place: FetchSession.Place
     let ticket: WaitTicket
-    /// The loop knows a partition only until its watch ends.
+    /// Unowned: the loop references a partition only until its watch ends.
     private unowned let watch: SessionWatch
-    /// Where `ticket` is registered.
+    /// The cell with which `ticket` is registered.
     var cell: PartitionCell?
     var isStirred = false
 
@@ -133,8 +136,8 @@ private final class WatchedPartition: Resumable {
         self.ticket = ticket
     }
 
-    /// The session's fetch goes on after all wakes that came with this one, so that one answer has
-    /// the records of all.
+    /// The session's fetch resumes after all wakes delivered with this one, so that one response
+    /// carries the records of all those partitions.
     func resume(on loop: BrokerLoop, now: ClockReading) {
         leave(on: loop)
         watch.stir(self)
@@ -150,10 +153,11 @@ private final class WatchedPartition: Resumable {
 }
 
 extension BrokerLoop {
-    /// A watch ends when its reader has not asked for so long, in ms.
+    /// A watch ends after this many ms without a request from its reader.
     static let watchIdleMs: Int64 = 30_000
 
-    /// Has the fetch's session watched, or no longer. No fetch of it waits.
+    /// Starts, updates or ends the watch of the fetch's session. The session has no delayed fetch
+    /// at this point.
     func watch(_ state: PendingFetch, naming named: [FetchInterest], now: ClockReading) {
         guard state.keepsSession else { return }
         let id = state.session.id

@@ -10,8 +10,8 @@ extension API {
     static let deleteAcls = API(decided: DeleteAclsRequest.self, needsOfCluster: .alter)
 }
 
-/// DescribeAcls (key 29), CreateAcls (30), DeleteAcls (31): without an authorizer all three answer
-/// SECURITY_DISABLED, by which MirrorMaker and others know that there is nothing to keep in step.
+/// DescribeAcls (key 29), CreateAcls (30), DeleteAcls (31). Without an authorizer all three return
+/// SECURITY_DISABLED, from which MirrorMaker and other tools infer that there are no ACLs to sync.
 extension BrokerLoop {
     func describeAcls(_ request: DescribeAclsRequest, _ context: RequestContext) {
         let isDisabled = view.authorizer == nil

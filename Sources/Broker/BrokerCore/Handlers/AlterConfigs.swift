@@ -10,7 +10,7 @@ extension API {
     static let incrementalAlterConfigs = API(
         IncrementalAlterConfigsRequest.self, needs: alteredConfigs, isDecidedByController: true
     ) { $0.alterConfigs($1, $2) }
-    /// Brokers' configs are the cluster's.
+    /// Broker configs are authorized against the cluster resource.
     private static let alteredConfigs = Access.named(
         (.alterConfigs, .topic), (.alterConfigs, .group), (.alterConfigs, .cluster))
 }
@@ -19,11 +19,11 @@ extension API {
 /// It reads files, so it runs on an I/O thread.
 public typealias SecurityConfigValidator = @Sendable (DynamicSecurityConfigs) -> String?
 
-/// AlterConfigs (33) and IncrementalAlterConfigs (44): the active controller decides, but for the
-/// log levels of this broker.
+/// AlterConfigs (33) and IncrementalAlterConfigs (44). The active controller handles everything
+/// except this broker's log levels.
 ///
-/// What a broker has in its configuration file it alone knows. Clients send its configs to it and
-/// nothing else with them, so it looks at them first, as Apache Kafka's brokers do.
+/// Only a broker knows its own configuration file. Clients send a broker's configs to that broker
+/// in a separate request, so it validates them first, as Apache Kafka's brokers do.
 extension BrokerLoop {
     func alterConfigs(_ request: IncrementalAlterConfigsRequest, _ context: RequestContext) {
         if let response = alterLevels(request, context) { return answer(response, to: context) }
@@ -108,7 +108,7 @@ extension BrokerLoop {
         }
     }
 
-    /// Whether all resources are this broker, and another node decides.
+    /// Returns whether all resources are this broker and the active controller is not on this node.
     private func areOwn(_ resources: [(type: Int8, name: String)]) -> Bool {
         let own = ConfigResource.broker(view.settings.nodeID.rawValue)
         return view.activeController != .here && !resources.isEmpty

@@ -29,9 +29,9 @@ extension AlterReplicaLogDirsResponse: RefusableResponse {
     }
 }
 
-/// AlterReplicaLogDirs (key 34, KIP-113): has replicas of this node moved to other log directories.
+/// AlterReplicaLogDirs (key 34, KIP-113): moves replicas of this node to other log directories.
 ///
-/// The answer says that the moves have begun; DescribeLogDirs tells how far they are.
+/// The response confirms that the moves have started; DescribeLogDirs reports their progress.
 extension BrokerLoop {
     func alterReplicaLogDirs(
         _ request: AlterReplicaLogDirsRequest, _ context: RequestContext

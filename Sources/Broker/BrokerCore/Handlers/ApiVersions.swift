@@ -6,7 +6,8 @@ extension API {
     static let apiVersions = API(ApiVersionsRequest.self, needs: .open) { $0.apiVersions($1, $2) }
 }
 
-/// ApiVersions (key 18): what this node serves, and the cluster's feature levels (KIP-35, KIP-584).
+/// ApiVersions (key 18): the APIs that this node serves and the cluster's feature levels (KIP-35,
+/// KIP-584).
 extension BrokerLoop {
     func apiVersions(_ request: ApiVersionsRequest, _ context: RequestContext) {
         if context.apiVersion >= 3 {
@@ -31,11 +32,13 @@ extension BrokerLoop {
 
     func apiVersionsResponse(version: Int16, on listeners: APIListeners) -> ApiVersionsResponse {
         var response = ApiVersionsResponse()
-        // Clients that do not see these send nothing, and do not ask again every few minutes.
+        // If the telemetry APIs are not advertised, clients neither push metrics nor poll for
+        // subscriptions every few minutes.
         let isLeftOut = view.settings.wantsClientMetrics ? [] : API.telemetry.map(\.key)
         let served = API.served(on: listeners).map(\.key).filter { !isLeftOut.contains($0) }
         response.apiKeys = served.map { key in
-            // librdkafka takes a node without Produce 0 for one that is too old (KAFKA-18659).
+            // librdkafka treats a broker that does not advertise Produce version 0 as too old
+            // (KAFKA-18659).
             let lowest = key == .produce ? 0 : key.validVersions.lowerBound
             return .init(
                 apiKey: key.rawValue, minVersion: lowest, maxVersion: key.validVersions.upperBound)
@@ -51,7 +54,8 @@ extension BrokerLoop {
         return response
     }
 
-    /// A client that expected another cluster or node learns so at once (KIP-1242).
+    /// Returns an error if the client expected a different cluster or node, so that it finds out
+    /// immediately (KIP-1242).
     private func misrouted(_ request: ApiVersionsRequest, _ context: RequestContext) -> KafkaError?
     {
         guard context.apiVersion >= 5, let cluster = request.clusterID else { return nil }
@@ -61,7 +65,7 @@ extension BrokerLoop {
         return isHere ? nil : .rebootstrapRequired
     }
 
-    /// Letters, digits, dots and dashes, as KIP-511 asks.
+    /// Returns whether `text` consists of letters, digits, dots and dashes, as KIP-511 requires.
     private static func isClientName(_ text: String) -> Bool {
         guard let first = text.utf8.first, let last = text.utf8.last else { return false }
         func isWord(_ byte: UInt8) -> Bool {

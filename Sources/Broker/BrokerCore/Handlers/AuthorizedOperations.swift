@@ -1,10 +1,10 @@
 import KafkaProtocol
 import KafkaSecurity
 
-/// The operations that a client may do on a resource, as the bit field of KIP-430: bit n stands for
-/// the ACL operation with the number n.
+/// A client's authorized operations on a resource, as the bit field of KIP-430: bit n represents
+/// the ACL operation with code n.
 extension BrokerView {
-    /// What who sent a request may do with a thing.
+    /// Returns the operations that the requester may perform on a resource.
     func operations(
         on resource: ACLResource, _ name: String, _ context: RequestContext
     ) -> Int32 {
@@ -15,7 +15,8 @@ extension BrokerView {
         }
     }
 
-    /// The same of the cluster; nothing for who may not describe it.
+    /// Returns the requester's authorized cluster operations; none without DESCRIBE permission on
+    /// the cluster.
     func clusterOperations(_ context: RequestContext) -> Int32 {
         guard allows(.describe, context) else { return 0 }
         return operations(on: .cluster, ACLResource.clusterName, context)
@@ -23,7 +24,7 @@ extension BrokerView {
 }
 
 extension MetadataResponse {
-    /// Fills in the authorized operations that the request asks for.
+    /// Fills in the authorized operations if the request includes the flags for them.
     mutating func authorize(
         _ request: MetadataRequest, _ view: BrokerView, _ context: RequestContext
     ) {

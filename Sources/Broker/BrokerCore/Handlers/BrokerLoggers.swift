@@ -3,9 +3,10 @@ import ClusterController
 import KafkaProtocol
 import KafkaWire
 
-/// Log levels of this node (`broker-loggers`): they live in the process, and change at once.
+/// This node's log levels (`broker-loggers`). They are held in memory, and changes apply
+/// immediately.
 extension BrokerLoop {
-    /// The levels of this node, as far as `keys` ask for them.
+    /// Returns this node's log levels, filtered by `keys`.
     func describeLevels(
         _ asked: DescribeConfigsResponse.DescribeConfigsResult, _ keys: [String]?
     ) -> DescribeConfigsResponse.DescribeConfigsResult {
@@ -27,7 +28,8 @@ extension BrokerLoop {
         return result
     }
 
-    /// Changes log levels, when `request` asks for nothing else; `nil` when it is the controller's.
+    /// Changes log levels if `request` contains nothing else. Returns `nil` if the request is for
+    /// the controller.
     func alterLevels(
         _ request: IncrementalAlterConfigsRequest, _ context: RequestContext
     ) -> IncrementalAlterConfigsResponse? {
@@ -81,7 +83,7 @@ extension BrokerLoop {
         return nil
     }
 
-    /// Why a name is not this node's id; `nil` when it is.
+    /// Returns an error message if `name` is not this node's id, otherwise `nil`.
     private func levelFault(_ name: String) -> String? {
         name == "\(view.settings.nodeID.rawValue)"
             ? nil

@@ -9,7 +9,7 @@ extension API {
         CreateDelegationTokenRequest.self, needs: .named((.createTokens, .user)),
         isDecidedByController: true
     ) { $0.decideToken($1, $2) }
-    /// Whoever has the token and is its owner or a renewer may.
+    /// Allowed for a caller who holds the token and is its owner or a renewer.
     static let renewDelegationToken = API(
         RenewDelegationTokenRequest.self, needs: .open, isDecidedByController: true
     ) { $0.decideToken($1, $2) }
@@ -23,9 +23,11 @@ extension API {
 }
 
 /// CreateDelegationToken (key 38), RenewDelegationToken (39), ExpireDelegationToken (40) and
-/// DescribeDelegationToken (41): tokens by which programs log in for a user (KIP-48).
+/// DescribeDelegationToken (41): tokens with which applications authenticate on behalf of a user
+/// (KIP-48).
 extension BrokerLoop {
-    /// Those who have not logged in, or have by a token, get none.
+    /// Token requests are denied to anonymous clients and to clients that authenticated with a
+    /// token.
     private func mayUseTokens(_ context: RequestContext) -> Bool {
         context.requester.principal != .anonymous && !context.requester.usesToken
     }

@@ -11,11 +11,12 @@ extension API {
     }
 }
 
-/// DeleteRecords (key 21): raises a partition's log start, up to its high watermark (KIP-107).
+/// DeleteRecords (key 21): advances a partition's log start offset, at most to its high watermark
+/// (KIP-107).
 ///
-/// The new start is on disk (in `log-start-offset-checkpoint`) before the answer leaves, so that a
-/// deleted record never comes back; and all followers that live have taken it over, or the time
-/// that the request gives has passed.
+/// The response is sent after the new offset is on disk (in `log-start-offset-checkpoint`), so that
+/// a deleted record never reappears, and after all live followers have adopted it or the request
+/// has timed out.
 extension BrokerLoop {
     func deleteRecords(_ request: DeleteRecordsRequest, _ context: RequestContext) {
         let found = UTF8Dictionary(
@@ -23,7 +24,8 @@ extension BrokerLoop {
         let cells = request.topics.flatMap { topic in
             topic.partitions.compactMap { found[topic.name]?[$0.partitionIndex] }
         }
-        // What a client wrote with `acks=1` before can be deleted, as with Apache Kafka.
+        // As in Apache Kafka, records that a client has already written with `acks=1` can be
+        // deleted.
         whenReadable(cells, .required, mostMs: Self.mostMsUntilReadable, now: context.now) {
             $0.raiseLogStarts(request, found, context)
         }
@@ -72,12 +74,13 @@ extension BrokerLoop {
     }
 }
 
-/// Partitions whose followers have yet to take over a new log start, which they do as they fetch.
+/// A response that waits for followers to adopt the new log start offsets, which they do when they
+/// fetch.
 private final class DeletedRecords: Resumable {
     private var response: DeleteRecordsResponse
     private let ticket: WaitTicket
     private let deadline: Int64
-    /// How often the followers are looked at, in ms.
+    /// The interval at which the followers' progress is checked, in ms.
     private static let pauseMs: Int64 = 20
 
     init(_ response: DeleteRecordsResponse, ticket: WaitTicket, deadline: Int64) {
@@ -164,13 +167,13 @@ private func raiseLogStart(
         result.lowWatermark = replica.log.logStartOffset.rawValue
         touched.append(cell)
     } catch {
-        // Only an offset beyond the log's end; nothing is written here.
+        // This fails only for an offset beyond the log end; nothing is written here.
         result.errorCode = error.kafkaError.rawValue
     }
     return result
 }
 
-/// The start offsets of `directory` could not be saved: its partitions may not claim success.
+/// Fails the partitions in `directory`, whose log start offsets could not be saved.
 private func failPartitions(
     _ topics: inout [DeleteRecordsResponse.DeleteRecordsTopicResult], in directory: String,
     _ view: BrokerView, _ error: KafkaError

@@ -2,7 +2,8 @@ import ClusterController
 import KafkaProtocol
 
 extension API {
-    /// Brokers tell anybody; controllers, whom clients seldom reach, who may alter the cluster.
+    /// Brokers require no permission. Controllers, which clients rarely reach, require ALTER on the
+    /// cluster.
     static let describeCluster = API(
         DescribeClusterRequest.self, needs: .named((.alter, .cluster))
     ) { $0.describeCluster($1, $2) }
@@ -27,7 +28,7 @@ extension DescribeClientQuotasResponse: WholeResponse {}
 extension DescribeUserScramCredentialsRequest: RefusableRequest {}
 extension DescribeUserScramCredentialsResponse: WholeResponse {}
 
-/// What is answered from the metadata image as it is.
+/// Requests that are served directly from the metadata image.
 extension BrokerLoop {
     func describeCluster(_ request: DescribeClusterRequest, _ context: RequestContext) {
         if context.serves.contains(.controller), !view.allows(.alter, context) {
@@ -72,12 +73,13 @@ extension BrokerLoop {
             to: context)
     }
 
-    /// DescribeClientQuotas (48): what the metadata have.
+    /// DescribeClientQuotas (48): the quotas in the metadata.
     func describeClientQuotas(_ request: DescribeClientQuotasRequest, _ context: RequestContext) {
         answer(view.cluster(for: context).image.describeClientQuotas(request), to: context)
     }
 
-    /// DescribeUserScramCredentials (50): of whom the metadata have some, without secrets.
+    /// DescribeUserScramCredentials (50): the users that have credentials in the metadata, without
+    /// secrets.
     func describeUserScramCredentials(
         _ request: DescribeUserScramCredentialsRequest, _ context: RequestContext
     ) {

@@ -3,7 +3,7 @@ import KafkaProtocol
 import KafkaSecurity
 
 extension API {
-    /// Brokers' configs are the cluster's.
+    /// Broker configs are authorized against the cluster resource.
     static let describeConfigs = API(
         DescribeConfigsRequest.self,
         needs: .named(
@@ -11,8 +11,8 @@ extension API {
     ) { $0.describeConfigs($1, $2) }
 }
 
-/// DescribeConfigs (key 32): values in force with their sources, from the published image; log
-/// levels from this node.
+/// DescribeConfigs (key 32): the effective values and their sources, from the published image. Log
+/// levels are read from this node.
 extension BrokerLoop {
     func describeConfigs(_ request: DescribeConfigsRequest, _ context: RequestContext) {
         var response = view.controller.describeConfigs(request)

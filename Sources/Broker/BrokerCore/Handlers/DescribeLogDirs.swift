@@ -12,8 +12,8 @@ extension API {
 extension DescribeLogDirsRequest: RefusableRequest {}
 extension DescribeLogDirsResponse: WholeResponse {}
 
-/// DescribeLogDirs (key 35): the directories, their volumes, and the sizes of the partitions in
-/// them, those included that are being moved there.
+/// DescribeLogDirs (key 35): the log directories, their volumes, and the sizes of their partitions,
+/// including future replicas that are being moved there.
 extension BrokerLoop {
     func describeLogDirs(_ request: DescribeLogDirsRequest, _ context: RequestContext) {
         let view = self.view

@@ -11,10 +11,9 @@ extension API {
 extension EnvelopeRequest: RefusableRequest {}
 extension EnvelopeResponse: WholeResponse {}
 
-/// Envelope (key 58): a client's request that a broker passes on to the active controller
-/// (KIP-590).
+/// Envelope (key 58): a client request that a broker forwards to the active controller (KIP-590).
 extension BrokerLoop {
-    /// Runs the request in an envelope; its answer goes back in one.
+    /// Handles the request inside an envelope. Its response is wrapped in an envelope too.
     func open(_ request: EnvelopeRequest, _ context: RequestContext) throws(RequestError) {
         guard view.activeController == .here else {
             return answer(
@@ -22,7 +21,7 @@ extension BrokerLoop {
         }
         var data = request.requestData
         var bytes = data.mutableSpan
-        // Bytes have no padding that could be read, and take any value.
+        // Bytes have no padding, and every bit pattern is valid.
         var frame = unsafe bytes.mutableBytes
         guard let requester = Requester(of: request) else {
             return answer(
@@ -57,11 +56,11 @@ extension BrokerLoop {
 }
 
 extension Requester {
-    /// Whose request an envelope holds, as the broker says that sends it; `nil` for what says
-    /// nothing of that.
+    /// Decodes the original requester as reported by the forwarding broker. Returns `nil` if the
+    /// principal or address is missing or malformed.
     fileprivate convenience init?(of envelope: EnvelopeRequest) {
         let bytes = envelope.requestPrincipal ?? []
-        // The version of what follows comes first; there is one.
+        // The principal data starts with its version; only version 0 exists.
         guard let address = NetworkAddress(envelope.clientHostAddress), bytes.starts(with: [0, 0]),
             let data = try? DefaultPrincipalData(decoding: Array(bytes.dropFirst(2)), version: 0)
         else { return nil }
@@ -72,7 +71,7 @@ extension Requester {
 }
 
 extension OutgoingResponse {
-    /// Encodes the answer of a request that came in an envelope.
+    /// Encodes the response to a request that arrived in an envelope.
     convenience init(
         _ message: any KafkaMessage, to context: RequestContext, in envelope: EnvelopeHeader
     ) throws(WireError) {

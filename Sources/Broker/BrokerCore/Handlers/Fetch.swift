@@ -5,7 +5,8 @@ import LogStorage
 import Replication
 
 extension API {
-    /// Clients read topics; followers and members of the metadata quorum act for the cluster.
+    /// Clients need READ on the topics; followers and members of the metadata quorum need
+    /// CLUSTER_ACTION.
     static let fetch = API(
         FetchRequest.self, needs: .named((.read, .topic), (.clusterAction, .cluster))
     ) { loop, request, context in
@@ -21,9 +22,9 @@ extension API {
     }
 }
 
-/// Fetch (key 1): records from the asked offsets up to the high watermark, or up to the last stable
-/// offset for `read_committed`, or for a follower up to the log's end; waits for `minBytes` up to
-/// `maxWaitMs`.
+/// Fetch (key 1): returns records from the requested offsets up to the high watermark, the last
+/// stable offset (for `read_committed`) or the log end offset (for a follower). Waits up to
+/// `maxWaitMs` for `minBytes`.
 extension BrokerLoop {
     func fetch(_ request: FetchRequest, _ context: RequestContext) {
         endPoll(of: request.sessionID, now: context.now)
@@ -49,14 +50,15 @@ extension BrokerLoop {
         if !state.reader.isReplica, let limit = limit(.fetch, context) {
             state.limit = limit
             state.throttleMs = rest(limit, context)
-            // At least a batch comes with each answer, so nothing must come with this one.
+            // A response with data holds at least one batch, so a throttled response must hold
+            // none.
             state.quotaBytes = state.throttleMs > 0 ? 0 : limit.burst
             if state.throttleMs > 0 { return answer(state, readAll(state, context), context) }
         }
         attempt(state, context, newTicket())
     }
 
-    /// Answers if there is enough to give, or waits for more.
+    /// Responds if enough data is available, otherwise delays the fetch.
     private func attempt(_ state: PendingFetch, _ context: RequestContext, _ ticket: WaitTicket) {
         let maxWaitMs = state.request.maxWaitMs
         let found = readAll(state, context, awaiting: maxWaitMs > 0 ? ticket : nil)
@@ -94,7 +96,7 @@ extension BrokerLoop {
 
     // MARK: Data that is not in memory
 
-    /// Has the records brought into memory off the loop, which must not wait for the disk.
+    /// Prefetches the records into memory off the event loop, which must not block on the disk.
     private func warm(
         _ cold: [FileSlice], _ state: PendingFetch, _ context: RequestContext, _ ticket: WaitTicket
     ) {
@@ -105,7 +107,8 @@ extension BrokerLoop {
         emit(.warm(cold, ticket))
     }
 
-    /// What a fetch has asked for is in memory now, or cannot be read, which the next try shows.
+    /// Resumes a fetch after its prefetch has finished. If the prefetch failed, the next read
+    /// detects the error.
     public func warmed(_ ticket: WaitTicket) {
         guard let request = pending[ticket], case .fetch(let state) = request.kind,
             state.isWarming
@@ -141,7 +144,7 @@ extension BrokerLoop {
                 session in
                 session.update(with: added, forgetting: forgotten(by: request))
                 guard !session.isEmpty else {
-                    // Nothing is left to follow: the session ends with this answer.
+                    // The session has no partitions left, so it ends with this response.
                     endSession(id)
                     return (.sessionless([], usesTopicIDs: usesIDs), false, false)
                 }
@@ -158,7 +161,7 @@ extension BrokerLoop {
 
     private func newSession(_ usesTopicIDs: Bool, _ now: Int64) -> FetchSession? {
         let session = sessions.create(usesTopicIDs: usesTopicIDs, now: now, using: &random)
-        // That of an evicted session may be left.
+        // An evicted session with the same id may have left a watch behind.
         if let session { endWatch(of: session.id) }
         return session
     }

@@ -7,7 +7,8 @@ import KafkaText
 import KafkaWire
 
 extension API {
-    /// By the key type; the coordinators of share groups are the cluster's own business.
+    /// The key type determines the permission; share coordinator lookups are internal to the
+    /// cluster.
     static let findCoordinator = API(
         FindCoordinatorRequest.self,
         needs: .named(
@@ -15,10 +16,10 @@ extension API {
     ) { $0.findCoordinator($1, $2) }
 }
 
-/// FindCoordinator (key 10): the broker that leads the partition to which a group or a
-/// transactional id belongs. The coordinators' topics are made when they are first asked about;
-/// while there are fewer brokers than configured replicas the answer is COORDINATOR_NOT_AVAILABLE,
-/// as in Kafka, and clients ask again.
+/// FindCoordinator (key 10): returns the leader of the partition to which a group or transactional
+/// id maps. The coordinator topics are created on the first lookup. While there are fewer brokers
+/// than configured replicas, the response is COORDINATOR_NOT_AVAILABLE, as in Kafka, and clients
+/// retry.
 extension BrokerLoop {
     func findCoordinator(_ request: FindCoordinatorRequest, _ context: RequestContext) {
         guard let topic = InternalTopic(keyType: request.keyType) else {
@@ -56,7 +57,7 @@ extension BrokerLoop {
 }
 
 extension InternalTopic {
-    /// The topic of the coordinators that a request asks for by key type: 0 groups, 1 transactions.
+    /// Maps a request's key type to the coordinator topic: 0 for groups, 1 for transactions.
     init?(keyType: Int8) {
         switch keyType {
         case 0: self = .groups
@@ -66,11 +67,11 @@ extension InternalTopic {
     }
 }
 
-/// Groups or transactional ids whose coordinators are asked for.
+/// A lookup of the coordinators of groups or transactional ids.
 private struct CoordinatorSearch: Sendable {
     let topic: InternalTopic
     let keys: [String]
-    /// Those of which the client may not learn, and what it is told of them.
+    /// The keys that the client may not describe, and the error returned for them.
     let refused: UTF8Set
     let refusal: KafkaError
     let context: RequestContext
@@ -115,7 +116,7 @@ private func refusal(
     response(keys(of: request, context).map { none($0, error, message) }, context)
 }
 
-/// Up to version 3 one coordinator in the response itself, then a list.
+/// Builds the response: a single top-level coordinator up to version 3, a list in later versions.
 private func response(
     _ coordinators: [FindCoordinatorResponse.Coordinator], _ context: RequestContext
 ) -> FindCoordinatorResponse {

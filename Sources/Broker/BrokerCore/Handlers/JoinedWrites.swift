@@ -1,11 +1,12 @@
 import LogStorage
 import Replication
 
-/// Small batches of produce requests that came in one wake get one write a partition (ADR 23).
+/// Coalesces the small batches of produce requests received in one wakeup into one write per
+/// partition (ADR 23).
 struct JoinedWrites {
-    /// Another frame may follow the produce request that came last.
+    /// Whether another frame may follow the most recent produce request.
     var isFollowed = false
-    /// Where batches wait for their write, and whose they are.
+    /// The partitions with deferred writes, and the connections that produced the batches.
     fileprivate var waiting: [(cell: PartitionCell, connection: ConnectionID)] = []
 
     /// Whether the next append is one of several.
@@ -18,11 +19,13 @@ struct JoinedWrites {
 }
 
 extension BrokerLoop {
-    /// Whether to take effects after the next frame rather than now, which may save a write.
+    /// Whether the shell should take effects after the next frame instead of now, which may save a
+    /// write.
     public var awaitsNextFrame: Bool { joinedWrites.isFollowed }
 
-    /// Writes what waits; no answer has left since it was appended. Where that fails, the answers
-    /// are wrong: the client gets none, and asks again.
+    /// Performs the deferred writes. No response has been sent since their batches were appended.
+    /// If a write fails, the queued responses are wrong, so they are dropped and the client
+    /// retries.
     func writeJoined() {
         joinedWrites.isFollowed = false
         while let (cell, connection) = joinedWrites.waiting.popLast() {

@@ -9,14 +9,15 @@ extension API {
     }
 }
 
-/// ListOffsets (key 2): the offset of a timestamp, or of a special one.
+/// ListOffsets (key 2): returns the offset for a timestamp or a sentinel value.
 ///
-/// -1 latest, -2 earliest, -3 record of the largest timestamp (KIP-734), -4 earliest local,
-/// -5 last tiered (KIP-1005), -6 earliest pending upload (KIP-1023). Without tiered storage -4 is
-/// the earliest and -5 and -6 know no offset. Looking a timestamp up reads the log, so that runs
-/// off the loop.
+/// The sentinels are -1 latest, -2 earliest, -3 largest timestamp (KIP-734), -4 earliest local, -5
+/// last tiered (KIP-1005) and -6 earliest pending upload (KIP-1023). Without tiered storage, -4
+/// equals the earliest offset, and -5 and -6 return no offset. A timestamp lookup reads the log, so
+/// it runs off the event loop.
 ///
-/// What a client wrote with `acks=1` before it asks counts, as with Apache Kafka.
+/// As in Apache Kafka, the result includes records that the client wrote with `acks=1` before the
+/// request.
 extension BrokerLoop {
     func listOffsets(_ request: ListOffsetsRequest, _ context: RequestContext) {
         let lookups = request.topics.map { topic in
@@ -40,7 +41,7 @@ extension BrokerLoop {
         }
     }
 
-    /// Runs `work` on the I/O threads on behalf of this loop; `then` gets its message.
+    /// Runs `work` on the I/O threads on behalf of this loop and passes its message to `then`.
     func inBackground(
         _ work: @escaping @Sendable () -> BackgroundResult,
         then: @escaping (any KafkaMessage, ClockReading) -> Void
@@ -50,7 +51,7 @@ extension BrokerLoop {
         emit(.background(BackgroundJob(ticket: ticket, run: work)))
     }
 
-    /// Runs `work` on the I/O threads and answers with what it gives.
+    /// Runs `work` on the I/O threads and responds with its result.
     func inBackground(
         _ context: RequestContext, _ work: @escaping @Sendable () -> BackgroundResult
     ) {
@@ -61,20 +62,20 @@ extension BrokerLoop {
     }
 }
 
-/// The asked offsets of one topic.
+/// The offset lookups for one topic.
 private struct OffsetLookup: Sendable {
     let topic: ListOffsetsRequest.ListOffsetsTopic
     let found: FoundTopic
     let view: BrokerView
     let readCommitted: Bool
-    /// Asked by a follower, which reads to the log's end.
+    /// Whether the requester is a follower, which reads up to the log end offset.
     let isReplica: Bool
     let version: Int16
 
     /// Whether any timestamp has to be looked up in the log.
     var readsLog: Bool { topic.partitions.contains { $0.timestamp == -3 || $0.timestamp >= 0 } }
 
-    /// The partitions of which it matters how far they can be read.
+    /// The partitions whose result depends on the end of their readable records.
     var endsAsked: [PartitionCell] {
         if isReplica { return [] }
         return topic.partitions.compactMap {
@@ -83,7 +84,7 @@ private struct OffsetLookup: Sendable {
         }
     }
 
-    /// The first version that knows each special timestamp.
+    /// The first API version that supports each sentinel timestamp.
     private static let firstVersions: [Int64: Int16] = [
         -1: 1, -2: 1, -3: 7, -4: 8, -5: 9, -6: 11,
     ]
@@ -92,7 +93,7 @@ private struct OffsetLookup: Sendable {
         var uses: [Int32: Int] = [:]
         for partition in topic.partitions { uses[partition.partitionIndex, default: 0] += 1 }
         var answered: Set<Int32> = []
-        // A partition that is asked for twice is refused once.
+        // A duplicated partition gets a single error entry.
         let distinct = topic.partitions.filter { answered.insert($0.partitionIndex).inserted }
         return .init(
             name: topic.name,
@@ -151,7 +152,7 @@ private struct OffsetLookup: Sendable {
         let log = replica.log
         let end =
             isReplica ? log.logEndOffset : replica.visibleEnd(readCommitted: readCommitted)
-        // Right after an election nobody knows how far the records are committed (KIP-207).
+        // Immediately after an election, the committed offset is not yet known (KIP-207).
         let isEndUnknown = replica.isEndUnknown && !isReplica
         func below(_ found: TimestampedOffset?) -> Result<TimestampedOffset?, KafkaError> {
             if let found, found.offset < end { return .success(found) }
@@ -166,7 +167,7 @@ private struct OffsetLookup: Sendable {
         }
     }
 
-    /// What a client of this version is told while the end is not known (KIP-207).
+    /// The error for this API version while the end offset is unknown (KIP-207).
     private var unknownEnd: KafkaError {
         version >= 5 ? .offsetNotAvailable : .leaderNotAvailable
     }

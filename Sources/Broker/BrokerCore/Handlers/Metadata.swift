@@ -6,14 +6,14 @@ import KafkaText
 import KafkaWire
 
 extension API {
-    /// Topics that are not there are created for who may create them, or any topic.
+    /// Auto-creating a missing topic requires CREATE on that topic or on the cluster.
     static let metadata = API(
         MetadataRequest.self,
         needs: .named((.describe, .topic), (.create, .topic), (.create, .cluster))
     ) { $0.metadata($1, $2) }
 }
 
-/// Metadata (key 3): brokers, topics and leaders; may create the topics that it is asked about.
+/// Metadata (key 3): brokers, topics and leaders. May auto-create the requested topics.
 extension BrokerLoop {
     func metadata(_ request: MetadataRequest, _ context: RequestContext) {
         let view = self.view
@@ -35,7 +35,7 @@ extension BrokerLoop {
             response.authorize(request, view, context)
             return answer(response, to: context)
         }
-        // Topics that may be created are asked for by name.
+        // A request that can create topics names its topics explicitly.
         refused.formUnion(
             (request.topics ?? []).compactMap(\.name).filter {
                 !allows(.describe, .topic, $0, context)
@@ -56,19 +56,20 @@ extension BrokerLoop {
         onController(context, work)
     }
 
-    /// Those topics that the client may not create.
+    /// Returns the topics that the client may not create.
     private func uncreatable(_ names: [String], _ context: RequestContext) -> UTF8Set {
         let mayCreateAll = allows(
             .create, .cluster, ACLResource.clusterName, context, isAsked: false)
         return mayCreateAll ? [] : UTF8Set(names.filter { !allows(.create, .topic, $0, context) })
     }
 
-    /// Asks for topics with the broker's defaults, and for those of coordinators as these would.
+    /// Builds a request that creates topics with the broker's defaults, and coordinator topics with
+    /// their coordinators' settings.
     private static func creation(
         of names: [String], _ controller: Controller
     ) -> CreateTopicsRequest {
         var request = CreateTopicsRequest()
-        // Nobody here coordinates share groups yet.
+        // Share groups have no coordinator yet.
         for name in names where name != TopicName.shareGroupState {
             request.topics.append(
                 InternalTopic(named: name).map { controller.creation(of: $0) }
@@ -77,7 +78,8 @@ extension BrokerLoop {
         return request
     }
 
-    /// A topic that could not be created says why, so that the client does not ask for ever.
+    /// Sets an error for each topic that could not be created, so that the client does not retry
+    /// forever.
     private static func note(failures: CreateTopicsResponse, in response: inout MetadataResponse) {
         for topic in failures.topics
         where topic.errorCode != KafkaError.none.rawValue
@@ -109,11 +111,11 @@ extension BrokerView {
         let own = (name: Feature.kraft.rawValue, level: settings.kraftVersion)
         return (image.features.finalized + [own]).sorted { $0.name < $1.name }
     }
-    /// The offset up to which the image knows the metadata log.
+    /// The last metadata log offset included in the image.
     var featuresEpoch: Int64 { imageOffset.rawValue }
 
-    /// Whether `cleanup.policy` lets records be deleted by request: topics that are only compacted
-    /// do not.
+    /// Returns whether the topic's `cleanup.policy` allows DeleteRecords. Compact-only topics do
+    /// not.
     func allowsDeleteRecords(topic: String) -> Bool {
         controller.topicConfigs(of: topic).list("cleanup.policy") != ["compact"]
     }

@@ -4,7 +4,7 @@ import KafkaWire
 import Replication
 
 extension API {
-    /// Followers act for the cluster, and need not be allowed to see the topic.
+    /// Followers have CLUSTER_ACTION and do not need DESCRIBE on the topic.
     static let offsetForLeaderEpoch = API(
         OffsetForLeaderEpochRequest.self,
         needs: .named((.clusterAction, .cluster), (.describe, .topic))

@@ -5,7 +5,7 @@ import LogStorage
 import Replication
 
 extension API {
-    /// Topics are written to; with a transactional id, that is, too.
+    /// Requires WRITE on the topics, and on the transactional id if there is one.
     static let produce = API(
         inPlace: .produce, needs: .named((.write, .topic), (.write, .transactionalID))
     ) { loop, frame, start, context throws(RequestError) in
@@ -13,10 +13,10 @@ extension API {
     }
 }
 
-/// Produce (key 0): appends each partition's batches, in place, and answers as `acks` asks.
+/// Produce (key 0): appends each partition's batches in place and responds according to `acks`.
 ///
-/// `acks=0` has no answer, `acks=1` answers after the write, `acks=-1` once the high watermark has
-/// passed the batches: in `flushed` mode, once they are on disk.
+/// `acks=0` gets no response, `acks=1` gets it after the write, and `acks=-1` once the high
+/// watermark has passed the batches, which in `flushed` mode means that they are on disk.
 extension BrokerLoop {
     func produce(
         _ frame: inout MutableRawSpan, bodyStart: Int, _ context: RequestContext
@@ -30,14 +30,14 @@ extension BrokerLoop {
             throw .badBody(.produce, context.apiVersion, error)
         }
         guard exchange.isTransactional else { return produceNow(exchange, &frame, context) }
-        // Who may write as a transactional id is asked of the id, so there must be one.
+        // ACLs are checked against the transactional id, so it must not be empty.
         guard let id = exchange.transactionalID, !id.isEmpty,
             allows(.write, .transactionalID, id, context)
         else { return refuse(exchange, .transactionalIDAuthorizationFailed, context) }
         produceInTransaction(exchange, &frame, context)
     }
 
-    /// Appends what `admission` lets pass; there is none outside of transactions.
+    /// Appends the batches that `admission` allows. `admission` is `nil` outside transactions.
     func produceNow(
         _ exchange: ProduceExchange, _ frame: inout MutableRawSpan, _ context: RequestContext,
         _ admission: ProduceAdmission? = nil
@@ -79,12 +79,13 @@ extension BrokerLoop {
             deadline: context.now.deadline(afterMs: Int64(exchange.timeoutMs)))
     }
 
-    /// What the request does not allow of a partition's batches. The log checks all else.
+    /// Validates a partition's batches against request-level rules. The log performs all other
+    /// checks.
     private func check(
         _ records: RawSpan, acks: Int16, for cell: PartitionCell, _ context: RequestContext
     ) throws(ProduceRefusal) {
         guard (-1...1).contains(acks) else { throw .error(.invalidRequiredAcks) }
-        // Kafka's own admin client may, to mend a coordinator's log.
+        // Kafka's own admin client may write to internal topics, to repair a coordinator's log.
         guard !cell.isInternal || context.clientID == "__admin_client" else {
             throw .error(
                 .invalidTopicException,
@@ -124,7 +125,7 @@ extension BrokerLoop {
                 "\(replica.inSyncCount) replicas of \(cell.topicPartition) are in sync, "
                     + "\(replica.leastInSync) are asked for")
         }
-        // An answer that waits for the sync waits for the write, too.
+        // A response that waits for the sync also waits for the write.
         let awaitsSync = acks == -1 && durability == .flushed
         let (log, bytes) = (replica.log, batches.byteCount)
         let info: AppendInfo
@@ -151,14 +152,14 @@ extension BrokerLoop {
         requestFlush(replica, cell)
     }
 
-    /// Has the partition synced as soon as what waits for it needs.
+    /// Requests a flush, as urgently as the partition's waiters need it.
     func requestFlush(_ replica: PartitionReplica, _ cell: PartitionCell) {
         let urgency = replica.takeFlushRequest(
             durability: view.settings.durability, mostBytes: limits.flushPace.intervalBytes)
         if let urgency { emit(.flush(cell, urgency)) }
     }
 
-    /// `cell` is not entered.
+    /// Records a partition's failure. The caller must not hold the lock of `cell`.
     private func fail(
         _ exchange: ProduceExchange, _ place: Int, in cell: PartitionCell, _ refusal: ProduceRefusal
     ) {
@@ -178,7 +179,8 @@ extension BrokerLoop {
         }
     }
 
-    /// Answers; with `acks=0` a failure can only be told by closing the connection, as Kafka does.
+    /// Sends the response. With `acks=0`, a failure can only be signalled by closing the
+    /// connection, as Kafka does.
     func finishProduce(_ exchange: ProduceExchange, _ context: RequestContext) {
         if exchange.acks != 0 {
             var hints = LeaderHints(view, listener: context.listener)
@@ -205,7 +207,7 @@ extension BrokerLoop {
 }
 
 extension PartitionReplica {
-    /// Why this replica does not serve clients now.
+    /// The error to return while this replica cannot serve clients.
     var refusal: KafkaError {
         if case .offline = role { .kafkaStorageError } else { .notLeaderOrFollower }
     }

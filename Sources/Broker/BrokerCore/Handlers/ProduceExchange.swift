@@ -4,10 +4,10 @@ import KafkaWire
 import LogStorage
 import Replication
 
-/// A produce request, and its answer while that is being filled in.
+/// A produce request and its response under construction.
 ///
-/// It reads what `ProduceRequest` reads and writes what `ProduceResponse` writes, but into lists
-/// that are flat and used again, so that a request allocates nothing (ADR 25).
+/// It uses the wire formats of `ProduceRequest` and `ProduceResponse`, but stores the data in flat,
+/// reusable arrays, so that a request allocates nothing (ADR 25).
 final class ProduceExchange {
     struct Topic {
         /// Empty from version 13 on.
@@ -19,7 +19,7 @@ final class ProduceExchange {
 
     struct Partition {
         let index: Int32
-        /// Where its batches lie in the frame; empty when it has none.
+        /// The byte range of the partition's batches in the frame; empty if it has none.
         let records: Range<Int>
         fileprivate var error = KafkaError.none
         fileprivate var baseOffset: Int64 = -1
@@ -38,20 +38,21 @@ final class ProduceExchange {
     private(set) var acks: Int16 = 0
     private(set) var timeoutMs: Int32 = 0
     private(set) var topics: [Topic] = []
-    /// Those of all topics, in the request's order. A partition's `place` is its index here.
+    /// The partitions of all topics, in request order. A partition's `place` is its index in this
+    /// array.
     private(set) var partitions: [Partition] = []
     /// Whether a partition's first batch is transactional.
     private(set) var isTransactional = false
-    /// How long the client has to wait because of a quota.
+    /// The throttle time imposed by a quota.
     var throttleMs: Int32 = 0
     private var reasons: [Int: (message: String?, records: [RecordRejection])] = [:]
     private var waits: [Wait] = []
 
     // MARK: The request
 
-    /// Reads the request whose body begins at `start`.
+    /// Parses the request whose body starts at `start`.
     ///
-    /// - Parameter likely: a topic's name that need not be allocated again.
+    /// - Parameter likely: the expected topic name, reused on a match to avoid an allocation.
     func read(
         _ frame: RawSpan, from start: Int, version: Int16, likely: String
     ) throws(WireError) {
@@ -80,7 +81,7 @@ final class ProduceExchange {
         if flexible { try reader.skipTaggedFields() }
     }
 
-    /// Keeps nothing of the request but its room.
+    /// Clears the request's data and keeps the allocated capacity.
     fileprivate func forget() {
         precondition(!isWaiting, "a produce request was answered while it waits")
         topics.clear()
@@ -91,7 +92,7 @@ final class ProduceExchange {
         throttleMs = 0
     }
 
-    /// Whether the first batch of `records` says that it is transactional.
+    /// Returns whether the first batch of `records` has the transactional flag.
     static func isTransactional(_ records: Range<Int>, of frame: RawSpan) -> Bool {
         records.count >= RecordBatchHeader.byteCount
             && RecordBatchHeader.isTransactional(frame, at: records.lowerBound)
@@ -120,12 +121,12 @@ final class ProduceExchange {
 
     var isWaiting: Bool { !waits.isEmpty }
 
-    /// The answer waits until the partition's high watermark has reached `offset`.
+    /// Delays the response until the partition's high watermark reaches `offset`.
     func wait(for offset: Offset, in cell: PartitionCell, _ place: Int) {
         waits.append(Wait(place: place, cell: cell, required: offset))
     }
 
-    /// Crosses off the partitions that are done, that failed, or (`expired`) that took too long.
+    /// Stops waiting for the partitions that have completed, failed or, if `expired`, timed out.
     func settle(ticket: WaitTicket, expired: Bool) {
         var kept = 0
         for index in waits.indices where !isSettled(waits[index], ticket, expired: expired) {
@@ -159,7 +160,8 @@ final class ProduceExchange {
 
     // MARK: The answer
 
-    /// Writes the body of the response, with who leads what is led elsewhere (KIP-951).
+    /// Encodes the response body, including the current leaders of partitions that other brokers
+    /// lead (KIP-951).
     func encode(
         to writer: inout WireWriter, version: Int16, hints: inout LeaderHints
     ) throws(WireError) {
@@ -206,17 +208,18 @@ final class ProduceExchange {
     }
 }
 
-/// Exchanges that have ended, for the next requests.
+/// A pool of finished exchanges for reuse by later requests.
 struct SpareExchanges {
     private var spare: [ProduceExchange] = []
-    /// So many are kept, each with room for so many topics and partitions at most.
+    /// The maximum size of the pool, and the maximum number of topics and partitions in a pooled
+    /// exchange.
     static let most = 64
 
     var count: Int { spare.count }
 
     mutating func take() -> ProduceExchange { spare.popLast() ?? ProduceExchange() }
 
-    /// Nobody may use `exchange` afterwards.
+    /// Returns `exchange` to the pool. It must not be used afterwards.
     mutating func keep(_ exchange: ProduceExchange) {
         guard max(spare.count + 1, exchange.topics.count, exchange.partitions.count) <= Self.most
         else { return }
@@ -226,12 +229,12 @@ struct SpareExchanges {
 }
 
 extension WireReader {
-    /// The count of an array that may not be null.
+    /// Reads the count of a non-nullable array.
     fileprivate mutating func readCount(compact: Bool, minimum: Int) throws(WireError) -> Int {
         try present(readArrayCount(compact: compact, minimumElementSize: minimum))
     }
 
-    /// A string that is likely to be a known one; `input` is what this reader reads.
+    /// Reads a string, returning `likely` if the bytes match it. `input` is this reader's buffer.
     fileprivate mutating func readString(
         compact: Bool, likely: String, of input: RawSpan
     ) throws(WireError) -> String {
@@ -243,7 +246,7 @@ extension WireReader {
         return likely
     }
 
-    /// `input` has `count` bytes from `start` on.
+    /// Returns whether the `count` bytes at `start` equal `text`. `input` must contain that range.
     private static func spells(
         _ text: String, _ input: RawSpan, at start: Int, _ count: Int
     ) -> Bool {

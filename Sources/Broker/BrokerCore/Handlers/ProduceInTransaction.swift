@@ -4,13 +4,13 @@ import KafkaRecords
 import KafkaWire
 import LogStorage
 
-/// Transactional records: before the first of a transaction are appended to a partition, the
-/// transaction's coordinator adds the partition (version 12 and later, KIP-890) or confirms that
-/// the client has added it (before that).
+/// Transactional produce. Before a transaction's first records are appended to a partition, the
+/// transaction coordinator adds the partition (version 12 and later, KIP-890) or verifies that the
+/// client has added it (earlier versions).
 ///
-/// The request waits for that without holding up its loop; only then is its frame copied. Later
-/// transactional requests of the connection stand in line behind it, so that batches keep their
-/// order.
+/// The request waits for the coordinator without blocking its loop, and its frame is copied only if
+/// it has to wait. Later transactional requests on the connection queue behind it, so that batches
+/// stay in order.
 extension BrokerLoop {
     func produceInTransaction(
         _ request: ProduceExchange, _ frame: inout MutableRawSpan, _ context: RequestContext
@@ -32,7 +32,8 @@ extension BrokerLoop {
         }
     }
 
-    /// The coordinator has answered: appends what it lets pass, and takes up the next in line.
+    /// Handles the coordinator's response: appends the allowed batches, then processes the queued
+    /// requests.
     private func resume(
         _ stored: StoredProduce, _ plan: ProducePlan, _ errors: [TopicPartition: KafkaError],
         now: ClockReading
@@ -50,7 +51,7 @@ extension BrokerLoop {
         }
     }
 
-    /// Keeps a request; its frame counts as memory that the connection holds.
+    /// Stores a request, counting its frame as memory held by the connection.
     private func store(
         _ request: ProduceExchange, _ frame: RawSpan, _ context: RequestContext
     ) -> StoredProduce {
@@ -65,7 +66,7 @@ extension BrokerLoop {
         if wasLoaded && !isLoaded(client) { emit(.resumeReading(client.id, .outstanding)) }
     }
 
-    /// Refuses all partitions.
+    /// Rejects all partitions of the request.
     func refuse(_ request: ProduceExchange, _ error: KafkaError, _ context: RequestContext) {
         for place in request.partitions.indices { request.fail(place, error) }
         request.throttleMs = context.throttleMs
@@ -73,14 +74,14 @@ extension BrokerLoop {
     }
 }
 
-/// What is known of a produce request's transaction when its batches are appended, by the places of
-/// its partitions.
+/// The results of the transaction checks for a produce request at append time, keyed by partition
+/// `place`.
 struct ProduceAdmission {
-    /// Partitions whose batches are not taken.
+    /// The partitions whose batches are rejected.
     var refusals: [Int: (error: KafkaError, message: String?)] = [:]
-    /// Of partitions whose first records of the transaction these are.
+    /// The verification guards of partitions that receive their first records of the transaction.
     var guards: [Int: VerificationGuard] = [:]
-    /// Whether transactional records have to show anything.
+    /// Whether transactional records require verification.
     var isChecked = true
 
     func check(_ place: Int) -> TransactionCheck {
@@ -88,14 +89,15 @@ struct ProduceAdmission {
     }
 }
 
-/// What has to be asked before a transactional produce request can be appended.
+/// Determines the coordinator request needed before a transactional produce request can be
+/// appended.
 private struct ProducePlan {
     enum Step {
         case append
         case ask(PartitionAddition)
         case refuse(KafkaError)
     }
-    /// The client lets each of its transactions have an epoch, and the broker add partitions.
+    /// Whether the client uses a new epoch for each transaction and lets the broker add partitions.
     let raisesEpochs: Bool
     private(set) var admission = ProduceAdmission()
     private var asked: [(place: Int, partition: TopicPartition)] = []
@@ -111,7 +113,7 @@ private struct ProducePlan {
             let cells = loop.topic(id: topic.id, name: topic.name, for: .write, context)
             for place in topic.partitions {
                 let data = request.partitions[place]
-                // A header that cannot be read is refused when it is appended.
+                // A malformed header is rejected later, by the append.
                 guard ProduceExchange.isTransactional(data.records, of: frame),
                     let header = try? RecordBatchHeader(frame, at: data.records.lowerBound)
                 else { continue }
@@ -139,7 +141,7 @@ private struct ProducePlan {
     ) {
         let replica = cell.enter()
         defer { cell.leave() }
-        // Whoever does not lead says so when it is asked to append.
+        // If this broker is not the leader, the append reports the error.
         guard replica.leaderEpoch != nil else { return }
         do throws(AppendError) {
             let guardian = try replica.log.beginVerification(
@@ -155,7 +157,7 @@ private struct ProducePlan {
         }
     }
 
-    /// Takes over what the coordinator said.
+    /// Applies the coordinator's results.
     mutating func take(_ errors: [TopicPartition: KafkaError], version: Int16) {
         for (place, partition) in asked {
             let error = errors[partition] ?? .unknownServerError
@@ -164,7 +166,7 @@ private struct ProducePlan {
         }
     }
 
-    /// What a producer makes sense of: coordinators are none of its business here.
+    /// Maps a coordinator error to one that a producer understands in a Produce response.
     private func refusal(
         for error: KafkaError, _ version: Int16
     ) -> (error: KafkaError, message: String?) {
@@ -173,7 +175,7 @@ private struct ProducePlan {
         case .invalidTxnState: return (error, "the transaction does not include this partition")
         case .transactionAbortable where version < 11:
             return (.invalidTxnState, "the transaction does not include this partition")
-        // Retried by every client, and without a look for new metadata.
+        // Every client retries NOT_ENOUGH_REPLICAS, and without refreshing its metadata.
         case .networkException, .coordinatorLoadInProgress, .coordinatorNotAvailable,
             .notCoordinator:
             return (.notEnoughReplicas, "the transaction's coordinator says \(error.name)")
@@ -184,12 +186,13 @@ private struct ProducePlan {
     }
 }
 
-/// The transactional requests of one connection that stand behind one that asks its coordinator.
+/// The transactional requests of one connection that are queued behind one that waits for its
+/// coordinator.
 final class ProduceLine {
     fileprivate var waiting: [StoredProduce] = []
 }
 
-/// A produce request whose frame is kept.
+/// A produce request with a copy of its frame.
 private final class StoredProduce {
     let request: ProduceExchange
     let context: RequestContext

@@ -5,9 +5,9 @@ import KafkaWire
 import LogStorage
 import Replication
 
-/// What Fetch does for followers, and for consumers that may be sent to one.
+/// Fetch handling for followers, and for consumers that may be redirected to a follower.
 extension BrokerLoop {
-    /// Tells a leader where one of its followers is; the cell is entered.
+    /// Reports a follower's position to the leader replica. The caller holds the cell's lock.
     func report(_ fetch: FollowerFetch, to replica: PartitionReplica, now: ClockReading) {
         let progress = replica.followerFetched(
             fetch, isEligible: view.isEligible(fetch.broker, epoch: fetch.brokerEpoch),
@@ -17,8 +17,8 @@ extension BrokerLoop {
         if let proposal = progress.proposal { emit(.isr(proposal)) }
     }
 
-    /// A client asks again in a session in which a request of it waits: it wants something else
-    /// now, and the answer to the first may not hold it up.
+    /// Completes the session's delayed fetch when the client sends a new one. The client now wants
+    /// different data, and the earlier fetch must not delay it.
     func endPoll(of session: Int32, now: ClockReading) {
         guard session != 0, let ticket = sessionPolls.removeValue(forKey: session),
             let waiting = pending[ticket], case .fetch(let state) = waiting.kind
@@ -26,7 +26,7 @@ extension BrokerLoop {
         retryFetch(state, waiting.context, ticket: ticket, expired: true)
     }
 
-    /// A fetch waits no more.
+    /// Unregisters a fetch that has stopped waiting from its session.
     func endSessionPoll(_ state: PendingFetch, _ ticket: WaitTicket) {
         guard state.keepsSession, sessionPolls[state.session.id] == ticket else { return }
         sessionPolls[state.session.id] = nil
@@ -34,7 +34,8 @@ extension BrokerLoop {
 
     // MARK: Throttles (KIP-73)
 
-    /// Whether what followers fetch of this replica counts against the leader's throttled rate.
+    /// Returns whether follower fetches from this replica count against the leader's replication
+    /// throttle.
     func isThrottled(_ replica: PartitionReplica) -> Bool {
         guard view.settings.replication.leaderThrottledRate != nil else { return false }
         return replica.log.config.leaderThrottled.contains(
@@ -42,8 +43,8 @@ extension BrokerLoop {
             broker: view.settings.nodeID.rawValue)
     }
 
-    /// Whether a follower has to wait for records of a throttled replica: the rate is used up, and
-    /// nobody waits for this follower.
+    /// Returns whether to withhold a throttled replica's records from a follower: the rate is
+    /// exceeded and the follower is not in the ISR, so no request waits for it.
     func mustHoldBack(
         _ replica: PartitionReplica, from broker: BrokerID, now: ClockReading
     ) -> Bool {
@@ -52,7 +53,7 @@ extension BrokerLoop {
             rate: view.settings.replication.leaderThrottledRate, now: now)
     }
 
-    /// Counts what an answer takes of the throttled rate.
+    /// Charges a response's throttled bytes to the replication throttle.
     func countThrottled(_ findings: FetchFindings, now: ClockReading) {
         let bytes = findings.served.reduce(0) { $0 + ($1.isThrottled ? $1.byteCount : 0) }
         view.quotas?.leader.use(
@@ -61,8 +62,9 @@ extension BrokerLoop {
 
     // MARK: Reading from followers (KIP-392)
 
-    /// The follower in the consumer's rack that it shall read from, when this broker leads and is
-    /// not in that rack itself (KIP-392): of several the one that is furthest.
+    /// Returns the preferred read replica in the consumer's rack, if this broker is the leader and
+    /// is not in that rack (KIP-392). Among several followers, picks the one with the highest log
+    /// end offset.
     func nearerReplica(
         to rack: String, _ replica: PartitionReplica, _ interest: FetchInterest,
         _ fetch: PartitionFetch
@@ -84,8 +86,9 @@ extension BrokerLoop {
 }
 
 extension BrokerView {
-    /// Whether a broker may join an in-sync set: it is neither fenced nor shutting down, and the
-    /// registration is the one that it fetches with; -1 leaves that open (KIP-841, KIP-903).
+    /// Returns whether a broker may join an ISR: it is neither fenced nor shutting down, and it
+    /// fetches with its registered broker epoch. An epoch of -1 skips the epoch check (KIP-841,
+    /// KIP-903).
     func isEligible(_ broker: BrokerID, epoch: Int64 = -1) -> Bool {
         guard let known = image.brokers[broker.rawValue], known.isActive else { return false }
         return epoch == -1 || epoch == known.epoch

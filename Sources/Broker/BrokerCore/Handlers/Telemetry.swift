@@ -12,8 +12,8 @@ extension API {
     }
 }
 
-/// GetTelemetrySubscriptions (71) and PushTelemetry (72): clients bring their own metrics to the
-/// cluster (KIP-714), which tells them to whoever asks the node for metrics.
+/// GetTelemetrySubscriptions (71) and PushTelemetry (72): clients push their own metrics to the
+/// cluster (KIP-714), and the node exposes them with its metrics.
 extension BrokerLoop {
     func telemetrySubscription(
         _ request: GetTelemetrySubscriptionsRequest, _ context: RequestContext
@@ -33,7 +33,7 @@ extension BrokerLoop {
                 acceptedCompressionTypes: CompressionIDs.preferred,
                 pushIntervalMs: subscription.intervalMs,
                 telemetryMaxBytes: Int32(clamping: telemetryMaxBytes),
-                // Totals: a push that is lost costs nothing.
+                // Use cumulative values, so that a lost push loses no counts.
                 deltaTemporality: false, requestedMetrics: subscription.metrics), to: context)
     }
 
@@ -63,7 +63,7 @@ extension BrokerLoop {
         }
     }
 
-    /// What the cluster wants of a client now.
+    /// Returns the client's current subscription.
     private func telemetrySubscription(
         of id: KafkaUUID, _ context: RequestContext
     ) -> TelemetrySubscription {
@@ -77,15 +77,15 @@ extension BrokerLoop {
         return telemetrySubscriptions?.subscription(for: client) ?? TelemetrySubscription()
     }
 
-    /// `telemetry.max.bytes`: of a push as it comes, and of what it inflates to.
+    /// `telemetry.max.bytes`: the maximum size of a push, both as received and after decompression.
     private var telemetryMaxBytes: Int {
         Int(clamping: view.controller.brokerConfigs.number("telemetry.max.bytes"))
     }
 }
 
-/// How pushes may be compressed.
+/// The compression types accepted for pushes.
 enum CompressionIDs {
-    /// What clients are told, the best first.
+    /// The types advertised to clients, in order of preference.
     static let preferred: [Int8] = [
         CompressionType.zstd, .lz4, .gzip, .snappy,
     ].map(\.rawValue)
@@ -93,17 +93,17 @@ enum CompressionIDs {
     static func isKnown(_ id: Int8) -> Bool { CompressionType(rawValue: id) != nil }
 }
 
-/// A client's metrics on their way to whoever keeps them.
+/// Metrics that a client pushed, to be handed to the metrics store.
 public struct ClientPush: Sendable {
     /// The client's instance id.
     public var client: String
     public var metrics: ClientMetrics
-    /// For how long they count, in ms.
+    /// How long the metrics remain valid, in ms.
     public var keptMs: Int64
 }
 
 extension PushTelemetryRequest {
-    /// The metrics, inflated to no more than `limit` bytes.
+    /// Decompresses the metrics to at most `limit` bytes and parses them.
     fileprivate func read(
         limit: Int, labels: [(name: String, value: String)]
     ) throws -> ClientMetrics {

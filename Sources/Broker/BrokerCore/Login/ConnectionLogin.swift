@@ -1,24 +1,24 @@
 import KafkaProtocol
 import KafkaSecurity
 
-/// How far a client of a listener with SASL has logged in.
+/// The SASL authentication state of one connection.
 ///
-/// SaslHandshake names the mechanism, its messages follow in SaslAuthenticate, and a session
-/// begins. One that ends with time is renewed in the same way, by the same mechanism as the same
-/// user (KIP-368). Who is refused gets no second try on the connection.
+/// SaslHandshake selects the mechanism, SaslAuthenticate carries its messages, and then a session
+/// starts. A session with an expiry is renewed by re-authenticating with the same mechanism as the
+/// same user (KIP-368). A rejected client gets no second attempt on the connection.
 final class ConnectionLogin {
     struct Session {
         let client: LoggedIn
         let mechanism: LoginMechanism
-        /// Monotonic ns; `nil` for a session that does not end.
+        /// The expiry in monotonic ns; `nil` if the session does not expire.
         let end: Int64?
     }
 
     private enum Exchange {
         case none
-        /// `isBare`: the messages come without headers, as after SaslHandshake 0.
+        /// `isBare`: the messages have no headers, as after SaslHandshake version 0.
         case running(SaslServer, isBare: Bool)
-        /// Others look at what the client has shown in this request.
+        /// The credentials in this request are being verified outside the loop.
         case checking(SaslServer, isBare: Bool, RequestContext)
         case refused
     }
@@ -29,7 +29,7 @@ final class ConnectionLogin {
 
     init(_ rules: LoginRules) { self.rules = rules }
 
-    /// Whether a request may be served now (monotonic ns).
+    /// Returns whether a request may be served at `now` (monotonic ns).
     func admits(_ key: APIKey, at now: Int64) -> Bool {
         switch exchange {
         case .refused, .checking: return false
@@ -40,7 +40,7 @@ final class ConnectionLogin {
         }
     }
 
-    /// Whether the next frame is a message of the mechanism, without a header.
+    /// Whether the next frame is a raw SASL message without a header.
     var expectsBareMessage: Bool {
         switch exchange {
         case .running(_, let isBare), .checking(_, let isBare, _): isBare
@@ -48,18 +48,19 @@ final class ConnectionLogin {
         }
     }
 
-    /// Whether SaslHandshake makes sense now: nobody has logged in, or a session is to be renewed.
+    /// Whether SaslHandshake is valid now: the client is unauthenticated or has a renewable
+    /// session.
     var mayBegin: Bool {
         guard case .none = exchange else { return false }
         return session == nil || session?.end != nil
     }
 
-    /// Whether SaslAuthenticate makes sense now.
+    /// Whether SaslAuthenticate is valid now.
     var isRunning: Bool { if case .running = exchange { true } else { false } }
 
-    /// Agrees on a mechanism.
+    /// Starts an exchange with the named mechanism.
     ///
-    /// - Throws: why that cannot be.
+    /// - Throws: `LoginRefusal` if the mechanism is not enabled or differs from the session's.
     func begin(_ name: String, isBare: Bool, _ nonces: inout Nonces) throws(LoginRefusal) {
         guard let mechanism = LoginMechanism(rawValue: name), rules.mechanisms.contains(mechanism)
         else { throw .unknownMechanism(name) }
@@ -69,15 +70,15 @@ final class ConnectionLogin {
         exchange = .running(SaslServer(mechanism, &nonces), isBare: isBare)
     }
 
-    /// What follows a message of the client, or a look at what it has shown.
+    /// The next step after a client message or a credential check.
     enum Progress {
-        /// To be answered; once the client is who it says, with how long its session lasts, in ms
-        /// (0: for ever).
+        /// Respond with these bytes. Once the client is authenticated, `sessionMs` is the session
+        /// lifetime in ms (0 for unlimited).
         case answer([UInt8], sessionMs: Int64?)
         case check(LoginEvidence)
     }
 
-    /// Takes a message of the mechanism.
+    /// Processes a SASL message from the client.
     func take(
         _ message: [UInt8], _ accounts: LoginAccounts, _ context: RequestContext
     ) throws(LoginRefusal) -> Progress {
@@ -95,12 +96,12 @@ final class ConnectionLogin {
         return try follow(step, server, isBare, now: context.now)
     }
 
-    /// The request that waits for a look at what it has shown.
+    /// The request that waits for its credentials to be verified.
     var checkedRequest: RequestContext? {
         if case .checking(_, _, let context) = exchange { context } else { nil }
     }
 
-    /// Takes what came of that look.
+    /// Processes the result of the credential check.
     func take(_ verdict: LoginVerdict, now: ClockReading) throws(LoginRefusal) -> Progress {
         guard case .checking(var server, let isBare, _) = exchange else {
             preconditionFailure("nothing was to be looked at")
@@ -133,19 +134,19 @@ final class ConnectionLogin {
         }
     }
 
-    /// The client is not let in.
+    /// Marks authentication as failed.
     func refuse() { exchange = .refused }
 }
 
-/// Why a client is not let in.
+/// The reason why authentication failed.
 enum LoginRefusal: Error, CustomStringConvertible {
     case unknownMechanism(String)
     case credentials(SaslRefusal)
-    /// A session is renewed by another mechanism, or by another user.
+    /// Re-authentication used a different mechanism or a different user.
     case otherMechanism(String, insteadOf: LoginMechanism)
     case otherUser(String, insteadOf: String)
 
-    /// For the node's log.
+    /// The message for the node's log.
     var description: String {
         switch self {
         case .unknownMechanism(let name):
@@ -159,7 +160,7 @@ enum LoginRefusal: Error, CustomStringConvertible {
         }
     }
 
-    /// What the client is told: nothing of which users there are.
+    /// The message for the client, which does not reveal which users exist.
     var answer: String {
         switch self {
         case .credentials: "Authentication failed: wrong user name or password"

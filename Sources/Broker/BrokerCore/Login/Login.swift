@@ -11,7 +11,7 @@ extension API {
     }
 }
 
-/// SaslHandshake (key 17) and SaslAuthenticate (36): how clients of listeners with SASL log in
+/// SaslHandshake (key 17) and SaslAuthenticate (36): client authentication on SASL listeners
 /// (KIP-43, KIP-152, KIP-368).
 extension BrokerLoop {
     func saslHandshake(_ request: SaslHandshakeRequest, _ context: RequestContext) {
@@ -41,7 +41,7 @@ extension BrokerLoop {
         }
     }
 
-    /// Takes a message of the mechanism that comes without a header, as after SaslHandshake 0.
+    /// Processes a raw SASL message without a header, as sent after SaslHandshake version 0.
     func receivedBare(_ frame: RawSpan, _ login: ConnectionLogin, _ context: RequestContext) {
         let message = unsafe frame.withUnsafeBytes { unsafe Array($0) }
         proceed(login, context) { () throws(LoginRefusal) in
@@ -49,11 +49,11 @@ extension BrokerLoop {
         }
     }
 
-    /// What a client has shown was looked at.
+    /// Resumes authentication after the client's credentials have been checked.
     public func loginChecked(
         of connection: ConnectionID, _ verdict: LoginVerdict, now: ClockReading
     ) {
-        // The client may be gone.
+        // The client may have disconnected.
         guard let login = connections[connection]?.login, let context = login.checkedRequest else {
             return
         }
@@ -66,7 +66,7 @@ extension BrokerLoop {
         LoginAccounts(login.rules, view.controller, now: context.now.wallMs)
     }
 
-    /// Answers a client as far as its login has come.
+    /// Runs one authentication step and acts on its result.
     private func proceed(
         _ login: ConnectionLogin, _ context: RequestContext,
         _ take: () throws(LoginRefusal) -> ConnectionLogin.Progress
@@ -98,7 +98,7 @@ extension BrokerLoop {
         }
     }
 
-    /// Answers after a while, so that guessing takes time, and closes the connection.
+    /// Responds after a delay, which slows down password guessing, and closes the connection.
     private func refuse(
         _ login: ConnectionLogin, _ refusal: LoginRefusal, _ response: (any KafkaMessage)?,
         _ context: RequestContext
@@ -112,7 +112,8 @@ extension BrokerLoop {
         }
     }
 
-    /// Closes a connection whose client does not log in within its time, or keeps others out.
+    /// Closes the connection unless it authenticates in time. If there are too many unauthenticated
+    /// connections, closes the longest-idle one.
     func awaitLogin(of id: ConnectionID, _ login: ConnectionLogin, now: ClockReading) {
         if let silent = newcomers.came(id, now: now) {
             close(silent, "no login, and others wait: martlet.unauthenticated.connections.max")

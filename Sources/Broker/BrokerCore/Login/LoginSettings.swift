@@ -2,48 +2,51 @@ import ClusterController
 public import KafkaSecurity
 import KafkaText
 
-/// Who has to log in where, as a node's configuration has it.
+/// A node's SASL authentication settings.
 public struct LoginSettings: Sendable {
-    /// By name: the listeners whose clients log in with SASL.
+    /// The rules of each SASL listener, by listener name.
     public var listeners: [String: LoginRules] = [:]
-    /// Random bytes of one event loop alone, which its challenges are made of.
+    /// Random bytes, unique to one event loop, from which its challenges are derived.
     public var secret: [UInt8] = []
 
-    /// Nobody logs in.
+    /// Creates settings without SASL listeners.
     public init() {}
 }
 
-/// How clients of one listener log in.
+/// The SASL authentication rules of one listener.
 public struct LoginRules: Sendable {
     /// `sasl.enabled.mechanisms`
     public var mechanisms: [LoginMechanism]
-    /// Users of PLAIN, from the `user_…` options of `sasl.jaas.config`.
+    /// The PLAIN users' passwords, from the `user_…` options of `sasl.jaas.config`.
     public var passwords = UTF8Dictionary<Secret>()
-    /// `connections.max.reauth.ms`: when a session ends unless the client logs in again; 0 never.
+    /// `connections.max.reauth.ms`: the time after which a session expires unless the client
+    /// re-authenticates; 0 for never.
     public var sessionMs: [LoginMechanism: Int64] = [:]
-    /// `connection.failed.authentication.delay.ms`: how long who is refused waits for the answer.
+    /// `connection.failed.authentication.delay.ms`: the delay before the response to a failed
+    /// authentication.
     public var refusalDelayMs: Int64 = 100
-    /// How long a client may take to log in, from its connection on.
+    /// The time allowed for authentication, measured from when the client connects.
     public var timeoutMs: Int64 = 30_000
 
-    /// - Parameter mechanisms: those on offer.
+    /// - Parameter mechanisms: the enabled mechanisms.
     public init(mechanisms: [LoginMechanism]) { self.mechanisms = mechanisms }
 }
 
 extension LoginRules {
-    /// How long a session lasts in ms, 0 for ever: until what the client has shown ends, or it is
-    /// to show it again.
+    /// Returns the session lifetime in ms, or 0 for unlimited: the time until the credential
+    /// expires or re-authentication is due.
     func sessionMs(of client: LoggedIn, by mechanism: LoginMechanism, now: Int64) -> Int64 {
         let limit = sessionMs[mechanism] ?? 0
         guard let end = client.expiresAt else { return limit }
-        // Of one that has just ended nothing is left but to show another.
+        // A credential that has just expired gets a minimal session, so the client must present a
+        // new one.
         let left = max(1, end - now)
         return limit > 0 ? min(limit, left) : left
     }
 }
 
-/// The users of one listener: those of PLAIN are in the configuration, those of SCRAM and
-/// delegation tokens in the metadata.
+/// The accounts of one listener. PLAIN users are in the configuration; SCRAM users and delegation
+/// tokens are in the metadata.
 struct LoginAccounts: SaslAccounts {
     let rules: LoginRules
     let controller: Controller

@@ -1,15 +1,15 @@
-/// The connections of an event loop whose clients have yet to log in. There is room for so many;
-/// beyond it the one goes that has been silent for longest.
+/// The unauthenticated connections of an event loop. Beyond the limit, the connection that has been
+/// idle longest is evicted.
 struct Newcomers {
     private var waiting: [(id: ConnectionID, lastHeard: Int64)] = []
-    /// `martlet.unauthenticated.connections.max`, over the loops.
+    /// This loop's share of `martlet.unauthenticated.connections.max`.
     let room: Int
 
     init(room: Int) { self.room = room }
 
-    /// A client has come.
+    /// Adds a new connection.
     ///
-    /// - Returns: whose connection is to be closed for it.
+    /// - Returns: the connection to close to make room for it, if any.
     mutating func came(_ id: ConnectionID, now: ClockReading) -> ConnectionID? {
         waiting.append((id, now.monotonicNs))
         guard waiting.count > room else { return nil }
@@ -17,12 +17,12 @@ struct Newcomers {
         return silent.map { waiting.remove(at: $0).id }
     }
 
-    /// A client goes on with its login.
+    /// Records that a client has made progress in its authentication.
     mutating func wentOn(_ id: ConnectionID, now: ClockReading) {
         guard let index = waiting.firstIndex(where: { $0.id == id }) else { return }
         waiting[index].lastHeard = now.monotonicNs
     }
 
-    /// A client has logged in, or is gone.
+    /// Removes a connection that has authenticated or closed.
     mutating func left(_ id: ConnectionID) { waiting.removeAll { $0.id == id } }
 }

@@ -2,8 +2,8 @@ import BrokerMetrics
 import KafkaProtocol
 
 extension BrokerLoop {
-    /// Counts the error of an answer that is of one kind as a whole. Produce and Fetch, which must
-    /// be fast and answer for each partition, count theirs themselves.
+    /// Counts a response's top-level error. Produce and Fetch, which are performance-critical and
+    /// have per-partition errors, count their own.
     func countError(in message: some KafkaMessage, to context: RequestContext) {
         guard context.apiKey != .produce, context.apiKey != .fetch,
             let code = (message as? any CodedAnswer)?.errorCode, code != 0
@@ -12,7 +12,7 @@ extension BrokerLoop {
     }
 }
 
-/// An answer that says with one code how it went.
+/// A response with a top-level error code.
 protocol CodedAnswer {
     var errorCode: Int16 { get }
 }

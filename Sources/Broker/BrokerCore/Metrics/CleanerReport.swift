@@ -2,32 +2,34 @@ import BrokerMetrics
 import KafkaWire
 import LogStorage
 
-/// How compaction goes, as of its last round (`LogCleanerManager`): one cleaner's, or all together.
+/// Compaction metrics as of the last round (`LogCleanerManager`), for one cleaner or for all
+/// combined.
 public struct CleanerReport: Sendable {
     public init() {}
 
     /// When the round began, in milliseconds since 1970; `nil` before the first.
     fileprivate var lastRound: Int64?
-    /// The dirty part of the log that had the most of it, 0 to 1.
+    /// The highest dirty ratio of any log, 0 to 1.
     fileprivate var mostDirty = 0.0
-    /// Logs that are compacted no more, for something in them cannot be read; by log directory.
+    /// The number of logs that are no longer compacted because they contain unreadable data, by log
+    /// directory.
     fileprivate var uncleanable: [String: Int] = [:]
     /// Logs compacted since the start.
     var cleaned = 0
 
-    /// A round begins.
+    /// Starts a new round.
     mutating func begin(now: Int64, uncleanable: [String: Int]) {
         lastRound = now
         mostDirty = 0
         self.uncleanable = uncleanable
     }
 
-    /// Looks at what could be compacted.
+    /// Updates the highest dirty ratio from the compaction candidates.
     mutating func note(_ candidates: [CleaningSchedule.Candidate]) {
         mostDirty = candidates.reduce(mostDirty) { max($0, $1.range.dirtyRatio) }
     }
 
-    /// What several cleaners tell, all together.
+    /// Returns this report combined with those of other cleaners.
     public func joined(with others: some Collection<CleanerReport>) -> CleanerReport {
         others.reduce(into: self) { all, one in
             all.lastRound = [all.lastRound, one.lastRound].compactMap(\.self).max()
@@ -37,7 +39,7 @@ public struct CleanerReport: Sendable {
         }
     }
 
-    /// What stays true once others take the place of `cleaners`.
+    /// Returns the values that remain valid after `cleaners` are replaced.
     public func past(_ cleaners: some Collection<CleanerReport>) -> CleanerReport {
         var past = joined(with: cleaners)
         past.mostDirty = 0

@@ -3,7 +3,8 @@ import ClusterController
 
 /// The controller and the metadata quorum: `KafkaController`, `ControllerStats`, `raft-metrics`.
 extension NodeMetrics {
-    /// What each node knows of the whole cluster, but for who is the active controller.
+    /// Returns the controller metrics. Every node reports the cluster-wide values, except for the
+    /// active controller count.
     func controllerFamilies() -> [MetricFamily] {
         var offline = 0
         var notPreferred = 0

@@ -2,16 +2,16 @@ import ClusterController
 import KafkaWire
 import MetadataQuorum
 
-/// What a node's controller thread tells, once a second: of the metadata quorum, and what it has
-/// counted.
+/// The report that a node's controller thread publishes every second: the metadata quorum's state
+/// and the thread's counters.
 public struct ControllerReport: Sendable {
     var isActive: Bool
     var quorum: QuorumMeasures
     var counts: ControllerCounts
-    /// When it was made (monotonic, ms).
+    /// When the report was created (monotonic, ms).
     var madeMs: Int64
 
-    /// Records a second by which the metadata log has grown over a row of reports.
+    /// Returns the growth of the metadata log, in records per second, over a series of reports.
     static func rate(of reports: [ControllerReport]) -> Double {
         guard let first = reports.first, let last = reports.last, last.madeMs > first.madeMs else {
             return 0
@@ -20,7 +20,7 @@ public struct ControllerReport: Sendable {
         return 1000 * Double(records) / Double(last.madeMs - first.madeMs)
     }
 
-    /// Milliseconds that batches of metadata have waited for a majority, on average over a row of
+    /// Returns the average time in ms that metadata batches waited for a majority, over a series of
     /// reports.
     static func commitLatency(of reports: [ControllerReport]) -> Double {
         guard let first = reports.first?.quorum.commits, let last = reports.last?.quorum.commits,
@@ -30,16 +30,17 @@ public struct ControllerReport: Sendable {
     }
 }
 
-/// What the controller's thread counts.
+/// The counters of the controller thread.
 struct ControllerCounts: Sendable {
-    /// Changes of the in-sync sets of partitions that this broker leads (`replicamanager`).
+    /// ISR changes of the partitions that this broker leads (`replicamanager`).
     var isrShrinks = 0
     var isrExpansions = 0
     var failedISRUpdates = 0
-    /// Leaders elected that were not known to hold all committed records, in the whole cluster.
+    /// The cluster-wide number of elected leaders that were not known to have all committed
+    /// records.
     var uncleanElections = 0
 
-    /// Looks at the partitions that a change of the metadata has brought or changed.
+    /// Updates the counters from the partitions that a metadata change added or modified.
     mutating func note(
         _ delta: MetadataDelta, before: MetadataImage, after: MetadataImage, node: Int32
     ) {
@@ -64,7 +65,7 @@ struct ControllerCounts: Sendable {
 }
 
 extension NodeController {
-    /// What there is to tell now.
+    /// Returns the current report.
     public func report() -> ControllerReport {
         ControllerReport(
             isActive: active != nil, quorum: quorum.measures(), counts: counts,

@@ -1,10 +1,9 @@
 import BrokerMetrics
 import KafkaWire
 
-/// Consumer groups: how far they are behind, as the exporters that are used beside Kafka name it;
-/// `GroupMetadataManager`.
+/// Consumer group metrics: lag, named as in the common Kafka exporters, and `GroupMetadataManager`.
 ///
-/// Each node tells of the groups that it coordinates.
+/// Each node reports the groups that it coordinates.
 extension NodeMetrics {
     func groupFamilies() -> [MetricFamily] {
         let group = label("consumergroup", "group")

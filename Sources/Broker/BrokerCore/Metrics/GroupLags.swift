@@ -6,14 +6,14 @@ public import KafkaWire
 import LogStorage
 import Replication
 
-/// A group that this node coordinates, and how far it is behind.
+/// The lag of a group that this node coordinates.
 public struct GroupLag: Sendable {
     struct Position: Sendable {
         var partition: TopicPartition
         var offset: Int64
         /// Records between the committed offset and the high watermark.
         var lag: Int64
-        /// Milliseconds since the first of them was written.
+        /// Milliseconds since the first of those records was written.
         var lagMs: Int64
     }
     var groupID: String
@@ -22,14 +22,15 @@ public struct GroupLag: Sendable {
     var positions: [Position]
 }
 
-/// Watches how far groups are behind, in records and in time, while somebody wants to know.
+/// Tracks the lag of groups, in records and in time, while the values are in demand.
 ///
-/// `look` is called about once a second: it notes where the logs end that groups read, so that the
-/// lag in time does not hang on producers' clocks. What was written before the first look is found
-/// in the log by the timestamps of its records. A partition that another broker leads is asked for
-/// there; of what was written before the first look it is only known that it is older.
+/// `look` is called about once a second and samples the end offsets of the logs that groups read,
+/// so that the time lag does not depend on producers' clocks. For records written before the first
+/// sample, the record timestamps in the log are used. End offsets of partitions that another broker
+/// leads are requested from that broker; their earlier records are only known to be older than the
+/// first sample.
 ///
-/// Runs on an I/O thread; not for several threads at once.
+/// Runs on an I/O thread. Not thread-safe.
 public final class GroupLags {
     private var timelines: [TopicPartition: OffsetTimeline] = [:]
     /// Write times that were read from logs, by offset.
@@ -38,13 +39,14 @@ public final class GroupLags {
 
     public init() {}
 
-    /// Partitions to ask another broker for.
+    /// The partitions whose end offsets must be requested from another broker.
     public struct Question: Sendable {
         public let broker: BrokerID
         let partitions: [TopicPartition]
     }
 
-    /// Notes where the logs end that groups read; what other brokers have to be asked for.
+    /// Samples the end offsets of the local logs that groups read. Returns the queries to send to
+    /// other brokers.
     public func look(_ view: BrokerView, now: ClockReading) -> [Question] {
         var watched = Set<TopicPartition>()
         for group in view.groupMeasures() { watched.formUnion(group.positions.map(\.partition)) }
@@ -62,18 +64,18 @@ public final class GroupLags {
             .map { Question(broker: $0.key, partitions: $0.value.sorted()) }
     }
 
-    /// Takes in where a log ends.
+    /// Records a log's end offset.
     public func note(_ partition: TopicPartition, end: Int64, now: ClockReading) {
         timelines[partition, default: OffsetTimeline()].note(end: end, wallMs: now.wallMs)
     }
 
-    /// When consumers could read an offset first, in milliseconds since 1970; `nil` when nobody
-    /// watched the log then.
+    /// Returns when an offset first became readable by consumers, in milliseconds since 1970, or
+    /// `nil` if the log was not being sampled then.
     public func readableSince(_ offset: Int64, in partition: TopicPartition) -> Int64? {
         timelines[partition]?.writeTime(of: offset)
     }
 
-    /// The groups that this node coordinates, in order of their ids.
+    /// Returns the lags of the groups that this node coordinates, ordered by group id.
     public func lags(_ view: BrokerView, now: ClockReading) -> [GroupLag] {
         view.groupMeasures().map { group in
             GroupLag(
@@ -100,7 +102,7 @@ public final class GroupLags {
         return position
     }
 
-    /// When a record was written, by its batch's own timestamp.
+    /// Returns a record's write time according to its batch's timestamp.
     private func readTime(
         of offset: Int64, in partition: TopicPartition, _ view: BrokerView
     ) -> Int64? {
@@ -124,14 +126,15 @@ extension BrokerView {
         topic(named: partition.topic)?[partition.partition]
     }
 
-    /// How far consumers can read a partition of this node; `nil` where it has none in service.
+    /// Returns the high watermark of a local partition, or `nil` if this node has no replica in
+    /// service.
     fileprivate func localEnd(of partition: TopicPartition) -> Int64? {
         cell(of: partition)?.locked {
             $0.currentEpoch == nil ? nil : $0.highWatermark.rawValue
         }
     }
 
-    /// The timestamp of the batch that holds `offset`, or the next one there is.
+    /// Returns the timestamp of the batch that contains `offset`, or of the next batch.
     fileprivate func localTimestamp(at offset: Offset, in partition: TopicPartition) -> Int64? {
         guard let cell = cell(of: partition) else { return nil }
         do {
@@ -142,14 +145,15 @@ extension BrokerView {
             }
             return try read.slice?.firstTimestamp()
         } catch {
-            // Truncated meanwhile, or a disk that fails: whoever serves the partition says so.
+            // The log was truncated concurrently or the disk is failing. The code that serves the
+            // partition reports that.
             return nil
         }
     }
 }
 
 extension FileSlice {
-    /// The timestamp of the first record, by its batch's header; `nil` when it has none.
+    /// Returns the first record's timestamp from its batch header, or `nil` if it has none.
     fileprivate func firstTimestamp() throws -> Int64? {
         let bytes = try file.readBytes(
             at: position, count: min(count, RecordBatchHeader.byteCount))
@@ -160,10 +164,11 @@ extension FileSlice {
 }
 
 extension BrokerLoop {
-    /// The timestamp by which ListOffsets names the end of a log.
+    /// The ListOffsets sentinel timestamp for the latest offset.
     private static var latestOffset: Int64 { -1 }
 
-    /// Asks another broker where logs end that it leads; `then` gets those it tells of.
+    /// Requests the end offsets of partitions from their leader. `then` receives the offsets that
+    /// the leader returns.
     public func ask(
         _ question: GroupLags.Question, now: ClockReading,
         then: @escaping ([TopicPartition: Int64], ClockReading) -> Void
@@ -183,7 +188,7 @@ extension BrokerLoop {
             })
         ask(question.broker, at: endpoint, request, timeoutMs: view.requestTimeoutMs) {
             outcome, now in
-            // Who is away is asked again in a second.
+            // An unreachable broker is queried again in a second.
             guard case .success(let response) = outcome.decoded(ListOffsetsResponse.self) else {
                 return
             }

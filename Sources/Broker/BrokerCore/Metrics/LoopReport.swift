@@ -1,9 +1,9 @@
 import BrokerMetrics
 import KafkaText
 
-/// What one event loop tells of itself, once a second.
+/// The metrics that one event loop reports every second.
 public struct LoopReport: Sendable {
-    /// Who is connected: by listener, and by what the clients say they are.
+    /// A category of connections: the listener and the client's self-reported software.
     struct ClientKind: Hashable, Comparable {
         var listener: String
         @ComparedByBytes var software: String
@@ -16,34 +16,34 @@ public struct LoopReport: Sendable {
         }
     }
 
-    /// The loop's number.
+    /// The loop's index.
     public let index: Int32
     let metrics: LoopMetrics
     let traffic: Traffic
     var connections: [ClientKind: Int] = [:]
     var fetchSessions = 0
     var evictedFetchSessions = 0
-    /// The records that the replica lacks which is furthest behind its leader.
+    /// The lag, in records, of the replica that is furthest behind its leader.
     var replicaLag: Int64 = 0
-    /// Requests that wait, by what for.
+    /// The number of delayed requests, by kind.
     var delayedProduces = 0
     var delayedFetches = 0
     var delayedOthers = 0
-    /// The share of the last seconds in which the loop had nothing to do, 0 to 1; the shell knows.
+    /// The fraction of the last few seconds in which the loop was idle, 0 to 1. Set by the shell.
     public var idleRatio = 1.0
 }
 
 extension BrokerLoop {
-    /// Whether requests that are timed have begun to wait since the clock was read.
+    /// Whether any timed request has been delayed since the last clock reading.
     var hasParked: Bool { !parked.isEmpty }
 
-    /// Whether the clock is to be read before the next request of a read.
+    /// Whether the shell must read the clock before the next request of the same socket read.
     public var wantsInstant: Bool { hasParked || meter.wantsInstant || charge != nil }
 
-    /// Whether `worked` is due, and `sent` where there is something to send.
+    /// Whether the shell must call `worked`, and `sent` if there is anything to send.
     public var isTiming: Bool { hasParked || meter.isWaiting || charge != nil }
 
-    /// The work on the last request has ended; answers may be about to leave.
+    /// Records that work on the last request has ended; responses may be about to be sent.
     ///
     /// - Parameter now: monotonic, in ns.
     public func worked(until now: Int64) {
@@ -54,12 +54,12 @@ extension BrokerLoop {
         }
     }
 
-    /// Sockets have taken the answers that were handed to them.
+    /// Records that the sockets have accepted the responses handed to them.
     ///
     /// - Parameter now: monotonic, in ns.
     public func sent(now: Int64) { meter.sent(now: now) }
 
-    /// What there is to tell of this loop.
+    /// Returns this loop's current report.
     ///
     /// - Parameter now: monotonic, in ns.
     public func report(now: Int64) -> LoopReport {

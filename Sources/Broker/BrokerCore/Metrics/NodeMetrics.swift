@@ -1,31 +1,31 @@
 public import BrokerMetrics
 import KafkaWire
 
-/// All that a node tells of itself, put together when somebody asks: what its event loops and its
-/// controller said within the last second, and its partitions and groups as they are.
+/// All metrics of a node, assembled on request from the reports of its event loops and controller
+/// within the last second, and from the current state of its partitions and groups.
 ///
-/// Names and labels are those that Kafka's own measurements get from Prometheus' JMX exporter, and
-/// of groups those of the exporters that are used beside it.
+/// Names and labels match those that the Prometheus JMX exporter gives Kafka's metrics. Group
+/// metrics match the common Kafka exporters.
 public struct NodeMetrics: Sendable {
     let view: BrokerView
     let loops: [LoopReport]
     let controller: ControllerReport?
-    /// Records a second by which the metadata log has grown lately.
+    /// The recent growth of the metadata log, in records per second.
     let metadataRate: Double
-    /// How long records of the metadata have waited lately until they were committed, in ms.
+    /// The recent commit latency of metadata records, in ms.
     let commitLatency: Double
     let quorumTraffic: QuorumTraffic
     let cleaner: CleanerReport?
     let groups: [GroupLag]
     let scheme: NamingScheme
     let now: ClockReading
-    /// What all event loops have counted.
+    /// The combined metrics of all event loops.
     let total: LoopMetrics
-    /// What has gone in and out of all partitions.
+    /// The total traffic of all partitions.
     let traffic: Traffic
 
     /// - Parameters:
-    ///   - controller: what its thread has said last, and before; none before the first time.
+    ///   - controller: the controller thread's recent reports, latest last; empty before the first.
     ///   - cleaner: `nil` before the first round of compaction.
     public init(
         view: BrokerView, loops: [LoopReport], controllers: [ControllerReport],
@@ -55,7 +55,8 @@ public struct NodeMetrics: Sendable {
             + controllerFamilies() + quorumFamilies() + groupFamilies()
     }
 
-    /// A label's name: both exporters take Kafka's, one of them in lower case.
+    /// Returns a label's name in the current scheme. Both exporters use Kafka's name, one of them
+    /// in lower case.
     func label(_ kafka: StaticString, _ confluent: StaticString) -> StaticString {
         scheme == .confluent ? confluent : kafka
     }

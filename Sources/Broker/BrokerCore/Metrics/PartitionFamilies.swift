@@ -3,10 +3,10 @@ import ClusterController
 import KafkaWire
 import Replication
 
-/// Replicas and their logs: `ReplicaManager`, `Partition`, `Log`, `LogManager`; and by topic what
-/// exporters tell that look at a cluster from outside (`kafka_topic_…`).
+/// Replica and log metrics: `ReplicaManager`, `Partition`, `Log` and `LogManager`, plus the
+/// per-topic metrics of exporters that monitor a cluster from outside (`kafka_topic_…`).
 extension NodeMetrics {
-    /// Of all partitions of this node together.
+    /// Returns the metrics aggregated over all partitions of this node.
     func replicaFamilies(_ rows: PartitionRows) -> [MetricFamily] {
         let counts = controller?.counts ?? ControllerCounts()
         let node = view.settings.nodeID.rawValue
@@ -53,7 +53,7 @@ extension NodeMetrics {
         ]
     }
 
-    /// Of each partition of this node.
+    /// Returns the metrics of each partition of this node.
     func partitionFamilies(_ rows: PartitionRows) -> [MetricFamily] {
         var labels = LabelTable()
         for name in rows.names {
@@ -101,7 +101,8 @@ extension NodeMetrics {
         ]
     }
 
-    /// Of each partition that this broker leads, so that all brokers together tell each once.
+    /// Returns the metrics of each partition that this broker leads, so that the cluster reports
+    /// each partition once.
     func topicFamilies(_ rows: PartitionRows) -> [MetricFamily] {
         var labels = LabelTable()
         var led: [ReplicaMeasures] = []

@@ -2,13 +2,15 @@ import BrokerMetrics
 import KafkaWire
 import Replication
 
-/// The partitions of a node as they were when metrics were asked for, in order of topic and number.
+/// A snapshot of a node's partitions at the time of a metrics request, ordered by topic and
+/// partition.
 ///
-/// Each is locked for the moment in which its numbers are copied: clients wait for none longer.
+/// Each partition is locked only while its values are copied, so clients never wait longer than
+/// that.
 struct PartitionRows {
     private(set) var replicas: [ReplicaMeasures] = []
     private(set) var names: [TopicPartition] = []
-    /// What has gone in and out, by topic, in order of name.
+    /// The traffic of each topic, ordered by name.
     private(set) var topics: [(name: String, traffic: Traffic)] = []
 
     init(_ view: BrokerView) {
@@ -27,7 +29,7 @@ struct PartitionRows {
         }
     }
 
-    /// How many satisfy a condition.
+    /// Returns the number of replicas that satisfy `condition`.
     func count(_ condition: (ReplicaMeasures) -> Bool) -> Int {
         replicas.reduce(0) { $0 + (condition($1) ? 1 : 0) }
     }

@@ -4,10 +4,9 @@ import KafkaWire
 import LogStorage
 import Replication
 
-/// What handlers count of records that come and go: for the partition, whose cell is entered, and
-/// for all of them.
+/// Traffic counters that handlers update, both per partition (under its cell's lock) and in total.
 extension BrokerLoop {
-    /// A client's batch was appended, or had been before.
+    /// Counts a client batch that was appended or was a duplicate.
     func countProduced(_ info: AppendInfo, bytes: Int, in cell: PartitionCell) {
         let messages =
             info.isDuplicate ? 0 : Int(info.lastOffset.rawValue - info.baseOffset.rawValue) + 1
@@ -16,7 +15,7 @@ extension BrokerLoop {
         traffic.produced(messages: messages, bytes: bytes)
     }
 
-    /// What became of a client's wish to append, where that was refused; `cell` is not entered.
+    /// Counts a rejected append. The caller must not hold the lock of `cell`.
     func countRefusal(_ error: KafkaError, in cell: PartitionCell?) {
         traffic.produceRequests += 1
         meter.failed(RequestKind(apiKey: APIKey.produce.rawValue), error: error.rawValue)
@@ -27,13 +26,13 @@ extension BrokerLoop {
         }
     }
 
-    /// A partition is read for a fetch; its cell is entered.
+    /// Counts a fetch from a partition. The caller holds the lock of `cell`.
     func countFetchRequest(in cell: PartitionCell) {
         cell.traffic.fetchRequests += 1
         traffic.fetchRequests += 1
     }
 
-    /// A partition could not be read for a fetch; no cell is entered.
+    /// Counts a failed fetch from a partition. The caller must hold no cell lock.
     func countFailedFetch(
         _ error: KafkaError, _ interest: FetchInterest, _ context: RequestContext
     ) {
@@ -45,7 +44,8 @@ extension BrokerLoop {
         cell.locked { _ in cell.traffic.failedFetchRequests += 1 }
     }
 
-    /// The records of an answer are about to leave; no cell is entered.
+    /// Counts the records of a response that is about to be sent. The caller must hold no cell
+    /// lock.
     func countSent(_ findings: FetchFindings, toFollower: Bool) {
         let bytes = findings.bytes
         guard bytes > 0 else { return }

@@ -1,9 +1,9 @@
 import BrokerMetrics
 import KafkaProtocol
 
-/// Records that come and go, and requests: `BrokerTopicMetrics`, `RequestMetrics`.
+/// Record traffic and request metrics: `BrokerTopicMetrics` and `RequestMetrics`.
 extension NodeMetrics {
-    /// All topics together, without a label, then each topic.
+    /// Returns the traffic metrics: first the unlabelled total of all topics, then each topic.
     func trafficFamilies(_ rows: PartitionRows) -> [MetricFamily] {
         var labels = LabelTable()
         labels.add([])
@@ -49,7 +49,8 @@ extension NodeMetrics {
         var statistics: RequestStatistics
     }
 
-    /// By name; Fetch is there as a whole and by who asks, as Kafka has it.
+    /// The request statistics, sorted by name. As in Kafka, Fetch is listed in total and by kind of
+    /// fetcher.
     private var requests: [Requests] {
         var all: [Requests] = []
         let consumers = total[RequestKind(apiKey: APIKey.fetch.rawValue)]

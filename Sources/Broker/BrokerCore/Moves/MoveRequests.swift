@@ -4,18 +4,18 @@ import KafkaWire
 import LogStorage
 import Replication
 
-/// What came of asking for a move.
+/// The result of a request to move a replica.
 struct MoveAnswer {
     var error: KafkaError
     var wakes: [WaitTicket] = []
-    /// The log directory that answered with an error.
+    /// The log directory that failed with an I/O error.
     var failure: (directory: String, error: FileError)?
 }
 
 extension ReplicaMoves {
-    /// Begins to move a replica to the log directory `target`, in place of a move to another one;
-    /// to name the directory where it is cancels its move. A replica that does not exist yet will
-    /// be made there.
+    /// Starts moving a replica to the log directory `target`, replacing any move to another
+    /// directory. Naming the replica's current directory cancels its move. A replica that does not
+    /// exist yet will be created in `target`.
     ///
     /// Blocks on the file system.
     func alter(
@@ -41,7 +41,8 @@ extension ReplicaMoves {
                 }
             }
             if cell.logDirectory == target { return answer }
-            // With a directory away nobody can tell whether a copy lies there already.
+            // While a directory is offline, it is unknown whether that directory already holds a
+            // copy.
             guard view.directories.statuses().allSatisfy({ $0.error == .none }) else {
                 answer.error = .kafkaStorageError
                 return answer
@@ -68,7 +69,7 @@ extension ReplicaMoves {
         let (config, start) = cell.locked { ($0.log.config, $0.log.logStartOffset) }
         let copy: PartitionLog
         do throws(LogError) {
-            // What is said of an earlier life of the replica there is not true of the copy.
+            // Checkpoint entries of an earlier replica in the target do not apply to the copy.
             do throws(FileError) {
                 try view.directories.forget([cell.topicPartition], in: target)
             } catch {
@@ -98,14 +99,15 @@ extension ReplicaMoves {
 }
 
 extension PartitionReplica {
-    /// Whether there is a partition to move.
+    /// Whether the replica is online and its log has not failed, so that it can be moved.
     var isServing: Bool {
         if case .offline = role { false } else { log.failure == nil }
     }
 }
 
 extension BrokerView {
-    /// What keeps any replica of that name from being moved to a log directory.
+    /// Returns the error that prevents any replica with this name from moving to `target`, or `nil`
+    /// if there is none.
     fileprivate func refusal(
         ofMoving partition: TopicPartition, to target: String
     ) -> KafkaError? {

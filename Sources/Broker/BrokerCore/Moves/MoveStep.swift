@@ -3,12 +3,12 @@ import KafkaWire
 import LogStorage
 import Replication
 
-/// The next step of one move, on an I/O thread.
+/// The next step of one replica move, run on an I/O thread.
 ///
-/// The directories of a partition change their names in this order, each durable before the next:
-/// the copy gets the partition's name, the original is set aside, the metadata names the copy's
-/// directory. Whatever a crash leaves, the directory that the metadata names has all that was
-/// acknowledged.
+/// The switch happens in this order, each step durable before the next: the copy is renamed to the
+/// partition's name, the original is set aside, and the metadata is updated to the copy's
+/// directory. After a crash at any point, the directory named in the metadata holds all
+/// acknowledged records.
 struct MoveStep {
     let move: ReplicaMove
     let view: BrokerView
@@ -26,16 +26,17 @@ struct MoveStep {
     private var moves: ReplicaMoves { view.directories.moves }
     private var partition: TopicPartition { move.cell.topicPartition }
 
-    /// Why a step was not made.
+    /// The reason why a step was aborted.
     private enum Stop: Error {
         case failed(LogMoveError)
         /// The target could not be written.
         case target(FileError)
-        /// Somebody else ended the move.
+        /// Another thread ended the move.
         case ended
     }
 
-    /// Makes the step; how many bytes it copied, `nil` when there is nothing more to do now.
+    /// Runs the step. Returns the number of bytes copied, or `nil` if there is nothing more to do
+    /// now.
     func run(_ outcome: inout NodeMaintenance.Outcome) -> Int? {
         do throws(Stop) {
             switch move.log.stage {
@@ -99,7 +100,8 @@ struct MoveStep {
         }
     }
 
-    /// What lies below the recovery point of the file is taken unseen when the node starts.
+    /// Lowers the checkpointed recovery point, because data below it is trusted without validation
+    /// at startup.
     private func lowerRecoveryPoint(to end: Offset) throws(Stop) {
         moves.note(move) { $0.recoveryPoint = min($0.recoveryPoint, end) }
         try writing { () throws(FileError) in
@@ -107,7 +109,8 @@ struct MoveStep {
         }
     }
 
-    /// Gives the copy the partition's name, once the checkpoints know all about it.
+    /// Writes the copy's state to the target's checkpoints, then renames the copy to the
+    /// partition's name.
     private func place() throws(Stop) {
         let highWatermark = try locked { replica throws(LogMoveError) in replica.highWatermark }
         let cleaned = view.directories.cleanedOffset(of: partition, in: move.source)
@@ -133,7 +136,7 @@ struct MoveStep {
         }
     }
 
-    /// Puts the copy in the original's place.
+    /// Replaces the original with the copy.
     private func replace(_ outcome: inout NodeMaintenance.Outcome) throws(Stop) -> Int? {
         let aside = "\(move.source)/\(moves.newName(partition, .delete))"
         let isStartKnown = moves.locked { move.state.logStartOffset } == move.log.logStartOffset
@@ -198,7 +201,8 @@ struct MoveStep {
         return nil
     }
 
-    /// The replica is not served any more, or whoever ended the move has seen to everything.
+    /// Ends the move without cleanup: the replica is no longer served, or the thread that ended the
+    /// move has already cleaned up.
     private func endQuietly(_ outcome: inout NodeMaintenance.Outcome) {
         let replica = move.cell.enter()
         defer { move.cell.leave() }
@@ -207,7 +211,7 @@ struct MoveStep {
 
     private func targetFailed(_ error: FileError, _ outcome: inout NodeMaintenance.Outcome) {
         let isEnded = move.cell.locked { _ in move.isEnded }
-        // The copy's directory was renamed by whoever ended the move.
+        // The error arose because the thread that ended the move renamed the copy's directory.
         if isEnded { return }
         sometimes(.moveTargetFailed)
         guard error.isDiskFull else { return outcome.failures.append((move.target, error)) }
@@ -226,7 +230,7 @@ struct MoveStep {
 }
 
 extension LogMove.Action {
-    /// Bytes that it copies.
+    /// The number of bytes that the action copies.
     fileprivate var bytes: Int {
         switch self {
         case .copy(let slice): slice.count

@@ -3,10 +3,10 @@ import KafkaWire
 import LogStorage
 import Replication
 
-/// Moves between log directories on the controller's thread, from the start on: what the process
-/// before has left behind is gone on with.
+/// The controller thread's part in moves between log directories, including resuming at startup the
+/// moves that the previous process left unfinished.
 extension NodeController {
-    /// Makes placed copies future replicas again where the original is still there.
+    /// Turns placed copies back into future replicas if the original still exists.
     func unplaceCopies(_ opens: inout [PlannedOpen], _ futures: inout [PlannedOpen]) {
         let byName = Dictionary(grouping: opens.indices) { opens[$0].load.name.topicPartition }
         var placed: Set<Int> = []
@@ -32,8 +32,8 @@ extension NodeController {
         }
     }
 
-    /// Takes a copy for the partition's log where no log of it is left, and none can be in a
-    /// directory that is away.
+    /// Promotes a copy to the partition's log if no other log of the partition exists and no
+    /// offline directory could hold one.
     func adoptAbandonedCopies(_ opens: inout [PlannedOpen], _ futures: inout [PlannedOpen]) {
         guard directories.online.count == directories.all.count else { return }
         var known = Set(opens.map(\.load.name.topicPartition))
@@ -66,13 +66,13 @@ extension NodeController {
             load: load, directory: open.directory, topic: open.topic, config: open.config)
     }
 
-    /// Goes on with the moves whose copies were found; the partitions are open and have no roles
-    /// yet.
+    /// Resumes the moves whose copies were found. The partitions are open but have no roles yet.
     func resumeMoves(_ futures: [PlannedOpen]) {
         for future in futures {
             let partition = future.load.name.topicPartition
             guard let cell = table.topics[future.topic.id]?[partition.partition] else {
-                // The original is in a directory that is offline: both wait for it.
+                // The original is in an offline directory; keep the copy until that directory is
+                // back.
                 continue
             }
             guard cell.logDirectory != future.directory,
@@ -99,13 +99,13 @@ extension NodeController {
             case .io(let cause), .failed(let cause):
                 takeOffline(future.directory, reason: cause.description)
             case .corrupt, .offsetOutOfRange:
-                // Of a topic of that name that is no more.
+                // The copy belongs to a deleted topic with the same name.
                 discardCopy(future.load.path, of: cell.topicPartition, in: future.directory)
             }
         }
     }
 
-    /// Has a copy removed that is of no use.
+    /// Schedules the deletion of an obsolete copy.
     func discardCopy(_ path: String, of partition: TopicPartition, in directory: String) {
         let name = PartitionDirectoryName(
             partition, role: .delete, uniqueID: KafkaUUID.random(using: &random))
@@ -120,7 +120,7 @@ extension NodeController {
 
     // MARK: While the node runs
 
-    /// A replica lies in another directory now: the metadata shall say so.
+    /// Schedules a metadata update for a replica that has moved to another directory.
     public func replicaMoved(_ cell: PartitionCell) {
         let partition = cell.topicPartition.partition
         guard let topic = controller.image.topics[cell.topicID], let image = topic[partition] else {
@@ -130,7 +130,7 @@ extension NodeController {
         settle()
     }
 
-    /// Ends the move of a replica that is not this node's any more.
+    /// Ends the move of a replica that is no longer assigned to this node.
     func endMove(of cell: PartitionCell) {
         let target = directories.moves.move(of: cell.topicPartition)?.target
         do throws(FileError) {

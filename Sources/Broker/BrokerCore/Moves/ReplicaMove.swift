@@ -2,33 +2,34 @@ import KafkaWire
 import LogStorage
 import Replication
 
-/// One replica on its way into another log directory.
+/// An in-progress move of one replica to another log directory.
 final class ReplicaMove: @unchecked Sendable {
-    // Sendable: `path`, `isEnded` and `isReplaced` are reached only with the cell's lock held,
-    // `state` with the lock of `ReplicaMoves`, the rest on the mover's thread.
+    // Sendable: `path`, `isEnded` and `isReplaced` are accessed only with the cell's lock held,
+    // `state` with the lock of `ReplicaMoves`, and the rest only on the mover's thread.
     let cell: PartitionCell
-    /// Log directories.
+    /// The source and target log directories.
     let source: String
     let target: String
     let log: LogMove
     /// The copy's directory in `target`.
     var path: String
-    /// Nothing is to be done to the copy any more: the move was cancelled, has failed, or is done.
+    /// Whether the move was cancelled, failed or completed. The copy must not be touched after
+    /// that.
     var isEnded = false
-    /// The copy is the partition's log.
+    /// Whether the copy has become the partition's log.
     var isReplaced = false
-    /// Bytes copied since the copy was made durable; of the mover's thread.
+    /// The bytes copied since the copy was last flushed. Used only on the mover's thread.
     var unflushedBytes = 0
     var state: State
 
-    /// What others see of the copy.
+    /// The state of the copy that other threads can read.
     struct State: Sendable {
-        /// What the checkpoints of the target say of the copy.
+        /// The values for the copy in the target's checkpoints.
         var recoveryPoint: Offset
         var logStartOffset: Offset
         var highWatermark = Offset.zero
         var cleanedOffset: Offset?
-        /// Bytes of log, and where it ends.
+        /// The copy's size in bytes and its end offset.
         var size: Int
         var endOffset: Offset
     }
@@ -45,11 +46,11 @@ final class ReplicaMove: @unchecked Sendable {
     }
 }
 
-/// How far a move is, as DescribeLogDirs tells it.
+/// The progress of a move, as reported by DescribeLogDirs.
 public struct MoveProgress: Sendable {
     public let cell: PartitionCell
-    /// Bytes that the copy has.
+    /// The copy's size in bytes.
     public let size: Int
-    /// Where the copy ends.
+    /// The copy's log end offset.
     public let endOffset: Offset
 }

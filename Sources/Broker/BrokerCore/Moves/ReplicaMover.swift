@@ -4,20 +4,21 @@ import KafkaWire
 import LogStorage
 import Replication
 
-/// Carries on the moves of replicas between log directories, a slice of work at a time.
+/// Advances replica moves between log directories, one bounded round at a time.
 ///
-/// A round runs on an I/O thread; rounds do not overlap. What is copied in a second is bound by
-/// `replica.alter.log.dirs.io.max.bytes.per.second`, all moves together.
+/// A round runs on an I/O thread; rounds do not overlap. The combined copy rate of all moves is
+/// limited by `replica.alter.log.dirs.io.max.bytes.per.second`.
 public final class ReplicaMover: @unchecked Sendable {
     // Sendable: the owner starts a round only once the one before has returned.
     private let surroundings: NodeSurroundings
     private var throttle = MoveThrottle()
 
-    /// Most bytes that a round copies, all moves together.
+    /// The maximum bytes that one round copies, over all moves.
     static let bytesPerRound = 64 << 20
-    /// Most steps of one move before the next one has its turn.
+    /// The maximum number of consecutive steps of one move before the next move runs.
     static let stepsAtOnce = 16
-    /// Bytes after which the copy is made durable, so that a restart need not begin anew.
+    /// The copy is flushed after this many bytes, so that a restart need not copy from the
+    /// beginning.
     static let bytesPerFlush = 64 << 20
 
     public init(surroundings: NodeSurroundings) { self.surroundings = surroundings }
@@ -25,7 +26,7 @@ public final class ReplicaMover: @unchecked Sendable {
     /// Whether a round would do anything.
     public func hasWork(_ view: BrokerView) -> Bool { view.directories.moves.hasWork }
 
-    /// Gets on with every move, until all wait or enough is done for once.
+    /// Advances every move until all are waiting or the round's byte limit is reached.
     public func round(_ view: BrokerView, now: ClockReading) -> NodeMaintenance.Outcome {
         var outcome = NodeMaintenance.Outcome()
         let moves = view.directories.moves
@@ -54,17 +55,17 @@ public final class ReplicaMover: @unchecked Sendable {
     }
 }
 
-/// What may be copied now at so many bytes a second.
+/// A token bucket that limits the copy rate in bytes per second.
 struct MoveThrottle {
     private var rate: Int64 = .max
     private var balance: Int64 = 0
     private var last: Int64?
 
-    /// Whether another step may be made.
+    /// Whether another step may run.
     var isOpen: Bool { rate == .max || balance > 0 }
 
-    /// Takes note of the rate in force, `nil` for none, and of the time. What was not used within a
-    /// second is forgotten.
+    /// Refills the bucket at the current rate (`nil` for unlimited). It holds at most one second's
+    /// worth of bytes.
     mutating func begin(rate: Int64?, now: Int64) {
         self.rate = rate ?? .max
         guard self.rate < .max else { return last = nil }

@@ -2,16 +2,15 @@ import KafkaWire
 import LogStorage
 import Replication
 
-/// The replicas of a node that are being moved between its log directories (KIP-113), and where
-/// replicas are to be made that do not exist yet.
+/// A node's replica moves between log directories (KIP-113), and the preferred directories of
+/// replicas that do not exist yet.
 ///
-/// Moves begin on I/O threads (`AlterReplicaLogDirs`) or at the start of the node; one thread at a
-/// time carries them on (`ReplicaMover`). To end one, whoever does it holds the lock of the
-/// partition's cell.
+/// Moves start on I/O threads (`AlterReplicaLogDirs`) or at node startup, and one thread at a time
+/// advances them (`ReplicaMover`). Ending a move requires the lock of the partition's cell.
 public final class ReplicaMoves: @unchecked Sendable {
-    // Sendable: everything that changes is reached only with `lock` held.
+    // Sendable: all mutable state is accessed only with `lock` held.
     private let lock: any PartitionLock
-    /// Held while a move is begun: two requests for one partition take turns.
+    /// Held while a move is started, to serialize requests for the same partition.
     private let requestLock: any PartitionLock
     let fileSystem: any FileSystem
     private var random: SplitMix64
@@ -19,7 +18,7 @@ public final class ReplicaMoves: @unchecked Sendable {
     private var preferred: [TopicPartition: String] = [:]
     private var discarded: [(path: String, delayMs: Int64)] = []
 
-    /// Most partitions that do not exist whose directory is remembered.
+    /// The maximum number of nonexistent partitions whose preferred directory is remembered.
     static let preferenceLimit = 10_000
 
     init(fileSystem: any FileSystem, random: SplitMix64, makeLock: () -> any PartitionLock) {
@@ -46,21 +45,21 @@ public final class ReplicaMoves: @unchecked Sendable {
         locked { moves.values.sorted { $0.cell.topicPartition < $1.cell.topicPartition } }
     }
 
-    /// Whether there is anything to carry on or to remove.
+    /// Whether there is a move to advance or a directory to delete.
     var hasWork: Bool { locked { !moves.isEmpty || !discarded.isEmpty } }
 
     func move(of partition: TopicPartition) -> ReplicaMove? { locked { moves[partition] } }
 
     func add(_ move: ReplicaMove) { locked { moves[move.cell.topicPartition] = move } }
 
-    /// Forgets a move that has ended; another one of the partition may have begun.
+    /// Removes a move that has ended, unless a newer move of the partition has replaced it.
     func remove(_ move: ReplicaMove) {
         locked {
             if moves[move.cell.topicPartition] === move { moves[move.cell.topicPartition] = nil }
         }
     }
 
-    /// A name that no directory has.
+    /// Returns a unique directory name.
     func newName(_ partition: TopicPartition, _ role: PartitionDirectoryName.Role) -> String {
         locked {
             PartitionDirectoryName(
@@ -71,7 +70,7 @@ public final class ReplicaMoves: @unchecked Sendable {
 
     // MARK: What others see
 
-    /// The copies that are growing in a log directory, by partition.
+    /// Returns the progress of the copies in a log directory, ordered by partition.
     public func progress(in directory: String) -> [MoveProgress] {
         let moves = all.filter { $0.target == directory }
         return locked {
@@ -82,7 +81,7 @@ public final class ReplicaMoves: @unchecked Sendable {
         }
     }
 
-    /// What the checkpoints of a log directory have to say of the copies in it.
+    /// Returns the checkpoint entries for the copies in a log directory.
     func offsets(_ kind: OffsetCheckpoint.Kind, in directory: String) -> [TopicPartition: Offset] {
         locked {
             moves.values.filter { $0.target == directory }.reduce(into: [:]) { offsets, move in
@@ -91,14 +90,14 @@ public final class ReplicaMoves: @unchecked Sendable {
         }
     }
 
-    /// Notes what has become of a copy.
+    /// Updates the shared state of a copy.
     func note(_ move: ReplicaMove, _ change: (inout ReplicaMove.State) -> Void) {
         locked { change(&move.state) }
     }
 
     // MARK: Replicas to come
 
-    /// Remembers where a replica is to be made that does not exist yet.
+    /// Remembers the directory in which to create a replica that does not exist yet.
     func prefer(_ directory: String, for partition: TopicPartition) {
         locked {
             guard preferred.count < Self.preferenceLimit || preferred[partition] != nil else {
@@ -108,24 +107,24 @@ public final class ReplicaMoves: @unchecked Sendable {
         }
     }
 
-    /// Where a replica that is made now is to go, if somebody has said so.
+    /// Removes and returns the preferred directory for a new replica, if one was requested.
     func takePreference(for partition: TopicPartition) -> String? {
         locked { preferred.removeValue(forKey: partition) }
     }
 
     // MARK: Ends
 
-    /// Ends a move whose copy is of no use any more; its directory is renamed, to be removed.
-    /// Whom to wake.
+    /// Ends a move whose copy is no longer needed and renames the copy's directory for deletion.
+    /// Returns the requests to wake.
     ///
-    /// - Throws: when the target refuses; its owner takes it offline.
+    /// - Throws: if the rename in the target fails; the caller then takes the target offline.
     func cancel(_ move: ReplicaMove, durability: Durability) throws(FileError) -> [WaitTicket] {
         let replica = move.cell.enter()
         defer { move.cell.leave() }
         return try discard(move, replica, durability: durability)
     }
 
-    /// The same with the lock of the cell held.
+    /// Like `cancel`, but the caller holds the cell's lock.
     func discard(
         _ move: ReplicaMove, _ replica: PartitionReplica, durability: Durability
     ) throws(FileError) -> [WaitTicket] {
@@ -139,8 +138,8 @@ public final class ReplicaMoves: @unchecked Sendable {
         return wakes
     }
 
-    /// Ends a move whose log directories are not to be touched, or that is done; with the lock of
-    /// the cell held. Whom to wake.
+    /// Ends a move that is complete or whose log directories must not be touched. The caller holds
+    /// the cell's lock. Returns the requests to wake.
     func end(
         _ move: ReplicaMove, _ replica: PartitionReplica, durability: Durability
     ) -> [WaitTicket] {
@@ -151,17 +150,17 @@ public final class ReplicaMoves: @unchecked Sendable {
         return replica.flushed(durability: durability)
     }
 
-    /// Ends the moves from and to a log directory that has failed. Whom to wake.
+    /// Ends the moves from and to a failed log directory. Returns the requests to wake.
     ///
-    /// A copy in a directory that still serves stays, as a future replica: the next start resumes
-    /// the move when both directories are back.
+    /// A copy in a directory that is still online is kept as a future replica, and the next startup
+    /// resumes the move if both directories are online.
     func directoryFailed(_ directory: String, durability: Durability) -> [WaitTicket] {
         all.filter { $0.source == directory || $0.target == directory }.flatMap {
             leave($0, touchingFiles: $0.target != directory, durability: durability)
         }
     }
 
-    /// Ends all moves, for the next start to resume them.
+    /// Ends all moves so that the next startup can resume them.
     func suspend(durability: Durability) -> [WaitTicket] {
         all.flatMap { leave($0, touchingFiles: true, durability: durability) }
     }
@@ -179,15 +178,15 @@ public final class ReplicaMoves: @unchecked Sendable {
                 try fileSystem.rename(move.path, to: future)
                 move.path = future
             } catch {
-                // It has the marker of a placed copy, by which the next start knows what it is.
+                // The copy has the placed-copy marker, by which the next startup recognizes it.
             }
         }
         return end(move, replica, durability: durability)
     }
 
-    /// The topic of a replica is gone: it is moved no more. Whom to wake.
+    /// Cancels the move of a replica whose topic was deleted. Returns the requests to wake.
     ///
-    /// - Throws: when the target of its move refuses.
+    /// - Throws: if the rename in the move's target fails.
     func abandon(_ cell: PartitionCell, durability: Durability) throws(FileError) -> [WaitTicket] {
         let replica = cell.enter()
         defer { cell.leave() }
@@ -196,7 +195,7 @@ public final class ReplicaMoves: @unchecked Sendable {
         return try discard(move, replica, durability: durability)
     }
 
-    /// Takes up a move that an earlier process of the node has begun; nobody uses the partition
+    /// Resumes a move that an earlier process of this node started. The partition is not in use
     /// yet.
     func resume(_ cell: PartitionCell, to target: String, with copy: PartitionLog) {
         cell.locked { replica in
@@ -207,7 +206,7 @@ public final class ReplicaMoves: @unchecked Sendable {
         }
     }
 
-    /// Directories of copies that are out of use since the last call.
+    /// Returns the directories of the copies discarded since the last call.
     func takeDiscarded() -> [(path: String, delayMs: Int64)] {
         locked {
             defer { discarded = [] }
@@ -215,7 +214,7 @@ public final class ReplicaMoves: @unchecked Sendable {
         }
     }
 
-    /// Notes a directory to be removed.
+    /// Queues a directory for deletion.
     func discard(_ path: String, delayMs: Int64) { locked { discarded.append((path, delayMs)) } }
 }
 

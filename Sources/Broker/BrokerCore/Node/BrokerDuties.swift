@@ -3,33 +3,34 @@ import KafkaProtocol
 import KafkaWire
 import LogStorage
 
-/// What this node, as a broker, owes the controller: gathered while changes are applied, sent once
-/// they are.
+/// The updates that this broker must send to the controller. They are collected while metadata
+/// changes are applied and sent afterwards.
 struct BrokerDuties {
     typealias Placed = (topicID: KafkaUUID, partition: Int32, directory: KafkaUUID)
     typealias Recovered = (topicID: KafkaUUID, partition: Int32)
 
-    /// Ids of directories that have failed; each heartbeat names them all.
+    /// The ids of failed directories. Every heartbeat lists all of them.
     private(set) var lostDirectories: [KafkaUUID] = []
-    /// `cordoned.log.dirs` was set: heartbeats name those directories.
+    /// Whether `cordoned.log.dirs` was set, in which case heartbeats list those directories.
     private(set) var cordons = false
-    /// How often directories were lost or cordoned, and what of it the controller has been told.
+    /// The number of directory losses and cordon changes, and how many of them the controller has
+    /// received.
     private(set) var directoryChanges = 0
     var toldDirectoryChanges = 0
-    /// Replicas that lie in another directory than the image says, and where.
+    /// The replicas whose actual directory differs from the image, with that directory.
     var placed: [Placed] = []
-    /// Partitions that this node leads after an unclean election, whose log is recovered.
+    /// The partitions that this node leads after an unclean election and whose logs are recovered.
     var recovered: [Recovered] = []
-    /// Requests on their way.
+    /// Whether the corresponding requests are in flight.
     var isPlacing = false
     var isRecovering = false
-    /// When to ask next after a request that failed, in monotonic ms.
+    /// When to retry after a failed request, in monotonic ms.
     var nextAttempt = Int64.min
 
-    /// Most partitions told of at once, so that a batch of records stays small.
+    /// The maximum number of partitions per request, which keeps the batch of records small.
     static let partitionsAtOnce = 2000
 
-    /// The controller does not know the directories as they are.
+    /// Whether there are directory changes that the controller has not received.
     var tellsDirectories: Bool { directoryChanges != toldDirectoryChanges }
 
     mutating func noteLoss(of directory: KafkaUUID) {
@@ -41,7 +42,7 @@ struct BrokerDuties {
         directoryChanges += 1
     }
 
-    /// When duties that failed are to be tried again.
+    /// When to retry failed updates.
     var nextAction: Int64 {
         let isWaiting = (!placed.isEmpty && !isPlacing) || (!recovered.isEmpty && !isRecovering)
         return isWaiting && nextAttempt > .min ? nextAttempt : .max
@@ -55,8 +56,8 @@ struct BrokerDuties {
 }
 
 extension NodeController {
-    /// Starts what this node owes the controller and has not asked for yet; `false` when there is
-    /// nothing, or nothing yet.
+    /// Starts the next pending request to the controller. Returns `false` if nothing is pending or
+    /// due yet.
     func meetDuties() -> Bool {
         let now = clock().monotonicMs
         settledAt = now
@@ -70,7 +71,8 @@ extension NodeController {
         return tellPlacements() || tellRecoveries()
     }
 
-    /// Notes what the controller must learn of a partition that has just been brought in line.
+    /// Queues the updates that the controller needs for a partition that was just reconciled with
+    /// the image.
     func noteDuties(_ partition: Int32, of topic: TopicImage, _ image: PartitionImage) {
         guard let cell = table.topics[topic.id]?[partition],
             let directory = directories.online.first(where: { $0.path == cell.logDirectory })
@@ -105,7 +107,7 @@ extension NodeController {
         ask(request) { [unowned self] result in
             duties.isPlacing = false
             if (try? result.get())?.errorCode == KafkaError.none.rawValue { return }
-            // What still differs by then is told.
+            // Retry only the assignments that still differ from the image.
             duties.placed += placed.filter { item in
                 controller.image.topics[item.topicID]?[item.partition]?
                     .directory(of: options.nodeID.rawValue).map { $0 != item.directory } ?? false

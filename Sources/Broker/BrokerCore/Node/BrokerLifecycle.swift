@@ -4,41 +4,43 @@ import KafkaProtocol
 import KafkaWire
 import LogStorage
 
-/// Where this broker stands with the controller.
+/// This broker's registration state with the controller.
 ///
-/// `unregistered` → (BrokerRegistration is answered) `registered` → (the metadata here have the
-/// registration; then I/O threads have opened the partitions) `serving` → (`leave`) `leaving` →
-/// (the controller lets it go) `gone`. From `registered` on, heartbeats keep the session; they ask
-/// to be unfenced from `serving` on. A broker whose id another process has taken begins anew.
+/// `unregistered` → (BrokerRegistration succeeds) `registered` → (the local metadata contains the
+/// registration, and I/O threads have opened the partitions) `serving` → (`leave`) `leaving` → (the
+/// controller approves the shutdown) `gone`. Heartbeats maintain the session from `registered` on
+/// and request unfencing from `serving` on. A broker whose id another process has taken registers
+/// again.
 struct BrokerLifecycle {
     enum Stage { case unregistered, registered, serving, leaving, gone }
 
     var stage = Stage.unregistered
-    /// The epoch of the registration; -1 before it.
+    /// The broker epoch of the registration; -1 before registering.
     var epoch: Int64 = -1
     let incarnationID: KafkaUUID
-    /// What the log directories hold, until it is opened.
+    /// The contents of the log directories, kept until they are opened.
     var plans: [LogDirectoryPlan]
     /// The epoch at which an earlier process stopped cleanly.
     private let provenEpoch: Int64?
-    /// The last epoch since which nothing was lost here: this process's own, if it has one.
+    /// The last epoch since which this broker has lost no data: this process's own epoch, if it has
+    /// one.
     var previousEpoch: Int64 { epoch >= 0 ? epoch : provenEpoch ?? -1 }
-    /// Clients have been let in.
+    /// Whether the broker has started accepting clients.
     var hasServed = false
-    /// A request is on its way.
+    /// Whether a request is in flight.
     var isAsking = false
-    /// When to ask next, in monotonic ms.
+    /// When to send the next request, in monotonic ms.
     var nextAttempt: Int64
-    /// When not to be registered becomes a failure.
+    /// The deadline for registration, after which the node fails.
     var registrationDeadline: Int64
     let registrationTimeoutMs: Int64
     let heartbeatMs: Int64
-    /// What the last heartbeat was refused with, to tell the operator once.
+    /// The error of the last heartbeat, kept so that it is reported only once.
     var refusal = KafkaError.none
 
-    /// What to wait after a request that was not answered as hoped.
+    /// The backoff after a failed request.
     static let retryMs: Int64 = 100
-    /// How often a broker asks that wants to go.
+    /// The heartbeat interval during controlled shutdown.
     static let leavingMs: Int64 = 50
 
     init(
@@ -56,9 +58,9 @@ struct BrokerLifecycle {
         heartbeatMs = configs.number("broker.heartbeat.interval.ms")
     }
 
-    /// When a heartbeat was last answered, in monotonic ms.
+    /// When the last successful heartbeat response arrived, in monotonic ms.
     var heardMs = Int64.min
-    /// When the lifecycle goes on by itself.
+    /// When the next timed step is due.
     var nextAction: Int64 { isAsking || stage == .gone ? .max : nextAttempt }
 
     mutating func retry(after ms: Int64 = retryMs, now: Int64) {
@@ -67,7 +69,7 @@ struct BrokerLifecycle {
 }
 
 extension NodeController {
-    /// Takes the next step of this broker's life, if one is due.
+    /// Runs the next step of this broker's lifecycle, if one is due.
     func stepLifecycle(now: Int64) -> Bool {
         guard options.isBroker, !lifecycle.isAsking else { return false }
         switch lifecycle.stage {
@@ -85,11 +87,11 @@ extension NodeController {
         return true
     }
 
-    /// Opens the partitions once the metadata are known, and serves once they are open.
+    /// Opens the partitions once the metadata has caught up, and starts serving once they are open.
     private func stepOpening(now: Int64) -> Bool {
         guard ownRegistration?.epoch == lifecycle.epoch else { return false }
         if !holdsPartitions {
-            // The metadata that the start checked can have been behind the cluster's.
+            // The metadata checked at startup may have been behind the cluster's.
             let tiered = tieredTopics.traces.replicas.filter { isTiered($0.partition.topic) }
             if let reason = TieredTopics.startFailure(tiered) {
                 end(reason)
@@ -161,7 +163,7 @@ extension NodeController {
         request.brokerID = options.nodeID.rawValue
         request.brokerEpoch = lifecycle.epoch
         request.currentMetadataOffset = committedEnd.rawValue - 1
-        // What failed is told before leadership may come.
+        // Report directory changes before unfencing, which may make this broker a leader.
         let isFirstTold = duties.tellsDirectories && ownRegistration?.isFenced ?? true
         request.wantFence = lifecycle.stage == .registered || isFirstTold
         request.wantShutDown = lifecycle.stage == .leaving
@@ -208,19 +210,20 @@ extension NodeController {
         lifecycle.retry(after: lifecycle.heartbeatMs, now: now)
     }
 
-    /// Whether the metadata have a later registration, of another process.
+    /// Whether the metadata contains a later registration from another process.
     ///
-    /// That of a process that has died may arrive after its successor's, and is never heard of
-    /// again; one that lives has the same `node.id`.
+    /// The registration of a dead process can arrive after its successor's; that process never
+    /// makes contact again. If the process is alive, it has the same `node.id`.
     private var isReplaced: Bool {
         guard let ownRegistration else { return false }
         return ownRegistration.epoch > lifecycle.epoch
             && ownRegistration.incarnationID != lifecycle.incarnationID
     }
 
-    /// Takes the id back once the other process's session has expired; ends if it does not.
+    /// Registers again, which succeeds once the other process's session has expired. The node fails
+    /// if it does not expire.
     private func registerAgain(_ now: Int64) {
-        // The other registration took from this broker all that it led.
+        // The other registration has already removed all of this broker's leaderships.
         if lifecycle.stage == .leaving { return hasHandedOver() }
         surroundings.report(.controller(.registrationReplaced(options.nodeID.rawValue)))
         sometimes(.registeredAgain)
@@ -231,8 +234,8 @@ extension NodeController {
 
     // MARK: Leaving
 
-    /// Asks the controller to take over what this broker leads, then gives up being the controller;
-    /// `hasLeft` tells when that is done.
+    /// Requests a controlled shutdown, which moves this broker's leaderships, then resigns as the
+    /// controller. `hasLeft` becomes `true` when that is done.
     public func leave() {
         switch lifecycle.stage {
         case .registered, .serving:
@@ -246,16 +249,18 @@ extension NodeController {
         }
     }
 
-    /// When a controller last answered this broker's heartbeats, in monotonic ms.
+    /// When this broker last received a successful heartbeat response, in monotonic ms.
     public var lastHeardMs: Int64 { lifecycle.heardMs }
 
-    /// Nothing is led here any more; somebody else is to be the controller.
+    /// Marks the broker as gone once it leads nothing, and resigns so that another voter becomes
+    /// the controller.
     private func hasHandedOver() {
         lifecycle.stage = .gone
         if quorum.voters.count > 1 { quorum.resign(now: quorumTime) }
     }
 
-    /// A broker that leaves may go once all others know that it leads nothing: they say so at once.
+    /// Sends a heartbeat immediately when a broker enters controlled shutdown. That broker may stop
+    /// only after all others have confirmed that they know it leads nothing.
     func noteLeaving(_ delta: MetadataDelta) {
         let isLeaving = delta.brokers.contains {
             controller.image.brokers[$0]?.inControlledShutdown == true
@@ -264,8 +269,8 @@ extension NodeController {
         lifecycle.nextAttempt = clock().monotonicMs
     }
 
-    /// Whether nothing is left that this broker leads, and another controller knows that it may
-    /// take over; or nobody is there to be told.
+    /// Whether this broker leads nothing and another controller has been notified that it may take
+    /// over, or no node needs to be notified.
     public var hasLeft: Bool {
         (lifecycle.stage == .gone && !quorum.isResigning) || failure != nil
     }
@@ -274,11 +279,12 @@ extension NodeController {
 /// The registration of this process as a controller (KIP-919).
 struct ControllerLifecycle {
     let incarnationID: KafkaUUID
-    /// A request is on its way.
+    /// Whether a request is in flight.
     var isAsking = false
-    /// When to ask next, in monotonic ms; nothing before it is known to be missing.
+    /// The earliest time of the next request, in monotonic ms. The registration is not considered
+    /// missing before then.
     var nextAttempt = Int64.min
-    /// The last answer was not as hoped.
+    /// Whether the last request failed.
     var isRetrying = false
 
     init(incarnationID: KafkaUUID) { self.incarnationID = incarnationID }
@@ -287,7 +293,7 @@ struct ControllerLifecycle {
 }
 
 extension NodeController {
-    /// Registers this process as a controller where the metadata do not have it.
+    /// Registers this process as a controller if the metadata lacks its registration.
     func stepControllerRegistration(now: Int64) -> Bool {
         guard options.isController, !registration.isAsking, now >= registration.nextAttempt,
             knowsController, controller.image.metadataVersion.supportsControllerRegistration,
@@ -309,7 +315,7 @@ extension NodeController {
         }
         ask(request) { [unowned self] result in
             registration.isAsking = false
-            // Where it succeeded, the metadata will say so.
+            // On success, the registration will appear in the metadata.
             registration.nextAttempt = clock().monotonicMs + BrokerLifecycle.retryMs
             registration.isRetrying = (try? result.get())?.errorCode != KafkaError.none.rawValue
         }

@@ -3,15 +3,15 @@ import KafkaConnection
 import KafkaProtocol
 import KafkaWire
 
-/// How the active controller tells a broker that has died from one whose connection broke: where a
-/// process has ended, its machine refuses connections to the port that it listened on. Such a
-/// broker is fenced at once, in the time of a few round trips; one that cannot be reached gets
-/// `martlet.fast.failover.ms` to come back.
+/// How the active controller distinguishes a dead broker from a broken connection. Once a process
+/// has exited, connecting to its port fails with "connection refused", and the broker is fenced
+/// within a few round trips. A broker that is merely unreachable has `martlet.fast.failover.ms` to
+/// reconnect.
 extension NodeController {
-    /// How long to wait between two looks.
+    /// The pause between two probes.
     static var probePauseMs: Int64 { 25 }
 
-    /// Looks after brokers whose connections broke; `false` when there is none to look after now.
+    /// Probes the brokers whose connections broke. Returns `false` if no probe is due.
     func probeSuspects(now: Int64) -> Bool {
         guard let active else { return false }
         let due = active.timers.takeProbes(now)
@@ -32,7 +32,7 @@ extension NodeController {
             switch failure {
             case .refused:
                 active.brokerDied(broker, epoch: epoch)
-            // Its listener may be about to close, too.
+            // The broker's listener may be about to close too.
             case .closed, .unreachable:
                 active.timers.probeAgain(
                     broker, epoch: epoch, at: clock().monotonicMs + Self.probePauseMs)

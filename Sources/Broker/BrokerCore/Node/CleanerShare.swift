@@ -1,25 +1,26 @@
 import KafkaWire
 
-/// Which logs one of several cleaners takes: each log falls to one of them, by its name.
+/// The subset of logs assigned to one of several cleaners. Each log is assigned to exactly one, by
+/// its name.
 public struct CleanerShare: Sendable, Equatable {
-    /// Which one it is, from 0.
+    /// The zero-based index of the cleaner.
     public let index: Int
-    /// How many there are.
+    /// The number of cleaners.
     public let count: Int
 
-    /// Everything, for a cleaner that is alone.
+    /// All logs, for a single cleaner.
     public static let whole = CleanerShare(index: 0, of: 1)
 
-    /// - Precondition: `index` is one of `count`.
+    /// - Precondition: `index` is in `0..<count`.
     public init(index: Int, of count: Int) {
         precondition((0..<count).contains(index), "a cleaner is one of all")
         self.index = index
         self.count = count
     }
 
-    /// Whether the log is this cleaner's.
+    /// Returns whether the log is assigned to this cleaner.
     public func contains(_ log: TopicPartition) -> Bool {
-        // Neighbouring partitions fall to different cleaners.
+        // Adjacent partitions are assigned to different cleaners.
         let name = log.topic.utf8.reduce(UInt64(0)) { $0 &* 31 &+ UInt64($1) }
         return Int((name &+ UInt64(UInt32(bitPattern: log.partition))) % UInt64(count)) == index
     }

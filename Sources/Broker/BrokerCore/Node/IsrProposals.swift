@@ -3,13 +3,13 @@ import KafkaProtocol
 import KafkaWire
 import Replication
 
-/// In-sync sets that leaders of this node ask the controller for: several in one AlterPartition,
-/// one request at a time.
+/// The ISR changes that this node's leaders propose to the controller. They are batched into
+/// AlterPartition requests, with one request in flight at a time.
 struct IsrProposals {
     fileprivate private(set) var waiting: [Place: IsrProposal] = [:]
-    /// A request is on its way.
+    /// Whether a request is in flight.
     fileprivate var isAsking = false
-    /// When to ask next after a request that failed, in monotonic ms.
+    /// When to retry after a failed request, in monotonic ms.
     fileprivate var nextAttempt = Int64.min
 
     fileprivate struct Place: Hashable, Comparable {
@@ -20,18 +20,19 @@ struct IsrProposals {
         }
     }
 
-    /// Of one partition, the latest counts: a leader has one at a time, unless its epoch moves on.
+    /// Adds a proposal, replacing any earlier one for the partition. A leader has one proposal at a
+    /// time unless its epoch changes.
     fileprivate mutating func add(_ proposal: IsrProposal) {
         waiting[Place(topicID: proposal.topicID, partition: proposal.partition)] = proposal
     }
 
-    /// What to ask for at once, in order of topics and partitions.
+    /// Removes and returns the proposals for the next request, ordered by topic and partition.
     fileprivate mutating func take() -> [IsrProposal] {
         let places = waiting.keys.sorted().prefix(BrokerDuties.partitionsAtOnce)
         return places.compactMap { waiting.removeValue(forKey: $0) }
     }
 
-    /// Keeps what was asked for in vain, unless there is a later proposal.
+    /// Requeues the proposals of a failed request, except where a newer proposal exists.
     fileprivate mutating func putBack(_ proposals: [IsrProposal]) {
         for proposal in proposals {
             let place = Place(topicID: proposal.topicID, partition: proposal.partition)
@@ -39,20 +40,20 @@ struct IsrProposals {
         }
     }
 
-    /// When to ask again by itself.
+    /// When the next timed retry is due.
     var nextAction: Int64 {
         waiting.isEmpty || isAsking || nextAttempt == .min ? .max : nextAttempt
     }
 }
 
 extension NodeController {
-    /// Has the controller decide over other in-sync sets; it tells the partitions' leaders.
+    /// Submits ISR changes to the controller. The results are passed to the partitions' leaders.
     public func propose(_ proposals: [IsrProposal]) {
         for proposal in proposals { isrProposals.add(proposal) }
         settle()
     }
 
-    /// Asks for what waits.
+    /// Sends the queued proposals. Returns whether a request was sent.
     func askForIsr(now: Int64) -> Bool {
         guard !isrProposals.waiting.isEmpty, !isrProposals.isAsking, knowsController,
             now >= isrProposals.nextAttempt
@@ -70,7 +71,8 @@ extension NodeController {
         ask(request) { [unowned self] result in
             isrProposals.isAsking = false
             guard case .success(let response) = result, response.errorCode == 0 else {
-                // The partitions wait for an answer; what is stale by then is refused for itself.
+                // The partitions are waiting for a result, so retry. Proposals that are stale by
+                // then are rejected individually.
                 sometimes(.proposalsPutBack)
                 isrProposals.putBack(proposals)
                 isrProposals.nextAttempt = clock().monotonicMs + BrokerLifecycle.retryMs
@@ -103,7 +105,7 @@ extension AlterPartitionRequest.PartitionData {
 }
 
 extension IsrAnswer {
-    /// What the controller's response says of the proposal.
+    /// Extracts a proposal's result from the controller's response.
     init(_ response: AlterPartitionResponse, for proposal: IsrProposal) {
         let topic = response.topics.first { $0.topicID == proposal.topicID }
         let found = topic?.partitions.first { $0.partitionIndex == proposal.partition }

@@ -1,21 +1,23 @@
 import ClusterController
 
-/// Brokers that were fenced a moment ago: Metadata names them a little longer.
+/// Recently fenced brokers, which Metadata responses keep listing for a short time.
 ///
-/// A client that learns at once of a partition's new leader and that the old one is gone closes the
-/// old one's connection first, and may look for the leader anew because of it: librdkafka loses a
-/// second. So the leaders move first, and the address goes later. Nothing else counts them in.
+/// A client that learns of a partition's new leader and of the old leader's removal at the same
+/// time closes the old connection first, which can trigger another leader lookup; librdkafka loses
+/// a second that way. So leadership moves first, and the address is removed later. These brokers
+/// are not included anywhere else.
 struct LingeringBrokers {
-    /// Until when, in monotonic ms.
+    /// The expiry time for each broker, in monotonic ms.
     private var until: [Int32: Int64] = [:]
 
-    /// How long a fenced broker is still named: more than clients need to look for leaders.
+    /// How long a fenced broker stays listed. This is longer than clients need to look up the new
+    /// leaders.
     static let lingerMs: Int64 = 3000
 
     var ids: Set<Int32> { Set(until.keys) }
     var nextExpiry: Int64 { until.values.min() ?? .max }
 
-    /// Notes who was fenced, or is back.
+    /// Adds the brokers that were just fenced and removes those that no longer are.
     mutating func note(
         _ changed: Set<Int32>, before: MetadataImage, after: MetadataImage, now: Int64
     ) {
@@ -29,7 +31,7 @@ struct LingeringBrokers {
         }
     }
 
-    /// Forgets those whose time is over; whether there were any.
+    /// Removes the expired entries and returns whether there were any.
     mutating func expire(now: Int64) -> Bool {
         let count = until.count
         until = until.filter { $0.value > now }

@@ -1,19 +1,19 @@
 public import BrokerMetrics
 
-/// From which level on a node's events are written: read by its log, changed by its operators
-/// (`configs --entity-type broker-loggers`).
+/// The minimum levels at which a node's events are logged. The logger reads them, and operators
+/// change them (`configs --entity-type broker-loggers`).
 public final class LogLevels: @unchecked Sendable {
-    // Sendable: `levels` is reached only with `lock` held.
+    // Sendable: `levels` is accessed only with `lock` held.
     private let lock: any PartitionLock
     private var levels: EventLevels
 
-    /// - Parameter lock: one of its own.
+    /// - Parameter lock: a lock used only by this object.
     public init(_ levels: EventLevels = EventLevels(), lock: any PartitionLock) {
         self.levels = levels
         self.lock = lock
     }
 
-    /// The levels as they are now.
+    /// The current levels.
     public var value: EventLevels {
         get {
             lock.enter()

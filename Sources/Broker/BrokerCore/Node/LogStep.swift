@@ -3,9 +3,9 @@ import KafkaWire
 import LogStorage
 import MetadataQuorum
 
-/// One thing to be done to the files of a partition.
+/// One operation on a partition's files.
 enum LogStep: Sendable {
-    /// Opens a log that a directory holds.
+    /// Opens an existing log.
     case open(PlannedOpen)
     case create(PlannedCreation)
     case discard(PlannedDiscard)
@@ -33,7 +33,7 @@ enum LogStep: Sendable {
     }
 }
 
-/// A log to open, and what the image says of it.
+/// A log to open, with its topic and configuration from the image.
 struct PlannedOpen: Sendable {
     let load: LogDirectoryPlan.Load
     let directory: String
@@ -41,7 +41,7 @@ struct PlannedOpen: Sendable {
     let config: LogConfig
 }
 
-/// A log to make, empty.
+/// An empty log to create.
 struct PlannedCreation: Sendable {
     let name: TopicPartition
     let topicID: KafkaUUID
@@ -49,32 +49,32 @@ struct PlannedCreation: Sendable {
     let config: LogConfig
 }
 
-/// A replica's directory that is to be renamed, so that it is no replica's any more.
+/// A replica directory to rename for deletion, so that it no longer belongs to a replica.
 struct PlannedDiscard: Sendable {
     /// `nil` when nothing has used the log yet.
     let cell: PartitionCell?
     let name: TopicPartition
     let directory: String
     let target: String
-    /// After how long its files go (`file.delete.delay.ms`).
+    /// The delay before its files are deleted (`file.delete.delay.ms`).
     let delayMs: Int64
 }
 
-/// What became of a step.
+/// The result of a `LogStep`.
 enum LogStepResult {
-    /// `nil`: the log is of a topic of that name that is no more.
+    /// `nil` if the log belongs to a deleted topic with the same name.
     case opened(PlannedOpen, OpenedPartition?)
     case created(PlannedCreation, PartitionLog)
     case discarded(PlannedDiscard)
     case failed(LogStep, LogError)
 }
 
-/// Work with the disk that the controller's thread does not wait for: an I/O thread runs it, and
-/// the result goes back to `NodeController.finished`.
+/// Disk work that the controller thread does not wait for. An I/O thread runs it and passes the
+/// result to `NodeController.finished`.
 public struct DiskJob: Sendable {
     enum Work: Sendable {
         case steps([LogStep])
-        /// Removes all of them.
+        /// Deletes all the given files and directories.
         case removals(PendingDeletions)
         /// Writes the snapshot of an image.
         case snapshot(SnapshotDraft, MetadataImage)
@@ -145,7 +145,8 @@ public struct DiskJob: Sendable {
         }
     }
 
-    /// Opens a log and makes it durable; `nil` when it is of another topic than its name says.
+    /// Opens a log and makes it durable. Returns `nil` if its topic id does not match the topic
+    /// with its name.
     private func open(_ plan: PlannedOpen) throws(LogError) -> OpenedPartition? {
         let load = plan.load
         let id = try PartitionMetadataFile.read(load.path, fileSystem)
@@ -160,16 +161,17 @@ public struct DiskJob: Sendable {
             topicID: plan.topic.id, config: plan.config, fileSystem: fileSystem,
             recoveryPoint: load.recoveryPoint, logStartOffset: load.logStartOffset,
             cleanedOffset: load.cleanedOffset, cleanShutdown: load.cleanShutdown, now: now)
-        // What recovery found in the page cache is not on disk yet, and must be before it is
-        // served.
+        // Data that recovery read from the page cache may not be on disk yet, and must be before it
+        // is served.
         if log.flushedOffset < log.logEndOffset { try log.flush() }
         try log.noteGaps()
         return OpenedPartition(
             log: log, highWatermark: load.highWatermark, directory: plan.directory)
     }
 
-    /// Nothing is synced: what a power cut takes of an empty log is made anew, and the first flush
-    /// of records makes the directory durable before it counts them.
+    /// Creates an empty log without syncing. An empty log lost to a power failure is simply
+    /// recreated, and the first flush of records makes the directory durable before they count as
+    /// flushed.
     private func create(_ plan: PlannedCreation) throws(LogError) -> PartitionLog {
         let log = try PartitionLog.open(
             directory: "\(plan.directory)/\(plan.name)", topicPartition: plan.name,
@@ -188,7 +190,7 @@ public struct DiskJob: Sendable {
         }
     }
 
-    /// Makes what was renamed durable, each log directory once.
+    /// Makes the renames durable, syncing each log directory once.
     private func settleDirectories(_ results: inout [LogStepResult]) {
         var touched: [String: [Int]] = [:]
         for (index, result) in results.enumerated() {
@@ -208,9 +210,9 @@ public struct DiskJob: Sendable {
     }
 }
 
-/// What came of a job.
+/// The result of a `DiskJob`.
 public struct DiskJobResult: @unchecked Sendable {
-    // Sendable: the I/O thread lets go of the logs when it hands them over.
+    // Sendable: the I/O thread stops using the logs when it hands them over.
     enum Outcome {
         case steps([LogStep], [LogStepResult])
         case removals(FileError?)

@@ -2,32 +2,32 @@ import DequeModule
 import KafkaWire
 import LogStorage
 
-/// What waits to be done to the files of partitions, away from the controller's thread: votes and
-/// heartbeats must not wait for the disk to make some thousand directories.
+/// The queue of partition file operations to run off the controller thread, because votes and
+/// heartbeats must not wait for the creation of thousands of directories.
 ///
-/// The steps of one partition (by name, that is by its place on disk) are taken in order, one at a
-/// time; those of different partitions side by side.
+/// The steps of one partition (identified by name, that is, by its path on disk) run in order, one
+/// at a time. Steps of different partitions run concurrently.
 struct LogWork {
     private var waiting: [TopicPartition: [LogStep]] = [:]
-    /// Partitions with a step to take and none under way, in the order of their first steps.
+    /// The partitions with a queued step and none in progress, in the order of their first steps.
     private var ready = Deque<TopicPartition>()
-    /// Partitions with a step under way.
+    /// The partitions with a step in progress.
     private var busy: Set<TopicPartition> = []
     private var jobsUnderWay = 0
     private var stepsWaiting = 0
-    /// Replicas whose logs are to be made, or are being made.
+    /// The replicas whose log creation is queued or in progress.
     private var creating: Set<ReplicaKey> = []
 
-    /// Most jobs at a time: others use the I/O threads too.
+    /// The maximum number of concurrent jobs; the I/O threads are shared with other work.
     static let jobsAtOnce = 8
-    /// Most steps of one job.
+    /// The maximum number of steps per job.
     static let stepsInJob = 32
-    /// Work as small as this is done on the spot: whoever made a topic finds its partitions there
-    /// once he is answered. It takes a few milliseconds.
+    /// Up to this many steps run synchronously, so that a new topic's partitions exist by the time
+    /// its creator gets the response. This takes a few milliseconds.
     static let stepsOnTheSpot = 64
 
     var isEmpty: Bool { stepsWaiting == 0 && jobsUnderWay == 0 }
-    /// Whether it may be done on the spot.
+    /// Whether the queued work may run synchronously.
     var isSmall: Bool { jobsUnderWay == 0 && stepsWaiting <= Self.stepsOnTheSpot }
 
     func isCreating(_ key: ReplicaKey) -> Bool { creating.contains(key) }
@@ -40,7 +40,7 @@ struct LogWork {
         stepsWaiting += 1
     }
 
-    /// Adds what has to come before all that waits for the same partition.
+    /// Queues a step ahead of all other queued steps of the same partition.
     mutating func addFirst(_ step: LogStep) {
         let name = step.name
         if waiting[name, default: []].isEmpty, !busy.contains(name) { ready.append(name) }
@@ -48,8 +48,8 @@ struct LogWork {
         stepsWaiting += 1
     }
 
-    /// The next steps that may be taken, which are under way from now on; none while there are
-    /// jobs enough. `isWanted` may refuse one.
+    /// Returns the next runnable steps and marks them as in progress, or `nil` if there are none or
+    /// the job limit is reached. Steps that fail `isWanted` are dropped.
     mutating func takeJob(_ isWanted: (LogStep) -> Bool) -> [LogStep]? {
         guard jobsUnderWay < Self.jobsAtOnce else { return nil }
         let limit = min(Self.stepsInJob, max(1, stepsWaiting / Self.jobsAtOnce))
@@ -78,7 +78,7 @@ struct LogWork {
         return nil
     }
 
-    /// A job has ended; its partitions may take their next steps.
+    /// Records the end of a job, which lets its partitions run their next steps.
     mutating func finished(_ steps: [LogStep]) {
         jobsUnderWay -= 1
         for step in steps {
@@ -92,7 +92,7 @@ struct LogWork {
         }
     }
 
-    /// Everything that waits, in no order between partitions; nothing is left.
+    /// Removes and returns all queued steps, with no ordering guarantee between partitions.
     mutating func takeAll() -> [LogStep] {
         let steps = waiting.sorted { $0.key < $1.key }.flatMap(\.value)
         self = LogWork()

@@ -19,19 +19,21 @@ public final class NodeCleaner: @unchecked Sendable {
     private var current: Round?
     private var schedule = CleaningSchedule()
     private var random: SplitMix64
-    /// How it goes; to be read between two rounds.
+    /// The cleaner's metrics. Read them only between rounds.
     public private(set) var report = CleanerReport()
 
-    /// Most logs of a directory that are compacted in one round; the rest waits for the next.
+    /// The maximum number of logs compacted per directory in one round; the rest wait for the next
+    /// round.
     static let logsPerRound = 64
 
-    /// A round that is under way.
+    /// A round in progress.
     private final class Round {
         let view: BrokerView
         let now: Int64
-        /// What is left; the first one is being gone over.
+        /// The remaining directories; the first is being processed.
         var directories: ArraySlice<String>
-        /// The compacted partitions of the first directory, once it has been entered.
+        /// The partitions with compaction enabled in the first directory, once processing of it has
+        /// started.
         var cells: [PartitionCell]?
         /// How many of them have been compacted.
         var count = 0
@@ -59,9 +61,9 @@ public final class NodeCleaner: @unchecked Sendable {
     }
 
     /// - Parameters:
-    ///   - share: the logs that this one of several cleaners takes.
-    ///   - pace: is told what was read and written, in bytes, and returns when there may be more
-    ///     (`log.cleaner.io.max.bytes.per.second`).
+    ///   - share: the logs assigned to this cleaner.
+    ///   - pace: called with the number of bytes read and written; returns when the throttle allows
+    ///     more (`log.cleaner.io.max.bytes.per.second`).
     public init(
         surroundings: NodeSurroundings, seed: UInt64, share: CleanerShare = .whole,
         pace: @escaping @Sendable (Int) -> Void = { _ in }
@@ -72,8 +74,8 @@ public final class NodeCleaner: @unchecked Sendable {
         self.random = SplitMix64(seed: seed)
     }
 
-    /// Compacts what is due at `now`, in milliseconds since 1970; nothing within
-    /// `log.cleaner.backoff.ms` of the round before.
+    /// Compacts the logs that are due at `now`, in milliseconds since 1970. Does nothing within
+    /// `log.cleaner.backoff.ms` of the previous round.
     public func round(_ view: BrokerView, now: Int64) -> NodeMaintenance.Outcome {
         var outcome = NodeMaintenance.Outcome()
         guard begin(view, now: now) else { return outcome }
@@ -87,9 +89,9 @@ public final class NodeCleaner: @unchecked Sendable {
         return now - lastRound >= view.controller.brokerConfigs.number("log.cleaner.backoff.ms")
     }
 
-    /// Begins a round; false when none is due yet, or one is under way.
+    /// Starts a round. Returns `false` if none is due yet or one is in progress.
     ///
-    /// The `log.cleaner.*` keys that may change at run time are read anew for each round.
+    /// The dynamic `log.cleaner.*` configs are reread for each round.
     public func begin(_ view: BrokerView, now: Int64) -> Bool {
         guard current == nil, isDue(view, now: now) else { return false }
         let configs = view.controller.brokerConfigs
@@ -101,7 +103,7 @@ public final class NodeCleaner: @unchecked Sendable {
         return true
     }
 
-    /// How many logs are left alone, by log directory.
+    /// Returns the number of uncleanable logs in each log directory.
     private func uncleanable(_ view: BrokerView) -> [String: Int] {
         schedule.uncleanableLogs.reduce(into: [:]) { counts, log in
             let cell = view.topic(named: log.partition.topic)?[log.partition.partition]
@@ -109,7 +111,7 @@ public final class NodeCleaner: @unchecked Sendable {
         }
     }
 
-    /// Does a bounded part of the round; false once it has ended.
+    /// Runs a bounded part of the round. Returns `false` once the round has ended.
     public func step(_ outcome: inout NodeMaintenance.Outcome) -> Bool {
         guard let round = current, let directory = round.directories.first else {
             current = nil
@@ -143,8 +145,8 @@ public final class NodeCleaner: @unchecked Sendable {
         guard round.count < Self.logsPerRound,
             let (cell, range) = next(of: cells, round.view, round.now)
         else { return round.leaveDirectory() }
-        // Recovery need not read what is compacted, though it could. A log may have got further
-        // since the last one was done.
+        // Advance the recovery point so that recovery need not read compacted data, although it
+        // could. A log may have advanced since the previous log was compacted.
         if round.count == 0 || !PlantedBug.unexplainedGap.isPlanted {
             try round.view.directories.checkpoint(.recoveryPoint, of: directory)
         }
@@ -170,7 +172,7 @@ public final class NodeCleaner: @unchecked Sendable {
             guard schedule.finish(partition) else { return }
             report.cleaned += 1
             cleaning.cell.locked { replica in
-                // Its name may be another log's by now.
+                // Another log may have taken over the name by now.
                 guard !replica.log.isRetired else { return }
                 round.view.directories.noteCleaned(partition, to: end, in: directory)
             }
@@ -182,7 +184,8 @@ public final class NodeCleaner: @unchecked Sendable {
         try round.view.directories.checkpoint(.cleaner, of: directory)
     }
 
-    /// Where the next cleaning of the log begins, once this one is done.
+    /// Runs one step of a cleaning. Once it is done, returns the offset at which the log's next
+    /// cleaning starts.
     private func step(
         _ cleaning: Cleaning, _ now: Int64, _ outcome: inout NodeMaintenance.Outcome
     ) throws(CleanerError) -> Offset? {
@@ -208,20 +211,20 @@ public final class NodeCleaner: @unchecked Sendable {
         let cell = cleaning.cell
         var error = error
         do throws(CleanerError) { try cleaning.work.cancel() } catch let other { error = other }
-        // Its files are gone by now, or are those of a new topic.
+        // The log's files have been deleted by now, or belong to a new topic.
         if cell.locked({ $0.log.isRetired }) { return }
         switch error {
         case .io(let cause): outcome.failures.append((cell.logDirectory, cause))
         case .corrupt(let path, let reason):
             surroundings.report(.log(.compactionEnded(path: path, reason: reason)))
             schedule.markUncleanable(cell.topicPartition, reason: reason)
-        // The log was truncated or moved meanwhile: the next round looks at it anew.
+        // The log was truncated or moved concurrently; the next round considers it again.
         case .superseded: break
         }
     }
 
-    /// Only what is on disk is compacted; with `martlet.durability=replicated` nobody else sees to
-    /// that. Whom to wake.
+    /// Flushes closed segments, because only data on disk is compacted and nothing else guarantees
+    /// that with `martlet.durability=replicated`. Returns the requests to wake.
     private func flushClosedSegments(
         of cell: PartitionCell, _ durability: Durability
     ) throws(FileError) -> [WaitTicket] {
@@ -269,7 +272,8 @@ extension CleanerSettings {
 }
 
 extension PartitionCell {
-    /// What a cleaning of `range` starts from, and how long its old files are kept, in ms.
+    /// Returns the input for cleaning `range`, and the delay in ms before the old files are
+    /// deleted.
     fileprivate func prepareCleaning(
         _ range: CleanableRange
     ) throws(LogError) -> (CleanerInput, Int64) {

@@ -10,62 +10,64 @@ import LogStorage
 import MetadataQuorum
 import Replication
 
-/// What a node does with the cluster's metadata: it takes part in their quorum, decides over them
-/// while it is the active controller, and, as a broker, follows them with its partitions.
+/// A node's handling of the cluster metadata. The node takes part in the metadata quorum, makes
+/// decisions while it is the active controller and, as a broker, reconciles its partitions with the
+/// metadata.
 ///
-/// `controller` is what is committed: partitions and views follow it. `active` decides over what
-/// is appended as well (ADR 8). What the broker asks of the controller is an ordinary request
-/// (`ask`), cut short when the active controller is in this very process. Everything here runs on
-/// one thread, the controller's; each call ends once nothing is left to be done (`settle`).
+/// `controller` holds the committed metadata, which partitions and views follow. `active` also sees
+/// appended records that are not yet committed (ADR 8). The broker talks to the controller through
+/// ordinary requests (`ask`), which are short-circuited when the active controller is in this
+/// process. Everything here runs on the controller thread, and each call returns once no work is
+/// left (`settle`).
 public final class NodeController {
-    /// What the shell has to do after a call.
+    /// The actions that the shell must perform after a call.
     public struct Effects {
-        /// Event loops shall see this from now on.
+        /// A new view to publish to the event loops.
         public var view: BrokerView?
         /// Delayed requests to wake.
         public var wakes: [WaitTicket] = []
         /// Logs of coordinators to replay on I/O threads.
         public var loads: [CoordinatorLoad] = []
-        /// What coordinators have to learn, on whatever event loop.
+        /// Coordinator tasks, to run on any event loop.
         public var tasks: [CoordinatorTask] = []
-        /// Answers of delayed requests.
+        /// Responses for delayed requests.
         public var completions: [(ticket: WaitTicket, message: any KafkaMessage)] = []
-        /// Work for I/O threads; the results come back as `finished`.
+        /// Jobs for the I/O threads; the results are delivered through `finished`.
         public var jobs: [DiskJob] = []
-        /// Requests to other nodes; their outcomes come back as `peerAnswered`.
+        /// Requests to other nodes; the outcomes are delivered through `peerAnswered`.
         public var peers: [PeerRequest] = []
-        /// The metadata here have caught up and the partitions are open: clients may come, and
-        /// the broker asks to be unfenced. Told once.
+        /// The local metadata has caught up and the partitions are open, so clients may connect and
+        /// the broker requests unfencing. Reported once.
         public var serves = false
-        /// Why the node cannot go on and must be stopped; told once.
+        /// The fatal error for which the node must be stopped. Reported once.
         public var failure: String?
     }
 
     /// The committed metadata.
     public internal(set) var controller: Controller
-    /// One past the last record of the metadata log that `controller` knows. It is ahead of the
-    /// view's offset while the last records change nothing that a view shows.
+    /// The end offset (exclusive) of the metadata records included in `controller`. It is ahead of
+    /// the view's offset while the latest records change nothing that a view exposes.
     public internal(set) var committedEnd: Offset
-    /// What an empty metadata log begins with.
+    /// The initial records for an empty metadata log.
     let bootstrap: [MetadataRecord]
     let options: NodeOptions
     let surroundings: NodeSurroundings
     let quorum: QuorumReplica
-    /// What the quorum did and was not looked at yet.
+    /// The quorum's effects that have not been processed yet.
     var quorumEffects = Deque<QuorumEffect>()
-    /// Requests of other nodes that the quorum has not answered.
+    /// Requests from other nodes that are waiting for the quorum's response.
     var quorumTickets: [QuorumTicket: WaitTicket] = [:]
     var nextQuorumTicket: UInt64 = 0
-    /// Who led the quorum last.
+    /// The most recent leader of the quorum.
     var lastLeader: BrokerID?
     /// A metadata transaction whose end is not committed yet.
     var openTransaction: MetadataRun?
-    /// The active controller, while this node is it.
+    /// The active controller; `nil` unless this node has that role.
     var active: ActiveController?
     let table: PartitionTable
-    /// Of the access rules as event loops were shown them last; `nil` once they are others.
+    /// The authorizer for the ACLs last published to the event loops; `nil` after the ACLs change.
     var authorizer: Authorizer?
-    /// What clients have used of their quotas.
+    /// The clients' quota usage.
     private let clientQuotas: ClientQuotas
     /// The log directories; safe to use from any thread.
     public let directories: NodeDirectories
@@ -77,47 +79,49 @@ public final class NodeController {
     var producerIDs = ProducerIDBlock()
     var isrProposals = IsrProposals()
     var pendingDeletions = PendingDeletions()
-    /// What waits to be done to the partitions' files.
+    /// The queued operations on the partitions' files.
     var logWork = LogWork()
-    /// The partitions on disk have been opened. Until then none is made anew.
+    /// Whether the partitions on disk have been opened. No partition is created before that.
     var hasOpenedPartitions = false
-    /// When there was a snapshot last, or the node was started, in monotonic ms.
+    /// The time of the last snapshot, or of the node's start, in monotonic ms.
     var lastSnapshotMs: Int64
     /// No snapshot is written before this instant, in monotonic ms.
     var snapshotRetryMs = Int64.min
     var isWritingSnapshot = false
-    /// Up to so many partitions a snapshot is written at once (30 ms); one of more is an I/O
-    /// thread's, as elections and heartbeats do not wait for seconds.
+    /// A snapshot of up to this many partitions is written synchronously (30 ms). A larger one is
+    /// written on an I/O thread, because elections and heartbeats cannot wait for seconds.
     var promptSnapshotPartitions = 10_000
-    /// The level of `kraft.version` that event loops were shown last.
+    /// The level of `kraft.version` last published to the event loops.
     var shownKRaftVersion: Int16 = 0
-    /// When event loops are next shown logs that have been made while others wait, in monotonic ms.
+    /// When to next publish the logs created so far while more are queued, in monotonic ms.
     var nextBulkView = Int64.min
-    /// Copies of replicas on their way between log directories, until the replicas are open.
+    /// The copies of replicas that were moving between log directories, kept until the replicas are
+    /// open.
     var foundCopies: [PlannedOpen] = []
-    /// The directories have been read: partitions come and go with the image.
+    /// Whether the directories have been read. From then on, partitions are added and removed as
+    /// the image changes.
     var holdsPartitions = false
-    /// The configuration of topics that logs are made or opened of; looked up once for each change
-    /// of the image and each job.
+    /// A cache of the configs of topics whose logs are being created or opened. It is reset for
+    /// each image change and each job.
     var knownConfigs: [String: LogConfig] = [:]
     var random: SplitMix64
     let clock: @Sendable () -> ClockReading
     var effects = Effects()
     var peerCalls = PeerCalls<(PeerOutcome) -> Void>()
-    /// Why this node cannot go on, once that is so.
+    /// The fatal error of this node, if any.
     var failure: String?
-    /// Answers of the active controller to this process that have not been looked at.
+    /// Unprocessed responses from the active controller to this process.
     var ownAnswers = Deque<() -> Void>()
     var topicChanges: GroupTopicChanges
-    /// Brokers that Metadata still names.
+    /// Recently fenced brokers that Metadata responses still list.
     var lingering = LingeringBrokers()
-    /// What metrics tell of this thread's work.
+    /// The controller thread's counters for metrics.
     var counts = ControllerCounts()
     private var isSettling = false
-    /// When duties were looked at last, in monotonic ms.
+    /// When duties were last checked, in monotonic ms.
     var settledAt = Int64.min
     private var isViewOutdated = false
-    /// The settings that views have; `nil` once configs or features have changed.
+    /// The cached settings for views; `nil` after configs or features change.
     private var knownSettings: (broker: BrokerSettings, coordination: CoordinationSettings)?
 
     /// The epoch of this broker's registration, -1 before it.
@@ -165,17 +169,17 @@ public final class NodeController {
             surroundings: surroundings)
     }
 
-    /// The topics' configuration as the image has it now.
+    /// The topic configurations in the current image.
     var topicConfigs: TopicLogConfigs { TopicLogConfigs(controller: controller) }
-    /// This broker as the image has it.
+    /// This broker's registration in the image.
     var ownRegistration: BrokerRegistration? {
         controller.image.brokers[options.nodeID.rawValue]
     }
 
     // MARK: Events
 
-    /// Takes up what an event loop asks for; the answer is among the effects of this or of a later
-    /// call.
+    /// Handles a job from an event loop. The response appears in the effects of this call or a
+    /// later one.
     public func submit(_ job: ControllerJob) {
         let ticket = job.ticket
         switch job.work {
@@ -198,12 +202,13 @@ public final class NodeController {
         settle()
     }
 
-    /// Does what is due by the clock.
+    /// Runs the timers that are due.
     public func timersDue() {
         let now = clock().monotonicMs
         if let due = quorum.nextDeadline, due <= now { quorum.tick(now: quorumTime) }
         if let active, active.nextDeadline <= now {
-            // A process that was halted has not heard of itself, and is there all the same.
+            // After a process pause, this broker has missed its own heartbeats but is evidently
+            // alive.
             if lifecycle.stage == .serving {
                 active.heard(
                     from: options.nodeID.rawValue, epoch: lifecycle.epoch,
@@ -215,10 +220,11 @@ public final class NodeController {
         settle()
     }
 
-    /// When `timersDue` is to be called, in monotonic ms; `nil` when nothing is due by itself.
+    /// When `timersDue` must be called, in monotonic ms; `nil` if no timer is pending.
     public var nextDeadline: Int64? {
         guard failure == nil else { return nil }
-        // What was due when all was settled waits for something else than time.
+        // An action that was already due at the last `settle` is waiting for an event, not for a
+        // timer.
         func own(_ instant: Int64) -> Int64 { instant > settledAt ? instant : .max }
         let next = min(
             quorum.nextDeadline ?? .max, active?.nextDeadline ?? .max, lingering.nextExpiry,
@@ -227,7 +233,7 @@ public final class NodeController {
         return next == .max ? nil : next
     }
 
-    /// The connection broke over which a broker had sent its heartbeats to this node.
+    /// Handles the loss of the connection over which a broker sent its heartbeats to this node.
     public func brokerDisconnected(_ broker: Int32, epoch: Int64) {
         active?.brokerDisconnected(broker, epoch: epoch)
         settle()
@@ -235,8 +241,8 @@ public final class NodeController {
 
     // MARK: Settling
 
-    /// Does all that follows from what has happened, until nothing is left: commits, answers, what
-    /// this broker owes the controller.
+    /// Processes all pending work until none is left: commits, responses, and this broker's updates
+    /// to the controller.
     func settle() {
         guard !isSettling else { return }
         isSettling = true
@@ -271,7 +277,7 @@ public final class NodeController {
         isViewOutdated = true
     }
 
-    /// Configs or features are others now.
+    /// Invalidates the cached settings after configs or features change.
     func settingsChanged() { knownSettings = nil }
 
     private func viewSettings() -> (broker: BrokerSettings, coordination: CoordinationSettings) {
@@ -297,7 +303,7 @@ public final class NodeController {
             coordination: settings.coordination)
     }
 
-    /// Decides by the rules that are committed; made anew when these have changed.
+    /// Returns the authorizer for the committed ACLs, rebuilding it if they have changed.
     private func currentAuthorizer() -> Authorizer? {
         authorizer = authorizer ?? controller.makeAuthorizer()
         return authorizer
@@ -328,7 +334,7 @@ public final class NodeController {
         }
     }
 
-    /// What the shell has to do since the last call.
+    /// Returns the effects accumulated since the last call.
     public func takeEffects() -> Effects {
         defer { effects = Effects() }
         if isViewOutdated { effects.view = makeView() }
@@ -340,9 +346,10 @@ public final class NodeController {
         return effects
     }
 
-    /// Loads a coordinator anew whose log did not take a write, if this node still leads it.
+    /// Reloads a coordinator after a failed write to its log, if this node still leads its
+    /// partition.
     public func reloadCoordinator(_ cell: PartitionCell) { coordinators.update(cell) }
 
-    /// The view as it stands.
+    /// A view of the current state.
     public var currentView: BrokerView { makeView() }
 }

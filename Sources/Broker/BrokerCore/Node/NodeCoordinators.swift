@@ -5,17 +5,17 @@ import KafkaRecords
 import KafkaWire
 import Replication
 
-/// The coordinator shards of this node: one for each partition of the coordinators' topics that it
-/// holds, active where it leads.
+/// This node's coordinator shards: one for each local partition of the coordinator topics, active
+/// while this node is its leader.
 ///
-/// Used on the controller's thread alone; event loops see the shards through the view.
+/// Used only on the controller thread; event loops see the shards through the view.
 final class NodeCoordinators {
     private(set) var cells = CoordinatorCells()
     private let surroundings: NodeSurroundings
     private var random: SplitMix64
     private let groupCompression: CompressionType
 
-    /// What follows from changes of leadership.
+    /// The effects of leadership changes.
     struct Effects {
         var loads: [CoordinatorLoad] = []
         var tasks: [CoordinatorTask] = []
@@ -24,7 +24,7 @@ final class NodeCoordinators {
     private(set) var effects = Effects()
 
     /// - Parameters:
-    ///   - seed: of the generators that machines make member ids with.
+    ///   - seed: the seed of the generators from which the state machines create member ids.
     ///   - groupCompression: `offsets.topic.compression.codec`
     init(surroundings: NodeSurroundings, seed: UInt64, groupCompression: CompressionType) {
         self.surroundings = surroundings
@@ -37,7 +37,8 @@ final class NodeCoordinators {
         return effects
     }
 
-    /// The role of a partition of this node may have changed; others than the coordinators' pass.
+    /// Loads or unloads a shard after a partition's role may have changed. Ignores partitions of
+    /// non-coordinator topics.
     func update(_ cell: PartitionCell) {
         let number = cell.topicPartition.partition
         switch cell.topicPartition.topic {
@@ -76,7 +77,7 @@ final class NodeCoordinators {
         effects.loads.append(current.loading(epoch, report: surroundings.report) { make(epoch) })
     }
 
-    /// The partition's topic is gone.
+    /// Removes the shard of a partition whose topic was deleted.
     func remove(_ cell: PartitionCell) {
         let number = cell.topicPartition.partition
         switch cell.topicPartition.topic {
@@ -92,12 +93,12 @@ final class NodeCoordinators {
         }
     }
 
-    /// A topic of the cluster is gone: groups forget the offsets that they committed for it.
+    /// Makes the groups delete their committed offsets for a deleted topic.
     func topicDeleted(_ name: String, _ id: KafkaUUID) {
         for (_, cell) in cells.groups.sorted(by: { $0.key < $1.key }) {
             effects.tasks.append(
                 CoordinatorTask { loop, now in
-                    // A shard that loads meanwhile keeps them until they expire.
+                    // A shard that is loading at this time keeps the offsets until they expire.
                     _ = cell.run(on: loop, now: now) { machine, _ in
                         machine.topicDeleted(name, id)
                     }

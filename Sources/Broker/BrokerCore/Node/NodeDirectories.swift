@@ -5,29 +5,29 @@ import Replication
 
 /// The node's log directories, shared by the controller and the I/O threads, behind a lock.
 public final class NodeDirectories: DirectoryAccess, @unchecked Sendable {
-    // Sendable: `directories`, `metadata`, `topics`,
-    // `isComplete`, `cleaned`, `checkpointed` are reached only with `lock` held, `highWatermarks`
-    // with `checkpointLock`.
+    // Sendable: `directories`, `metadata`, `topics`, `isComplete`, `cleaned` and `checkpointed` are
+    // accessed only with `lock` held, and `highWatermarks` only with `checkpointLock`.
     private let lock: any PartitionLock
-    /// Held over the writing of a checkpoint: the last one written holds all that those before it
-    /// did.
+    /// Held while a checkpoint is written, so that the last one written includes the state of all
+    /// earlier ones.
     private let checkpointLock: any PartitionLock
     private var directories: LogDirectories
-    /// The directory of the metadata log where it is none of the log directories.
+    /// The metadata log's directory, if it is not one of the log directories.
     private var metadata: LogDirectories?
     private let fileSystem: any FileSystem
     public let moves: ReplicaMoves
-    /// The partitions of this node as they were published last, for the directories' checkpoints.
+    /// The most recently published partitions of this node, used for the directories' checkpoints.
     private var topics: [KafkaUUID: TopicCells] = [:]
-    /// `topics` has all that the directories hold: a checkpoint of less would forget the rest.
+    /// Whether `topics` covers everything in the directories. A checkpoint written earlier would
+    /// lose the missing entries.
     private var isComplete = false
-    /// By directory, how far its logs are compacted.
+    /// The offset up to which each log is compacted, by directory.
     private var cleaned: [String: [TopicPartition: Offset]] = [:]
-    /// By directory, what its checkpoints may name.
+    /// The partitions that may appear in each directory's checkpoints.
     private var checkpointed: [String: Set<TopicPartition>] = [:]
-    /// By directory, what its checkpoint of high watermarks holds. That one is due every few
-    /// seconds, and is not written again with the same. The others are, so that a disk that has
-    /// failed under an idle node is found.
+    /// The contents of each directory's high watermark checkpoint. That file is due every few
+    /// seconds and is not rewritten if unchanged. The other checkpoints always are, so that an idle
+    /// node still detects a disk failure.
     private var highWatermarks: [String: [(TopicPartition, Offset)]] = [:]
 
     init(
@@ -89,10 +89,10 @@ public final class NodeDirectories: DirectoryAccess, @unchecked Sendable {
         }
     }
 
-    /// All partitions that were found have been opened; checkpoints are written from now on.
+    /// Enables checkpoints, once all partitions found on disk have been opened.
     func partitionsAreOpen() { locked { isComplete = true } }
 
-    /// Later checkpoints are of these partitions.
+    /// Sets the partitions that later checkpoints cover.
     func publish(_ topics: [KafkaUUID: TopicCells]) { locked { self.topics = topics } }
 
     /// Frees file descriptors by closing the files of all partitions that no other thread is using.
@@ -157,7 +157,7 @@ public final class NodeDirectories: DirectoryAccess, @unchecked Sendable {
         if kind == .highWatermark { highWatermarks[directory] = entries }
     }
 
-    /// Notes what the directory's checkpoints may name from now on.
+    /// Records partitions that may appear in the directory's checkpoints from now on.
     func noteCheckpointed(_ names: Set<TopicPartition>, in directory: String) {
         locked { checkpointed[directory, default: []].formUnion(names) }
     }
@@ -177,11 +177,11 @@ public final class NodeDirectories: DirectoryAccess, @unchecked Sendable {
         locked { checkpointed[directory, default: []].subtract(names) }
     }
 
-    /// `nil` when the log itself tells as much.
+    /// Returns a replica's checkpoint value, or `nil` if it can be derived from the log itself.
     private func offset(
         _ kind: OffsetCheckpoint.Kind, of replica: PartitionReplica, in directory: String
     ) -> Offset? {
-        // Its name may be another log's by now.
+        // Another log may have taken over the name by now.
         if replica.log.isRetired { return nil }
         switch kind {
         case .recoveryPoint: return replica.log.flushedOffset

@@ -5,10 +5,10 @@ import KafkaWire
 import LogStorage
 import MetadataQuorum
 
-/// What becomes of a node whose disks fail.
+/// The node's handling of disk failures.
 extension NodeController {
-    /// Serves no more from a directory that answered with an error. The node ends when it was the
-    /// one of the metadata log, or the last.
+    /// Takes a directory offline after an I/O error. The node fails if it was the metadata log's
+    /// directory or the last log directory.
     public func fail(directory: String, reason: String) {
         takeOffline(directory, reason: reason)
         settle()
@@ -25,7 +25,7 @@ extension NodeController {
         fail(directory: directory, reason: error.description)
     }
 
-    /// The same, in the middle of something.
+    /// Takes a directory offline without calling `settle`, for use within another operation.
     func takeOffline(_ directory: String, reason: String) {
         let id = directories.all.first { $0.path == directory }?.id
         guard directories.fail(directory, reason: reason) else { return }
@@ -42,7 +42,7 @@ extension NodeController {
         if let id { duties.noteLoss(of: id) }
     }
 
-    /// Without its metadata log a node cannot go on.
+    /// Fails the node, which cannot continue without its metadata log.
     func metadataFailed(_ reason: String) {
         sometimes(.metadataDirectoryFails)
         _ = directories.fail(options.metadataDirectory, reason: reason)
@@ -50,7 +50,7 @@ extension NodeController {
         end("the directory of the metadata log, \(options.metadataDirectory), failed: \(reason)")
     }
 
-    /// The node cannot go on: all that wait for the controller learn it.
+    /// Marks the node as failed and fails all requests that are waiting for the controller.
     func end(_ reason: String) {
         guard failure == nil else { return }
         failure = reason
@@ -75,7 +75,7 @@ extension NodeController {
 }
 
 extension QuorumError {
-    /// Whether the disk is to blame, and not the record that was to be written.
+    /// Whether the error was caused by the disk rather than by the record being written.
     var isOfDisk: Bool {
         switch self {
         case .io, .log, .append, .corrupt: true

@@ -3,23 +3,23 @@ import ClusterController
 import KafkaWire
 import LogStorage
 
-/// The controller's side of the work on the logs of partitions.
+/// The controller thread's part in the file operations on partition logs.
 extension NodeController {
-    /// Takes in what came of a job.
+    /// Applies the result of a disk job.
     public func finished(_ result: DiskJobResult) {
         take(result)
         workOnLogs()
         settle()
     }
 
-    /// Does on the spot what takes no time worth mentioning.
+    /// Runs work of negligible duration synchronously.
     func runNow(_ work: DiskJob.Work) { take(job(work).run()) }
 
-    /// While many logs are made, event loops learn of them this often: each of them looks at all
-    /// partitions then.
+    /// The interval between view publications during bulk log creation. Each publication makes
+    /// every event loop examine all partitions.
     private static var bulkViewMs: Int64 { 100 }
 
-    /// Has done what waits: on the spot where it is little, else by I/O threads.
+    /// Runs the queued steps: synchronously if there are few, otherwise on I/O threads.
     func workOnLogs() {
         while hasOpenedPartitions, logWork.isSmall, let steps = takeSteps() {
             take(job(.steps(steps)).run())
@@ -41,7 +41,8 @@ extension NodeController {
             now: clock().wallMs)
     }
 
-    /// A log that was to be made is not while it waits, when its partition has left this node.
+    /// Returns `false` for a queued log creation whose partition is no longer assigned to this
+    /// node.
     private func isWanted(_ step: LogStep) -> Bool {
         guard case .create(let plan) = step else { return true }
         return isPlacedHere(plan.topicID, plan.name.partition)
@@ -103,11 +104,12 @@ extension NodeController {
         guard let topic = controller.image.topics[plan.topicID],
             isPlacedHere(plan.topicID, partition)
         else {
-            // It left this node while its log was made.
+            // The partition was removed from this node while its log was being created.
             return logWork.addFirst(
                 .discard(discard(nil, of: plan.name, in: plan.directory, delayMs: 0)))
         }
-        // A directory that failed meanwhile holds nothing of it: another one is found.
+        // If the directory has failed in the meantime, the log is not adopted and `update` picks
+        // another directory.
         if directories.isOnline(plan.directory) {
             log.config = config(of: topic.name)
             table.adopt(
@@ -126,7 +128,7 @@ extension NodeController {
         }
     }
 
-    /// The configuration of a topic's logs; looked up once for each change of the image or job.
+    /// Returns a topic's log configuration, cached for the duration of one image change or job.
     func config(of topic: String) -> LogConfig {
         if let known = knownConfigs[topic] { return known }
         let config = topicConfigs.logConfig(of: topic)
@@ -146,21 +148,21 @@ extension NodeController {
 
     // MARK: Files
 
-    /// Notes files to remove, each after its delay in ms.
+    /// Schedules files for deletion, each after its delay in ms.
     public func removeLater(_ files: [(path: String, delayMs: Int64)]) {
         for (path, delay) in files {
             pendingDeletions.add(path, due: clock().wallMs.saturatingSum(delay))
         }
     }
 
-    /// The same for directories with all that is in them.
+    /// Schedules directories for recursive deletion, each after its delay in ms.
     public func removeLater(directories: [(path: String, delayMs: Int64)]) {
         for (path, delay) in directories {
             pendingDeletions.add(path, due: clock().wallMs.saturatingSum(delay), isDirectory: true)
         }
     }
 
-    /// Has the files removed whose delay has passed.
+    /// Starts a job that deletes the files whose delay has passed.
     public func removeDueFiles() {
         let due = pendingDeletions.takeDue(clock().wallMs)
         if !due.isEmpty { effects.jobs.append(job(.removals(due))) }
@@ -168,8 +170,9 @@ extension NodeController {
 
     // MARK: Stop
 
-    /// What still waits when the node stops: deleted logs are set aside, for nobody remembers them
-    /// at the next start. What was to be made or opened, is then.
+    /// Finishes the queued work at shutdown. Deleted logs are renamed now, because the next startup
+    /// would not know that they were deleted. Pending creations and opens are left to the next
+    /// startup.
     func endLogWork() {
         let discards = logWork.takeAll().filter { if case .discard = $0 { true } else { false } }
         guard case .steps(_, let results) = job(.steps(discards)).run().outcome else { return }
@@ -178,7 +181,7 @@ extension NodeController {
 }
 
 extension NodeEvent {
-    /// What recovery set aside.
+    /// Creates the event that reports the data that recovery set aside.
     init(_ found: SetAside) {
         self = .recovery(
             .logEndSetAside(

@@ -2,10 +2,10 @@ import KafkaWire
 import LogStorage
 import Replication
 
-/// What a node does by the clock: checkpoints, retention, expiry of producers, removal of files.
+/// A node's periodic tasks: checkpoints, retention, producer expiry and file deletion.
 ///
-/// Runs on an I/O thread. A partition's lock is held only to read or change its state, never over
-/// the directory's files.
+/// Runs on an I/O thread. A partition's lock is held only to read or change its state, never during
+/// I/O on the directory's files.
 public struct NodeMaintenance: Sendable {
     private let view: BrokerView
     private let surroundings: NodeSurroundings
@@ -15,7 +15,7 @@ public struct NodeMaintenance: Sendable {
         self.surroundings = surroundings
     }
 
-    /// What came of a round.
+    /// The result of a round.
     public struct Outcome: Sendable {
         /// Directories that failed, with the reason.
         public var failures: [(directory: String, error: FileError)] = []
@@ -23,16 +23,16 @@ public struct NodeMaintenance: Sendable {
         public var wakes: [WaitTicket] = []
         /// Files to remove, each after the delay of its topic.
         public var deletions: [(path: String, delayMs: Int64)] = []
-        /// In-sync sets to ask the controller for.
+        /// ISR changes to propose to the controller.
         public var proposals: [IsrProposal] = []
-        /// Directories to remove with all that is in them, each after its delay.
+        /// Directories to delete recursively, each after its delay.
         public var directories: [(path: String, delayMs: Int64)] = []
-        /// Partitions whose log is to be synced, for somebody may wait for it.
+        /// Partitions whose logs must be synced, because requests may be waiting for that.
         public var flushes: [PartitionCell] = []
-        /// Replicas that lie in another log directory now.
+        /// Replicas that have moved to another log directory.
         public var moved: [PartitionCell] = []
 
-        /// Nothing is to be done.
+        /// Creates an empty outcome.
         public init() {}
     }
 
@@ -51,15 +51,15 @@ public struct NodeMaintenance: Sendable {
         return outcome
     }
 
-    /// Drops the segments that retention allows to go (`log.retention.check.interval.ms`), and
-    /// forgets producers that have been silent for too long (`producer.id.expiration.ms`).
+    /// Deletes the segments that are past retention (`log.retention.check.interval.ms`) and expires
+    /// idle producers (`producer.id.expiration.ms`).
     ///
     /// - Parameter now: milliseconds since 1970.
     public func applyRetention(now: Int64) -> Outcome {
         var outcome = Outcome()
         for cell in view.topicsByName.flatMap({ $0.partitions.compactMap { $0 } }) {
             do throws(LogError) {
-                // The plan reads what the segments' ages are, and they keep that in mind.
+                // Computing the plan reads the segments' ages, which the segments then cache.
                 _ = try cell.lookUp { replica throws(LogError) -> RetentionPlan? in
                     guard replica.currentEpoch != nil else { return nil }
                     return try replica.log.retentionPlan(
@@ -87,8 +87,7 @@ public struct NodeMaintenance: Sendable {
     /// Whether `checkFollowers` may find anything.
     public var hasFollowers: Bool { view.image.brokers.count > 1 }
 
-    /// Looks at how far the followers of this node's partitions lag behind
-    /// (`replica.lag.time.max.ms`).
+    /// Checks the lag of the followers of this node's partitions (`replica.lag.time.max.ms`).
     ///
     /// - Parameter now: monotonic.
     public func checkFollowers(now: ClockReading) -> Outcome {
@@ -113,14 +112,17 @@ public struct NodeMaintenance: Sendable {
             .filter { online.contains($0.logDirectory) }
     }
 
-    /// Syncs every log: with `replicated`, what the system has not written by itself.
+    /// Syncs every log. With `replicated` durability, this writes the data that the operating
+    /// system has not flushed by itself.
     public func flushAll() -> Outcome { flush { _ in true } }
 
-    /// Whether `flushClosedSegments` may find anything: with `flushed`, appends see to their syncs.
+    /// Whether `flushClosedSegments` may have work. With `flushed` durability, appends schedule
+    /// their own syncs.
     public var leavesSegmentsUnsynced: Bool { view.settings.durability == .replicated }
 
-    /// Syncs the logs whose last closed segment is not on disk yet: with `replicated` nobody waits
-    /// for it, and recovery shall not have to read all that was ever written.
+    /// Syncs the logs whose last closed segment is not on disk yet. With `replicated` durability no
+    /// request waits for that sync, and without it recovery would have to read everything ever
+    /// written.
     public func flushClosedSegments() -> Outcome {
         guard leavesSegmentsUnsynced else { return Outcome() }
         return flush { $0.log.flushedOffset < $0.log.activeSegmentBaseOffset }

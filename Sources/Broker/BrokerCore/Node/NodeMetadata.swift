@@ -8,13 +8,13 @@ import LogStorage
 import MetadataQuorum
 import Replication
 
-/// How a node follows the metadata quorum: what is committed, who leads.
+/// How a node tracks the metadata quorum's commits and leadership.
 extension NodeController {
     var quorumTime: QuorumTime { clock().quorumTime }
-    /// How long no snapshot is tried after one that could not be written.
+    /// The backoff after a failed snapshot write.
     private static var snapshotPauseMs: Int64 { 60_000 }
 
-    /// Takes in one step of what the quorum did; `false` when there is none.
+    /// Processes one quorum effect or committed response. Returns `false` if there is none.
     func followQuorum() -> Bool {
         for effect in quorum.takeEffects() { quorumEffects.append(effect) }
         if !quorumEffects.isEmpty {
@@ -39,7 +39,7 @@ extension NodeController {
                 complete(waiting, message)
             }
         case .report(let report):
-            // Of a quorum of one there is nothing to tell.
+            // The events of a single-voter quorum are not worth reporting.
             if quorum.voters.count > 1 { surroundings.report(NodeEvent(report)) }
         case .failed(let reason): metadataFailed(reason)
         }
@@ -47,7 +47,8 @@ extension NodeController {
 
     // MARK: What is committed
 
-    /// Applies committed batches, all at once where they are not this controller's own.
+    /// Applies committed batches. Batches that this controller did not write are applied together,
+    /// as one change.
     private func take(_ batches: [MetadataBatch]) {
         var run = openTransaction ?? MetadataRun(controller.image)
         openTransaction = nil
@@ -69,7 +70,7 @@ extension NodeController {
         }
         guard let last = batches.last else { return }
         if run.image.isInTransaction {
-            // Nobody may see a transaction before its end.
+            // A metadata transaction must stay invisible until it ends.
             openTransaction = run
         } else {
             adopt(run, upTo: last.lastOffset + 1)
@@ -98,7 +99,7 @@ extension NodeController {
         noteLeaving(run.delta)
     }
 
-    /// Tells of broker configs that are stored and that this node does not take over.
+    /// Reports broker configs that are stored but that this node does not apply.
     private func reportPassedOver(_ changed: Set<ConfigResource>) {
         let own = ConfigResource.broker(options.nodeID.rawValue)
         guard changed.contains(own) || changed.contains(.allBrokers) else { return }
@@ -107,7 +108,7 @@ extension NodeController {
         surroundings.report(.config(.notInForce(names)))
     }
 
-    /// A snapshot takes the place of all that was known.
+    /// Replaces all metadata with the contents of a snapshot.
     private func install(_ contents: SnapshotContents, upTo end: Offset) {
         var image = MetadataImage.empty
         do throws(ReplayError) {
@@ -123,8 +124,8 @@ extension NodeController {
         adopt(MetadataRun(image, delta: delta), upTo: end)
     }
 
-    /// Takes a snapshot of what is committed once the log has grown by as much as is allowed, or
-    /// for as long.
+    /// Takes a snapshot of the committed metadata once the size or time limit since the last one is
+    /// reached.
     private func snapshotIfDue() {
         let now = quorumTime
         let isOld = options.snapshotMs > 0 && now.monotonic >= lastSnapshotMs + options.snapshotMs
@@ -141,7 +142,7 @@ extension NodeController {
         }
     }
 
-    /// Takes over a snapshot that was written, or could not be.
+    /// Adopts a written snapshot, or handles the failure to write it.
     func snapshotEnded(_ draft: SnapshotDraft, _ error: QuorumError?) {
         isWritingSnapshot = false
         let now = quorumTime
@@ -150,7 +151,7 @@ extension NodeController {
             try quorum.adopt(draft, now: now)
             lastSnapshotMs = now.monotonic
         } catch {
-            // Records come all the time; a full disk stays full for a while.
+            // Back off: records arrive constantly, and a full disk stays full for a while.
             snapshotRetryMs = now.monotonic + Self.snapshotPauseMs
             surroundings.report(.controller(.snapshotNotWritten(reason: "\(error)")))
         }
@@ -168,7 +169,7 @@ extension NodeController {
         }
         if isSelf, active == nil { activate() }
         lastLeader = leader ?? lastLeader
-        // The new one hears of this node at once.
+        // Contact the new leader immediately.
         let now = clock().monotonicMs
         lifecycle.nextAttempt = min(lifecycle.nextAttempt, now)
         duties.nextAttempt = min(duties.nextAttempt, now)
@@ -176,21 +177,22 @@ extension NodeController {
         publish()
     }
 
-    /// This node leads the quorum, and has applied all that came before: it decides from here on.
+    /// Makes this node the active controller. It leads the quorum and has applied all earlier
+    /// records.
     private func activate() {
         let active = ActiveController(
             committed: controller, quorum: quorum, random: SplitMix64(seed: random.next()),
             restarted: lifecycle.epoch < 0 ? options.nodeID.rawValue : nil, clock: clock,
             report: surroundings.report)
         self.active = active
-        // What cannot be written shows as the controller's fault.
+        // A write failure surfaces through `ActiveController.fault`.
         _ = active.write(openingRecords())
         if let previous = lastLeader, previous != options.nodeID {
             active.suspect(previous.rawValue)
         }
     }
 
-    /// What a new active controller writes first.
+    /// Returns the first records that a new active controller writes.
     private func openingRecords() -> [MetadataRecord] {
         guard controller.image.features.metadataVersion == nil else {
             return BootstrapRecords.activation(of: openTransaction?.image ?? controller.image)
@@ -209,17 +211,17 @@ extension NodeController {
             leader, PeerEndpoint(host: endpoint.host, port: endpoint.port, isController: true))
     }
 
-    /// What this node must keep as a member of the metadata quorum.
+    /// The state that this node must preserve as a member of the metadata quorum.
     package var quorumPromises: QuorumPromises { quorum.promises }
 
     /// The voters of the metadata quorum as this node's log has them, committed or not.
     package var quorumVoters: VoterSet { quorum.voters }
 
-    /// Whether there is a controller to ask.
+    /// Whether the active controller's location is known.
     var knowsController: Bool { controllerLocation != .unknown }
 }
 
-/// The image after a run of records, and what the run changed.
+/// The image after a sequence of records, and their delta.
 struct MetadataRun {
     var image: MetadataImage
     var delta: MetadataDelta

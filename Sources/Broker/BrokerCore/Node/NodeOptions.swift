@@ -7,9 +7,9 @@ import LogStorage
 import MetadataQuorum
 import Replication
 
-/// What a node is told when it starts.
+/// A node's startup options.
 public struct NodeOptions: Sendable {
-    /// An address that the node gives out to others.
+    /// An address that the node advertises.
     public struct Listener: Sendable, Equatable {
         /// The listener's name (`PLAINTEXT`).
         public var name: String
@@ -35,7 +35,7 @@ public struct NodeOptions: Sendable {
     public var logDirectories: [String]
     /// `metadata.log.dir`; the first log directory when not set.
     public var metadataDirectory: String
-    /// What clients are told (`advertised.listeners`).
+    /// The addresses advertised to clients (`advertised.listeners`).
     public var listeners: [Listener]
     public var controllerListener: Listener
     /// How this node finds the metadata quorum; `nil`: it is the only voter.
@@ -43,7 +43,7 @@ public struct NodeOptions: Sendable {
     public var rack: String?
     /// `martlet.durability`
     public var durability = Durability.flushed
-    /// What the configuration file and the command line set, by key.
+    /// The values from the configuration file and the command line, by key.
     public var staticConfigs: ConfigSet = [:]
     /// `num.partitions`
     public var defaultPartitions: Int32 = 1
@@ -52,8 +52,8 @@ public struct NodeOptions: Sendable {
     /// Bytes of metadata log after which a snapshot is written
     /// (`metadata.log.max.record.bytes.between.snapshots`).
     public var snapshotBytes = 20_971_520
-    /// How long committed records may be without a snapshot that has them, in ms
-    /// (`metadata.log.max.snapshot.interval.ms`); 0 for ever.
+    /// The maximum time in ms that committed records may go without a snapshot
+    /// (`metadata.log.max.snapshot.interval.ms`); 0 for no limit.
     public var snapshotMs: Int64 = 3_600_000
 
     public init(
@@ -70,7 +70,7 @@ public struct NodeOptions: Sendable {
 }
 
 extension NodeOptions {
-    /// Whether this node makes a cluster of its own.
+    /// Whether this node forms a single-node cluster.
     public var isAlone: Bool {
         guard let quorum else { return true }
         let others = quorum.staticVoters.ids.contains { $0 != nodeID }
@@ -90,15 +90,15 @@ extension NodeOptions {
     }
 }
 
-/// What the node's core needs of its surroundings.
+/// The services that the node's core needs from its environment.
 public struct NodeSurroundings: Sendable {
     public var fileSystem: any FileSystem
     public var makeLock: @Sendable () -> any PartitionLock
-    /// Tells the operator of an event; from any thread.
+    /// Reports an event to the operator. May be called from any thread.
     public var report: @Sendable (NodeEvent) -> Void
-    /// From which level on events are written.
+    /// The minimum levels at which events are logged.
     public let logLevels: LogLevels
-    /// Takes decisions over who may do what; from any thread.
+    /// Receives authorization decisions. May be called from any thread.
     public var audit: (@Sendable (AuditEvent) -> Void)?
 
     public init(
@@ -112,7 +112,7 @@ public struct NodeSurroundings: Sendable {
     }
 }
 
-/// Why a node does not start.
+/// An error that prevents a node from starting.
 public struct NodeError: Error, CustomStringConvertible, Sendable {
     public let description: String
     public init(_ description: String) { self.description = description }

@@ -4,11 +4,12 @@ import KafkaWire
 import LogStorage
 import Replication
 
-/// The partitions of this node follow the committed metadata.
+/// Reconciliation of this node's partitions with the committed metadata.
 extension NodeController {
-    /// Brings partitions and views in line with what has changed.
+    /// Applies a metadata change to partitions and views.
     ///
-    /// Until the directories are read, the image alone changes: what is in it now is opened then.
+    /// Until the directories have been read, only the image changes; its partitions are opened at
+    /// that point.
     func apply(_ delta: MetadataDelta, since before: MetadataImage) {
         guard holdsPartitions else { return publish() }
         knownConfigs = [:]
@@ -28,7 +29,7 @@ extension NodeController {
         workOnLogs()
         publish()
     }
-    /// Tells the groups' coordinators which topics have changed.
+    /// Records the changed topics for the group coordinators.
     private func noteTopicChanges(_ delta: MetadataDelta) {
         let version = committedEnd.rawValue - 1
         for topic in delta.sortedDeletedTopics {
@@ -55,9 +56,10 @@ extension NodeController {
         }
     }
 
-    /// Brings one partition in line with the image.
+    /// Reconciles one partition with the image.
     ///
-    /// - Parameter isNew: the image has only now placed it here, so that it lies nowhere yet.
+    /// - Parameter isNew: whether the partition was just assigned to this node, so that it has no
+    ///   log on disk yet.
     func update(_ partition: Int32, of topic: TopicImage, isNew: Bool) {
         guard hasOpenedPartitions, let image = topic[partition] else { return }
         guard image.replicas.contains(options.nodeID.rawValue) else {
@@ -65,8 +67,8 @@ extension NodeController {
         }
         if isTiered(topic.name) { return withholdTieredReplica(partition, of: topic, image) }
         if table.topics[topic.id]?[partition] == nil {
-            // Its log may lie in a directory that is offline: an empty one in another would make
-            // what was acknowledged disappear.
+            // The log may be in an offline directory. Creating an empty one in another directory
+            // would lose acknowledged records.
             if isNew || liesNowhere(image) { create(partition, of: topic, image) }
             return
         }
@@ -75,15 +77,17 @@ extension NodeController {
         noteDuties(partition, of: topic, image)
     }
 
-    /// Whether no directory, online or not, can hold the log of a partition that this node does not
-    /// have: with all of them online, one that the record names was replaced.
+    /// Returns whether no directory, online or offline, can hold the log of a partition that this
+    /// node has not opened. If all directories are online, an unknown directory in the partition's
+    /// record must have been replaced.
     private func liesNowhere(_ partition: PartitionImage) -> Bool {
         let id = partition.directory(of: options.nodeID.rawValue)
         let online = directories.online
         return online.count == directories.all.count || online.contains { $0.id == id }
     }
 
-    /// Has a partition's log made in the directory that its record names, or in the emptiest one.
+    /// Queues the creation of a partition's log in the directory that its record names, or else in
+    /// the emptiest one.
     private func create(_ partition: Int32, of topic: TopicImage, _ image: PartitionImage) {
         guard !logWork.isCreating(ReplicaKey(topicID: topic.id, partition: partition)) else {
             return
@@ -108,27 +112,27 @@ extension NodeController {
         coordinators.topicDeleted(topic.name, topic.id)
     }
 
-    /// A reassignment has taken the partition from this node: its log goes.
+    /// Deletes the log of a partition that a reassignment has removed from this node.
     private func removeReplica(_ partition: Int32, of topic: TopicImage) {
         guard let cell = table.topics[topic.id]?[partition] else { return }
         removeReplica(cell)
     }
 
-    /// Takes a replica out of service that is not this node's any more.
+    /// Takes a replica that is no longer assigned to this node out of service.
     func removeReplica(_ cell: PartitionCell) {
         effects.wakes += table.remove(cell)
         discard(cell)
     }
 
-    /// Has the log of a partition deleted that is not of this node any more: its directory gets
-    /// another name, and its files go after `file.delete.delay.ms`.
+    /// Queues the deletion of a log that no longer belongs on this node. Its directory is renamed,
+    /// and its files are deleted after `file.delete.delay.ms`.
     private func discard(_ cell: PartitionCell) {
         coordinators.remove(cell)
         endMove(of: cell)
         let directory = cell.logDirectory
         let name = cell.topicPartition
         directories.noteCleaned(name, to: nil, in: directory)
-        // At the next start a directory that is offline now has a stray.
+        // A log in an offline directory is treated as a stray at the next startup.
         guard directories.isOnline(directory) else { return }
         let delay = cell.locked { $0.log.config.fileDeleteDelayMs }
         logWork.add(

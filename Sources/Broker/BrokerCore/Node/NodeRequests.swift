@@ -4,11 +4,12 @@ import KafkaWire
 import MetadataQuorum
 import Replication
 
-/// What this node asks other nodes of the quorum, and they ask it.
+/// Requests between this node and the other nodes of the quorum.
 extension NodeController {
     // MARK: The active controller
 
-    /// Lets the active controller answer, or refuses where this node is not.
+    /// Passes a request to the active controller, or rejects it if this node is not the active
+    /// controller.
     func serve(_ request: any ControllerRequest, _ context: DecisionContext, for sink: AnswerSink) {
         guard let active, failure == nil else {
             let error: KafkaError = failure == nil ? .notController : .kafkaStorageError
@@ -17,18 +18,18 @@ extension NodeController {
         active.answer(request, context, for: sink)
     }
 
-    /// Gives an answer that says that nothing was done.
+    /// Delivers a response that rejects the request.
     func refuse(_ sink: AnswerSink, _ error: KafkaError, _ message: any KafkaMessage) {
         if case .forwarded(let ticket) = sink, error == .notController {
-            // The broker that passed it on finds the controller and asks again.
+            // The forwarding broker will find the controller and retry.
             complete(ticket, EnvelopeResponse(errorCode: error.rawValue))
         } else {
             deliver(message, to: sink)
         }
     }
 
-    /// Asks the active controller, wherever it is; `then` gets its answer, or why there is none.
-    /// Both happen in a later step of `settle`.
+    /// Sends a request to the local or remote active controller. `then` receives the response or an
+    /// error, always in a later step of `settle`.
     func ask<Request: ControllerRequest>(
         _ request: Request, then: @escaping (Result<Request.Response, KafkaError>) -> Void
     ) {

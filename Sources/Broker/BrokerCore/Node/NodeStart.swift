@@ -87,7 +87,7 @@ public enum NodeStart {
         return (shared, ensemble)
     }
 
-    /// Writes `bootstrap.checkpoint` and the quorum's first voter, as `storage format
+    /// Writes `bootstrap.checkpoint` and the quorum's first voter, like `storage format
     /// --standalone`.
     private static func format(
         _ options: NodeOptions, _ ensemble: MetaPropertiesEnsemble, _ fileSystem: any FileSystem
@@ -138,8 +138,9 @@ public enum NodeStart {
 }
 
 extension NodeController {
-    /// Takes part in the quorum. A single voter leads at once: its broker is registered, the
-    /// partitions are open, and it serves, when this returns. Others find their leader first.
+    /// Joins the quorum. A single voter becomes leader immediately: when this returns, its broker
+    /// is registered and serving, with its partitions open. Other nodes must find their leader
+    /// first.
     fileprivate func begin() throws {
         try quorum.start(now: quorumTime)
         settle()

@@ -3,8 +3,8 @@ import LogStorage
 import Replication
 
 extension NodeController {
-    /// Stops in order: leaves the cluster, syncs and closes every log, writes the checkpoints and
-    /// the marker of a clean stop, releases the directories.
+    /// Shuts down cleanly: leaves the cluster, syncs and closes every log, writes the checkpoints
+    /// and the clean shutdown marker, and releases the directories.
     ///
     /// No event loop may use the node any more.
     public func stop() {
@@ -60,7 +60,7 @@ extension NodeController {
 
     private func markClean(except failed: Set<String>) {
         guard holdsPartitions else { return markUntouched() }
-        // What was not opened may still need recovery.
+        // Logs that were not opened may still need recovery.
         guard hasOpenedPartitions else { return }
         for directory in directories.online where !failed.contains(directory.path) {
             do throws(FileError) {
@@ -72,8 +72,9 @@ extension NodeController {
         }
     }
 
-    /// The node did not come to open its partitions: they are as they were found. When it had
-    /// registered by then, that is the epoch that a controller compares with (KIP-966).
+    /// Restores the clean shutdown markers when the node stops before opening its partitions, which
+    /// are therefore unchanged. If the node had already registered, the marker gets that epoch,
+    /// which the controller will compare against (KIP-966).
     private func markUntouched() {
         for plan in lifecycle.plans where plan.wasClean && directories.isOnline(plan.directory) {
             do throws(FileError) {

@@ -5,8 +5,8 @@ import LogStorage
 import Replication
 
 extension NodeController {
-    /// Has the logs opened that the directories hold, by I/O threads; sets aside what no topic owns
-    /// any more.
+    /// Opens the logs found in the directories on I/O threads, and sets aside those that no longer
+    /// belong to a topic.
     func openPartitions(_ plans: [LogDirectoryPlan]) {
         holdsPartitions = true
         cordonDirectories()
@@ -40,8 +40,8 @@ extension NodeController {
         workOnLogs()
     }
 
-    /// The logs that the directories held are open: from here on partitions come and go with the
-    /// image, which has changed meanwhile.
+    /// Finishes startup once the logs on disk are open. Catches up with the image, which may have
+    /// changed meanwhile; from now on, partitions follow it.
     func finishOpening() {
         hasOpenedPartitions = true
         directories.partitionsAreOpen()
@@ -54,7 +54,7 @@ extension NodeController {
         publish()
     }
 
-    /// - Parameter configs: those of the topics that were met before.
+    /// - Parameter configs: a cache of the configs of the topics seen so far.
     private func planOpen(
         _ load: LogDirectoryPlan.Load, in directory: String, _ configs: inout [String: LogConfig]
     ) -> PlannedOpen? {
@@ -68,7 +68,7 @@ extension NodeController {
         return PlannedOpen(load: load, directory: directory, topic: topic, config: config)
     }
 
-    /// Of a partition that lies in two directories, the one that the image names is served, else
+    /// Resolves partitions found in two directories: keeps the one that the image names, or else
     /// the first.
     private func setAsideDoubles(_ opens: inout [PlannedOpen]) {
         var chosen: [TopicPartition: PlannedOpen] = [:]
@@ -87,7 +87,7 @@ extension NodeController {
         opens.removeAll { chosen[$0.load.name.topicPartition]?.directory != $0.directory }
     }
 
-    /// A directory that is not served: kept under another name, for a person to look at.
+    /// Renames a log directory that will not be served, keeping it for an operator to inspect.
     func setAsideStray(
         _ load: LogDirectoryPlan.Load, in directory: String, _ reason: String
     ) {
@@ -102,7 +102,7 @@ extension NodeController {
         }
     }
 
-    /// Partitions of the image that are on no disk are made; all get their roles.
+    /// Creates the image's partitions that are not on disk, and assigns all partitions their roles.
     private func adoptRoles() {
         for topic in controller.image.topics.sorted {
             for partition in topic.partitions { update(partition.id, of: topic, isNew: false) }

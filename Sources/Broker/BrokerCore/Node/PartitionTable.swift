@@ -5,13 +5,13 @@ import KafkaWire
 import LogStorage
 import Replication
 
-/// The partitions that this node holds, and their roles as the image changes.
+/// The partitions that this node holds, and their roles according to the image.
 ///
-/// Used on the controller's thread alone; event loops see it through the view that it makes.
+/// Used only on the controller thread; event loops see it through the view.
 final class PartitionTable {
     private(set) var topics: [KafkaUUID: TopicCells] = [:]
     private(set) var idsByName: UTF8Dictionary<KafkaUUID> = [:]
-    /// Which partitions this node follows.
+    /// The partitions that this node follows.
     private(set) var fetchers: FetcherPlans
     let quotas: ReplicationQuotas
     private var failedDirectories: Set<String> = []
@@ -44,7 +44,7 @@ final class PartitionTable {
 
     // MARK: Changes
 
-    /// Takes in a log that was opened or made.
+    /// Adds a log that was opened or created.
     func adopt(_ opened: OpenedPartition, of topic: TopicImage) {
         let replica = PartitionReplica(
             log: opened.log, role: .offline(reason: "starting"),
@@ -61,7 +61,7 @@ final class PartitionTable {
         idsByName[topic.name] = topic.id
     }
 
-    /// Gives a replica the role that the image has for it; returns whom to wake.
+    /// Assigns a replica its role from the image. Returns the requests to wake.
     func updateRole(of partition: Int32, in topic: TopicImage) -> [WaitTicket] {
         guard let image = topic[partition], let cell = topics[topic.id]?[partition] else {
             return []
@@ -88,7 +88,7 @@ final class PartitionTable {
         }
     }
 
-    /// Forgets a deleted topic; returns its cells, offline, and whom to wake.
+    /// Removes a deleted topic. Returns its cells, now out of service, and the requests to wake.
     func remove(_ topic: TopicImage) -> (cells: [PartitionCell], wakes: [WaitTicket]) {
         guard let known = topics.removeValue(forKey: topic.id) else { return ([], []) }
         if idsByName[topic.name] == topic.id { idsByName[topic.name] = nil }
@@ -96,7 +96,7 @@ final class PartitionTable {
         return (cells, cells.flatMap(retire))
     }
 
-    /// Forgets a replica that is not placed here any more; returns whom to wake.
+    /// Removes a replica that is no longer assigned to this node. Returns the requests to wake.
     func remove(_ cell: PartitionCell) -> [WaitTicket] {
         let id = cell.topicID
         topics[id]?.partitions[Int(cell.topicPartition.partition)] = nil
@@ -109,13 +109,13 @@ final class PartitionTable {
         return retire(cell)
     }
 
-    /// Takes a replica out of service for good; whom to wake.
+    /// Takes a replica out of service permanently. Returns the requests to wake.
     private func retire(_ cell: PartitionCell) -> [WaitTicket] {
         fetchers.unfollow(ReplicaKey(cell))
         return cell.locked { $0.becomeFollower(of: .none, epoch: .none) }
     }
 
-    /// Takes the replicas in `directory` out of service; returns whom to wake.
+    /// Takes the replicas in `directory` offline. Returns the requests to wake.
     func fail(directory: String, reason: String) -> [WaitTicket] {
         failedDirectories.insert(directory)
         return cells(in: directory).flatMap { takeOffline($0, reason: reason) }

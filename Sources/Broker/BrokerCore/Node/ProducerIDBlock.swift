@@ -2,11 +2,12 @@ import DequeModule
 import KafkaProtocol
 import KafkaWire
 
-/// The block of producer ids that the controller gave this broker, and who waits for one (KIP-730).
+/// The block of producer ids that the controller allocated to this broker, and the callers waiting
+/// for an id (KIP-730).
 struct ProducerIDBlock {
     var free: Range<Int64> = 0..<0
     var waiters = Deque<(Result<ProducerID, KafkaError>) -> Void>()
-    /// A block is on its way.
+    /// Whether a request for a block is in flight.
     var isAsking = false
 
     mutating func take() -> ProducerID {
@@ -16,7 +17,7 @@ struct ProducerIDBlock {
 }
 
 extension NodeController {
-    /// Gives ids to those who wait, and asks for a block when there is none left.
+    /// Hands out ids to the waiters, and requests a new block when the current one is exhausted.
     func handOutProducerIDs() -> Bool {
         guard !producerIDs.waiters.isEmpty, !producerIDs.isAsking else { return false }
         if !producerIDs.free.isEmpty {
@@ -37,13 +38,13 @@ extension NodeController {
                 let start = response.producerIDStart
                 producerIDs.free = start..<start + Int64(max(0, response.producerIDLen))
             }
-            // Clients ask again: the controller may be found by then.
+            // Clients retry, and the controller may be known by then.
             if producerIDs.free.isEmpty { refuseProducerIDs(.coordinatorNotAvailable) }
         }
         return true
     }
 
-    /// Refuses all that wait for a producer id.
+    /// Fails all callers that are waiting for a producer id.
     func refuseProducerIDs(_ error: KafkaError) {
         while !producerIDs.waiters.isEmpty { producerIDs.waiters.removeFirst()(.failure(error)) }
     }

@@ -62,7 +62,7 @@ struct StoredMetadata {
     }
 
     /// Returns `supported`, extended to the stored feature levels, so that the node can register in
-    /// its own cluster. Every stored record is decoded, so a level alone is no reason to stop.
+    /// its own cluster. Every stored record is decoded, so a level alone need not prevent startup.
     func admittingStoredLevels(_ supported: [String: VersionRange]) -> [String: VersionRange] {
         var ranges = supported
         for (name, level) in featureLevels where level > 0 {

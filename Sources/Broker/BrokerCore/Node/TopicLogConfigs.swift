@@ -3,11 +3,11 @@ import KafkaConfig
 import KafkaRecords
 import LogStorage
 
-/// What the configuration in force asks of a topic's logs.
+/// Derives log configurations from the effective topic configs.
 struct TopicLogConfigs: Sendable {
     let controller: Controller
 
-    /// What a topic's logs are run with.
+    /// Returns the configuration of a topic's logs.
     func logConfig(of topic: String) -> LogConfig {
         LogConfig(
             controller.topicConfigs(of: topic),

@@ -6,12 +6,13 @@ extension BrokerView {
     /// `request.timeout.ms`
     var requestTimeoutMs: Int64 { transactionSettings.markerTimeoutMs }
 
-    /// Where another broker is reached; `nil` for this one, and for one that is not registered.
+    /// Returns another broker's endpoint, or `nil` for this broker or an unregistered one.
     func remote(_ broker: Int32) -> PeerEndpoint? {
         broker == settings.nodeID.rawValue ? nil : endpoint(of: BrokerID(broker))
     }
 
-    /// The other broker that coordinates a transactional id; `nil` where this one does, or nobody.
+    /// Returns the remote coordinator of a transactional id, or `nil` if this broker is the
+    /// coordinator or there is none.
     func remoteCoordinator(
         ofTransaction id: String
     ) -> (broker: BrokerID, endpoint: PeerEndpoint)? {

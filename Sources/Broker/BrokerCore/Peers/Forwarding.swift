@@ -6,7 +6,7 @@ import MetadataQuorum
 import Replication
 
 extension BrokerLoop {
-    /// Has the active controller, here or on another node, answer a request.
+    /// Routes a request to the active controller, on this node or another.
     func toController<Request: ControllerRequest>(_ request: Request, _ context: RequestContext) {
         toController(
             request, context,
@@ -21,22 +21,22 @@ extension BrokerLoop {
             }, refused: { request.refusal($0) })
     }
 
-    /// Whether a request for the active controller has to leave this node.
+    /// Returns whether a request for the active controller must be forwarded to another node.
     ///
-    /// What comes by a controller's listener is for this very node: who asks there looks for the
-    /// active controller himself.
+    /// A request received on a controller listener is meant for this node; its sender locates the
+    /// active controller itself.
     func forwards(_ context: RequestContext) -> Bool {
         context.serves == .broker && view.activeController != .here
     }
 
-    /// Lets the node's controller thread answer a request.
+    /// Hands a request to the node's controller thread, which responds to it.
     func onController(_ context: RequestContext, _ work: ControllerWork) {
         let ticket = newTicket()
         delay(PendingRequest(context: context, kind: .elsewhere), ticket: ticket, deadline: nil)
         emit(.controller(ControllerJob(ticket: ticket, work: work)))
     }
 
-    /// Has the active controller answer a request, by `here` where it is this node.
+    /// Routes a request to the active controller. `here` builds the work item if that is this node.
     func toController(
         _ request: some KafkaRequest, _ context: RequestContext,
         here: @escaping (RequestContext) -> ControllerWork,
@@ -59,28 +59,28 @@ extension BrokerLoop {
     }
 }
 
-/// A client's request on its way to the active controller of another node (KIP-590), until it is
-/// answered or `request.timeout.ms` has passed.
+/// A client request being forwarded to the active controller on another node (KIP-590), until the
+/// response arrives or `request.timeout.ms` expires.
 ///
-/// While there is no active controller, or the one that was has lost its office or its connection,
-/// the request waits for whoever is active next.
+/// If there is no active controller, or the previous one has lost its leadership or its connection,
+/// the request waits for the next active controller.
 ///
-/// A connection that breaks does not say whether the request had been carried out, and so a change
-/// may be tried twice, as by Apache Kafka and by a client that tries again itself. That changes
-/// nothing twice: what is forwarded names the state to be reached (a topic, a count of partitions,
-/// a value, a level), and the second attempt finds it there. The client may be told so, by
-/// TOPIC_ALREADY_EXISTS for one. To give up instead would turn each controller failover into
-/// failures of clients, who could do no more than ask again.
+/// After a broken connection it is unknown whether the request was executed, so a change may be
+/// attempted twice, as with Apache Kafka or with a client that retries. No change is applied twice:
+/// a forwarded request names the target state (a topic, a partition count, a value, a level), and
+/// the second attempt finds that state already reached. The client may see this as an error such as
+/// TOPIC_ALREADY_EXISTS. Failing instead would turn every controller failover into client errors,
+/// and clients could only retry.
 private final class Forwarding: Resumable {
     private let envelope: EnvelopeRequest
     private let context: RequestContext
     private let ticket: WaitTicket
     private let here: (RequestContext) -> ControllerWork
     private let refused: (KafkaError) -> any KafkaMessage
-    /// When the client is refused (monotonic ns).
+    /// The time at which the client's request times out (monotonic ns).
     private let deadline: Int64
 
-    /// Pause before another attempt.
+    /// The backoff before a retry.
     private static let retryMs: Int64 = 50
 
     init(
@@ -96,9 +96,9 @@ private final class Forwarding: Resumable {
         self.refused = refused
     }
 
-    /// Sends the request to whoever is active by now.
+    /// Sends the request to the current active controller.
     func resume(on loop: BrokerLoop, now: ClockReading) {
-        // The client may be gone.
+        // The client may have disconnected.
         guard loop.pending[ticket] != nil else { return }
         let leftMs = (deadline - now.monotonicNs) / 1_000_000
         guard leftMs > 0 else {
@@ -152,7 +152,7 @@ private final class Forwarding: Resumable {
 }
 
 extension [UInt8] {
-    /// Whether a response begins with this number.
+    /// Returns whether an encoded response starts with this correlation id.
     fileprivate func hasCorrelationID(_ id: Int32) -> Bool {
         count >= 4
             && prefix(4).reduce(UInt32(0)) { $0 << 8 | UInt32($1) } == UInt32(bitPattern: id)
@@ -160,7 +160,8 @@ extension [UInt8] {
 }
 
 extension EnvelopeRequest {
-    /// The request as the client sent it: in its version, with its header, and who the client is.
+    /// Wraps the request as the client sent it, with its original version and header and the
+    /// client's identity.
     init(
         forwarding request: some KafkaRequest, _ context: RequestContext
     ) throws(WireError) {

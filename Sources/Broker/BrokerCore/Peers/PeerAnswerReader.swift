@@ -1,34 +1,34 @@
 import KafkaWire
 
-/// Takes answers out of a connection's bytes, each body into an array of its own, copied once.
+/// Splits a connection's byte stream into responses, copying each body once into its own array.
 struct PeerAnswerReader {
-    /// What is wrong with the bytes, for a log.
+    /// A framing error, described for the log.
     struct Fault: Error { let reason: String }
 
-    /// Length and correlation id of the answer that comes in.
+    /// The length and correlation id of the incoming response.
     private var prefix: UInt64 = 0
     private var prefixCount = 0
     private var body: [UInt8] = []
-    /// Bytes of the answer that have not come yet.
+    /// The number of response bytes not yet received.
     private var missing = 0
     private var headerVersion: Int16 = 0
-    /// The empty list of tagged fields that ends most headers has yet to be dropped.
+    /// Whether the empty tagged field list that ends most headers must still be skipped.
     private var expectsTags = false
     private let limit: Int
 
-    /// Part of an answer is here, its correlation id at least.
+    /// Whether a partial response has been received, including at least its correlation id.
     var isWithinAnswer: Bool { prefixCount == Self.prefixBytes }
     private static let prefixBytes = 8
 
-    /// - Parameter limit: the largest answer in bytes, without its length.
+    /// - Parameter limit: the maximum response size in bytes, excluding the length prefix.
     init(limit: Int) { self.limit = limit }
 
-    /// Takes in bytes as they come.
+    /// Consumes received bytes.
     ///
     /// - Parameters:
-    ///   - header: the version of the header of the answer with this correlation id, which must be
-    ///     the next; `nil` when none is expected.
-    ///   - answer: gets each whole body; returns whether to go on.
+    ///   - header: returns the header version of the response with the given correlation id, or
+    ///     `nil` if that response is not the next one expected.
+    ///   - answer: receives each complete body and returns whether to continue.
     mutating func add(
         _ bytes: RawSpan, header: (Int32) -> Int16?, answer: ([UInt8]) -> Bool
     ) throws(Fault) {
@@ -62,7 +62,7 @@ struct PeerAnswerReader {
 
     /// - Precondition: `position` is within `bytes`.
     private static func byte(_ bytes: RawSpan, _ position: Int) -> UInt8 {
-        // A byte is initialized memory whatever it means, and `position` was checked.
+        // Any initialized memory is a valid `UInt8`, and `position` was checked.
         unsafe bytes.unsafeLoad(fromByteOffset: position, as: UInt8.self)
     }
 
@@ -78,11 +78,11 @@ struct PeerAnswerReader {
         missing = Int(length) - 4
         headerVersion = version
         expectsTags = version > 0
-        // Room that no bytes have come for is address space and no memory yet.
+        // Until bytes arrive, reserved capacity uses only address space, not memory.
         body.reserveCapacity(missing)
     }
 
-    /// The whole body; a header with tagged fields is dropped from it.
+    /// Returns the complete body, stripping the header's tagged fields if there are any.
     private mutating func finish() throws(Fault) -> [UInt8] {
         defer {
             body = []

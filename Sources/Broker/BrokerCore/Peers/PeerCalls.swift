@@ -1,19 +1,19 @@
 import KafkaProtocol
 import KafkaWire
 
-/// Requests to other nodes that one owner has sent, and what it does with their outcomes.
+/// One owner's in-flight requests to other nodes, and the callbacks for their outcomes.
 struct PeerCalls<Continuation> {
     private var nextID: UInt64 = 1
     private var waiting: [UInt64: Continuation] = [:]
 
-    /// A number for a request of which `then` gets the outcome.
+    /// Registers `then` as the callback of a new request and returns the request's id.
     mutating func add(_ then: Continuation) -> UInt64 {
         defer { nextID += 1 }
         waiting[nextID] = then
         return nextID
     }
 
-    /// What waits for the request's outcome.
+    /// Removes and returns a request's callback.
     mutating func take(_ id: UInt64) -> Continuation? { waiting.removeValue(forKey: id) }
 }
 
@@ -32,7 +32,7 @@ extension BrokerLoop {
                     versions: versions, timeoutMs: timeoutMs)))
     }
 
-    /// A request to another node has its outcome.
+    /// Delivers the outcome of a request to another node.
     public func peerAnswered(_ id: UInt64, _ outcome: PeerOutcome, now: ClockReading) {
         peerCalls.take(id)?(outcome, now)
     }
@@ -52,7 +52,7 @@ extension NodeController {
                 versions: versions, timeoutMs: timeoutMs))
     }
 
-    /// A request to another node has its outcome.
+    /// Delivers the outcome of a request to another node.
     public func peerAnswered(_ id: UInt64, _ outcome: PeerOutcome) {
         peerCalls.take(id)?(outcome)
         settle()

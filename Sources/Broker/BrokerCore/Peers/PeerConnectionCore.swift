@@ -3,17 +3,18 @@ import KafkaProtocol
 import KafkaSecurity
 import KafkaWire
 
-/// One lane to one node, connected or not: events and the time go in, effects come out.
+/// The state machine of one lane to one node, connected or not. It consumes events and the time,
+/// and produces effects.
 ///
-/// States: `idle` → (a request) `connecting` → `settingUp`, until the versions are known and this
-/// node has logged in where it has to → `ready`. A login that ends with time is renewed in
-/// `settingUp`, while which nothing else is sent.
+/// States: `idle` → (a request) `connecting` → `settingUp`, until API versions are negotiated and
+/// this node has authenticated if required → `ready`. An expiring session is re-authenticated in
+/// `settingUp`, during which nothing else is sent.
 ///
-/// Whatever fails leads to `resting`, and from there, once the back-off is over, to `connecting`
-/// when requests wait, else to `idle`. Requests are sent in order once `ready`, and answers come in
-/// that order. A connection that cannot be made, or breaks, fails all requests of the lane at once;
-/// those that come while it rests wait for the next attempt. An answer that is late ends the
-/// connection: it is stuck, and what comes after would wait behind it.
+/// Any failure leads to `resting` and, after the backoff, to `connecting` if requests are queued or
+/// to `idle` otherwise. Once `ready`, requests are sent in order and responses arrive in the same
+/// order. A failed or broken connection immediately fails all requests of the lane; requests
+/// submitted during the backoff wait for the next attempt. A response timeout closes the
+/// connection, because it is stuck and would block later requests.
 struct PeerConnectionCore {
     private enum State {
         case idle, connecting, settingUp, ready
@@ -52,7 +53,7 @@ struct PeerConnectionCore {
 
     private var id: PeerConnectionID { PeerConnectionID(slot: slot, attempt: attempt) }
 
-    /// Nothing is connected and nothing to be remembered.
+    /// Whether the lane is disconnected and has no state worth keeping.
     var isIdle: Bool {
         if case .idle = state { return waiting.isEmpty }
         return false
@@ -78,7 +79,7 @@ struct PeerConnectionCore {
 
     // MARK: Events
 
-    /// Takes in a request.
+    /// Queues a request, and connects or sends as the state allows.
     mutating func submit(_ request: PeerRequest, now: ClockReading) {
         guard waiting.count < settings.maxWaiting else {
             return fail(request, .unreachable("\(waiting.count) requests wait already"))
@@ -92,14 +93,14 @@ struct PeerConnectionCore {
         }
     }
 
-    /// The connection is there.
+    /// Handles an established connection.
     mutating func connected(_ id: PeerConnectionID, now: ClockReading) {
         guard id == self.id, case .connecting = state else { return }
         state = .settingUp
         follow(.ask(dialogue.opening), now)
     }
 
-    /// The connection could not be made, or has ended.
+    /// Handles a failed connection attempt or a closed connection.
     mutating func closed(
         _ id: PeerConnectionID, reason: String, wasRefused: Bool = false, now: ClockReading
     ) {
@@ -117,7 +118,7 @@ struct PeerConnectionCore {
         case .idle, .connecting, .resting: return
         case .settingUp, .ready: break
         }
-        // The reader is out of `self` while it runs: what it hands out changes `self`.
+        // Move the reader out of `self` while it runs, because handling its output mutates `self`.
         var reader = self.reader
         self.reader = PeerAnswerReader(limit: settings.frameBytes)
         var bodies: [[UInt8]] = []
@@ -149,7 +150,7 @@ struct PeerConnectionCore {
         if case .ready = state { sendWaiting(now) }
     }
 
-    /// Does what is due.
+    /// Runs the timers that are due.
     mutating func timersDue(now: ClockReading) {
         let instant = now.monotonicNs
         let late = waiting.filter { $0.deadline <= instant }
@@ -189,7 +190,7 @@ struct PeerConnectionCore {
         state = .ready
     }
 
-    /// Does what comes next until requests may go.
+    /// Runs the next step of connection setup.
     private mutating func follow(
         _ step: OutgoingConnection<PeerRequest>.Step, _ now: ClockReading
     ) {
@@ -207,7 +208,7 @@ struct PeerConnectionCore {
         }
     }
 
-    /// Logs in where the other node wants that.
+    /// Authenticates if the other node requires it.
     private mutating func logIn(_ now: ClockReading) {
         let login = endpoint.isController ? settings.controllerLogin : settings.brokerLogin
         guard let credentials = login?.credentials(&nonces) else { return becomeReady() }
@@ -275,13 +276,13 @@ struct PeerConnectionCore {
         effects.append(.outcome(request.id, .failed(failure)))
     }
 
-    /// Ends a connection that cannot be used.
+    /// Closes an unusable connection.
     private mutating func giveUp(_ reason: String, _ now: ClockReading) {
         effects.append(.close(id))
         lose(reason, now)
     }
 
-    /// The connection is no more: rests, and fails what it had.
+    /// Handles the loss of the connection: starts the backoff and fails all of its requests.
     private mutating func lose(
         _ reason: String, wasRefused: Bool = false, _ now: ClockReading
     ) {

@@ -1,13 +1,13 @@
 import KafkaWire
 
-/// What the connections carry on which a node fetches the metadata log.
+/// Traffic counters of the connections over which a node fetches the metadata log.
 public struct QuorumTraffic: Sendable {
     public private(set) var requests = 0
     public private(set) var answers = 0
     public private(set) var bytesOut = 0
     public fileprivate(set) var bytesIn = 0
 
-    /// Nothing yet.
+    /// Creates counters set to zero.
     public init() {}
 
     fileprivate mutating func note(_ effect: PeerEffect) {
@@ -21,10 +21,11 @@ public struct QuorumTraffic: Sendable {
     }
 }
 
-/// All connections of one owner (an event loop, the controller) to other nodes: one for each
-/// endpoint and lane, made when there is a request for it.
+/// All connections from one owner (an event loop or the controller) to other nodes: one per
+/// endpoint and lane, opened on demand.
 ///
-/// Sans I/O: the shell carries out `takeEffects()` and tells what happens to each connection.
+/// Sans I/O: the shell performs the effects from `takeEffects()` and reports each connection's
+/// events.
 public struct PeerConnections {
     private struct Key: Hashable {
         let endpoint: PeerEndpoint
@@ -51,7 +52,8 @@ public struct PeerConnections {
         for slot in cores.keys.sorted() { cores[slot]?.core.settings = settings }
     }
 
-    /// Everything the shell has to do since the last call, in order.
+    /// Returns the effects accumulated since the last call, in the order in which the shell must
+    /// perform them.
     public mutating func takeEffects() -> [PeerEffect] {
         defer { effects.removeAll(keepingCapacity: true) }
         return effects
@@ -62,34 +64,35 @@ public struct PeerConnections {
         cores.values.compactMap(\.core.nextDeadline).min()
     }
 
-    /// Takes in a request.
+    /// Submits a request on the connection for its endpoint and lane.
     public mutating func submit(_ request: PeerRequest, now: ClockReading) {
         let key = Key(endpoint: request.to, lane: request.lane)
         let slot = slots[key] ?? open(key)
         with(slot) { $0.submit(request, now: now) }
     }
 
-    /// The connection is there.
+    /// Reports that a connection was established.
     public mutating func connected(_ id: PeerConnectionID, now: ClockReading) {
         with(id.slot) { $0.connected(id, now: now) }
     }
 
-    /// The connection could not be made, or has ended.
+    /// Reports that a connection attempt failed or a connection closed.
     ///
-    /// - Parameter wasRefused: the other machine said that nobody listens on the port.
+    /// - Parameter wasRefused: whether the attempt failed with "connection refused", meaning that
+    ///   no process listens on the port.
     public mutating func closed(
         _ id: PeerConnectionID, reason: String, wasRefused: Bool = false, now: ClockReading
     ) {
         with(id.slot) { $0.closed(id, reason: reason, wasRefused: wasRefused, now: now) }
     }
 
-    /// Bytes came in.
+    /// Consumes bytes received on a connection.
     public mutating func received(_ bytes: RawSpan, on id: PeerConnectionID, now: ClockReading) {
         if cores[id.slot]?.key.lane == .quorumFetch { quorumTraffic.bytesIn += bytes.byteCount }
         with(id.slot) { $0.received(bytes, on: id, now: now) }
     }
 
-    /// Runs what is due by `now`.
+    /// Runs the timers that are due at `now`.
     public mutating func timersDue(now: ClockReading) {
         for slot in cores.keys.sorted() {
             guard let next = cores[slot]?.core.nextDeadline, next <= now.monotonicNs else {

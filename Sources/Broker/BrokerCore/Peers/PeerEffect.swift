@@ -1,41 +1,42 @@
-/// One attempt to connect to another node; never used twice.
+/// Identifies one attempt to connect to another node; never reused.
 public struct PeerConnectionID: Hashable, Sendable {
     /// The endpoint and lane.
     let slot: UInt64
     let attempt: UInt64
 }
 
-/// What connections to other nodes ask of their shell, in order.
+/// An action that peer connections request from their shell, which must perform them in order.
 public enum PeerEffect: Sendable {
     /// Connect; `connected` or `closed` follows.
     case connect(PeerConnectionID, PeerEndpoint)
     /// Send these bytes.
     case send(PeerConnectionID, [UInt8])
-    /// Give the connection up; nothing of it counts any more.
+    /// Close the connection; any further events for it are ignored.
     case close(PeerConnectionID)
-    /// A request has its outcome.
+    /// Deliver a request's outcome.
     case outcome(UInt64, PeerOutcome)
 }
 
-/// How connections to other nodes are kept.
+/// The settings of connections to other nodes.
 public struct PeerSettings: Sendable {
-    /// Largest answer in bytes (`socket.request.max.bytes`).
+    /// The maximum response size in bytes (`socket.request.max.bytes`).
     public var frameBytes = 104_857_600
-    /// What this node calls itself to others.
+    /// The client id that this node sends to other nodes.
     public var clientID = "martlet"
-    /// From connecting to the answer to ApiVersions.
+    /// The timeout from the start of connecting to the ApiVersions response.
     public var setupTimeoutMs: Int64 = 10_000
-    /// The rest after a failure; doubles with each in a row.
+    /// The backoff after a failure; it doubles with each consecutive failure.
     public var backoffMs: Int64 = 50
     public var backoffMaxMs: Int64 = 1000
-    /// Most requests of a connection that are sent and not answered.
+    /// The maximum number of in-flight requests per connection.
     public var maxInFlight = 64
-    /// Most requests that wait to be sent; further ones fail at once.
+    /// The maximum number of unsent requests; further ones fail immediately.
     public var maxWaiting = 4096
-    /// How this node logs in at brokers, and at controllers; `nil` where nobody has to.
+    /// This node's SASL credentials for brokers and for controllers; `nil` if SASL is not required.
     public var brokerLogin: PeerLogin?
     public var controllerLogin: PeerLogin?
-    /// Random bytes of one owner of connections alone, which logins are kept fresh by.
+    /// Random bytes, unique to one owner of connections, from which authentication nonces are
+    /// derived.
     public var secret: [UInt8] = []
     public init() {}
 }

@@ -1,6 +1,6 @@
 public import KafkaSecurity
 
-/// Who this node logs in as at other nodes.
+/// The credentials with which this node authenticates to other nodes.
 public struct PeerLogin: Sendable {
     public var mechanism: SaslMechanism
     public var username: String

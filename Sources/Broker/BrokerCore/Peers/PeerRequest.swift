@@ -5,8 +5,8 @@ import KafkaWire
 public struct PeerEndpoint: Hashable, Sendable, CustomStringConvertible {
     public var host: String
     public var port: UInt16
-    /// Whether it is the listener of controllers, else that between brokers: each has its own
-    /// protocol.
+    /// Whether this is a controller listener rather than the inter-broker listener. Each has its
+    /// own protocol.
     public var isController: Bool
     public init(host: String, port: UInt16, isController: Bool = false) {
         self.host = host
@@ -18,37 +18,38 @@ public struct PeerEndpoint: Hashable, Sendable, CustomStringConvertible {
     }
 }
 
-/// Requests that go one behind the other; each lane to a node is a connection of its own, so that a
-/// long poll holds up nothing else.
+/// An ordered sequence of requests. Each lane to a node has its own connection, so that a long poll
+/// blocks nothing else.
 public enum PeerLane: Hashable, Sendable {
-    /// Short requests: votes, what brokers ask the controller, Envelope.
+    /// Short requests: votes, broker requests to the controller, and Envelope.
     case control
-    /// Markers of transactions, whose answers wait for replication.
+    /// Transaction markers, whose responses wait for replication.
     case markers
     /// Fetch of the metadata log, a long poll, and FetchSnapshot.
     case quorumFetch
-    /// Whether a node is there at all.
+    /// Liveness probes.
     case probe
-    /// Fetch by a replica fetcher, by its number.
+    /// Fetches of the replica fetcher with this number.
     case replica(Int32)
 }
 
-/// A request to another node. It has exactly one `PeerOutcome`, always.
+/// A request to another node. It always gets exactly one `PeerOutcome`.
 public struct PeerRequest: Sendable {
     /// Chosen by the sender, unique among its requests.
     public var id: UInt64
     public var to: PeerEndpoint
-    /// Who should be there; for logs.
+    /// The node expected at the endpoint; used for logging.
     public var node: BrokerID
     public var lane: PeerLane
     public var message: any KafkaMessage
     public var apiKey: APIKey
-    /// What the sender speaks; the highest that the other node speaks too is used.
+    /// The versions that the sender supports. The highest one that the other node also supports is
+    /// used.
     public var versions: ClosedRange<Int16>
-    /// From the request until its answer, connecting included.
+    /// The timeout from submission to response, including the time to connect.
     public var timeoutMs: Int64
 
-    /// - Parameter versions: those of the API unless given.
+    /// - Parameter versions: defaults to all valid versions of the API.
     public init<Request: KafkaRequest>(
         id: UInt64, to: PeerEndpoint, node: BrokerID, lane: PeerLane, message: Request,
         versions: ClosedRange<Int16>? = nil, timeoutMs: Int64
@@ -64,18 +65,19 @@ public struct PeerRequest: Sendable {
     }
 }
 
-/// Why a request has no answer.
+/// The reason why a request got no response.
 public enum PeerFailure: Error, Equatable, Sendable, CustomStringConvertible {
-    /// The machine is there, and nobody listens on the port.
+    /// The host is reachable, but no process listens on the port.
     case refused(String)
     /// No connection could be made: the request was not sent.
     case unreachable(String)
-    /// The connection ended before the answer; whether the request was carried out is unknown.
+    /// The connection closed before the response arrived; it is unknown whether the request was
+    /// executed.
     case closed(String)
     case timedOut
-    /// The other node does not know the API, or no version of it that the sender speaks.
+    /// The other node does not support the API, or any version of it that the sender supports.
     case unsupportedVersion
-    /// The request cannot be encoded in the version to be used.
+    /// The request cannot be encoded in the negotiated version, or the response cannot be decoded.
     case malformed(String)
 
     public var description: String {
@@ -89,13 +91,13 @@ public enum PeerFailure: Error, Equatable, Sendable, CustomStringConvertible {
     }
 }
 
-/// What became of a request.
+/// The outcome of a request to another node.
 public enum PeerOutcome: Sendable {
-    /// The answer in the request's version, without its header.
+    /// The response body in the request's version, without its header.
     case answered(version: Int16, body: [UInt8])
     case failed(PeerFailure)
 
-    /// The answer as the message that it is.
+    /// Decodes the response as the given message type.
     public func decoded<Response: KafkaResponse>(
         _: Response.Type
     ) -> Result<Response, PeerFailure> {

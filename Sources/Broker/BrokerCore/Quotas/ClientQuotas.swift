@@ -2,31 +2,31 @@ import ClusterController
 import KafkaText
 import LogStorage
 
-/// What quotas of clients are for; the names are their keys.
+/// The kinds of client quota. The raw values are their config keys.
 enum ClientQuotaKind: String, Sendable {
     case produce = "producer_byte_rate"
     case fetch = "consumer_byte_rate"
     /// The share of one event loop's time, in percent (KIP-124).
     case requests = "request_percentage"
-    /// Partitions made and deleted (KIP-599).
+    /// The rate of partition creations and deletions (KIP-599).
     case mutations = "controller_mutation_rate"
 
-    /// How many of its units make one of the quota's: time is counted in ns.
+    /// The number of internal units per quota unit; time is counted in ns.
     var scale: Double { self == .requests ? 1e7 : 1 }
 }
 
-/// What a client may do of one kind: a rate, and the bucket of all who share it.
+/// One quota of a client: the rate, and the token bucket of all clients that share the quota.
 struct ClientLimit {
     let rate: Int64
     let bucket: RateBucket
-    /// How much the bucket holds.
+    /// The bucket's capacity.
     let burst: Int
     let longestPauseMs: Int64
 }
 
-/// What clients have used of their quotas (KIP-13, KIP-55), shared by the node's event loops.
+/// The clients' quota usage (KIP-13, KIP-55), shared by the node's event loops.
 final class ClientQuotas: @unchecked Sendable {
-    // Sendable: `buckets` is reached only with `lock` held.
+    // Sendable: `buckets` is accessed only with `lock` held.
     private struct Share: Hashable {
         let kind: ClientQuotaKind
         let user: UTF8Key?
@@ -36,15 +36,15 @@ final class ClientQuotas: @unchecked Sendable {
     private let makeLock: @Sendable () -> any PartitionLock
     private let lock: any PartitionLock
     private var buckets: [Share: RateBucket] = [:]
-    /// How long what a client does not use is kept, as Kafka's windows do.
+    /// For how many seconds unused quota accumulates, matching Kafka's quota windows.
     private let seconds: Int64
     private let windowMs: Int64
-    /// Buckets from which on those are given up that nobody has used for as long.
+    /// Once there are this many buckets, those unused for `seconds` are evicted.
     private static let many = 4096
 
     /// - Parameters:
-    ///   - windows: how many whole ones are looked at.
-    ///   - windowSeconds: how long each is.
+    ///   - windows: the number of complete quota windows considered.
+    ///   - windowSeconds: the length of each window.
     init(
         windows: Int64, windowSeconds: Int64, makeLock: @escaping @Sendable () -> any PartitionLock
     ) {
@@ -54,7 +54,7 @@ final class ClientQuotas: @unchecked Sendable {
         lock = makeLock()
     }
 
-    /// What a client may do by the quotas as they are; `nil` for no bound.
+    /// Returns a client's limit under the current quotas, or `nil` if it is unlimited.
     func limit(
         _ kind: ClientQuotaKind, of user: String, _ clientID: String, _ quotas: ClientQuotasImage,
         now: ClockReading

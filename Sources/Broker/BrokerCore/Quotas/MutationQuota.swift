@@ -1,10 +1,12 @@
 import ClusterController
 import KafkaProtocol
 
-/// How many partitions a client may still make and delete (`controller_mutation_rate`, KIP-599).
+/// A client's remaining quota for creating and deleting partitions (`controller_mutation_rate`,
+/// KIP-599).
 struct ClientMutationQuota: MutationQuota {
     let limit: ClientLimit
-    /// Whether who is beyond it is refused; clients of earlier versions are only told to wait.
+    /// Whether requests over the quota are rejected. Clients of earlier API versions are only
+    /// throttled.
     let isStrict: Bool
     let now: ClockReading
 
@@ -22,12 +24,13 @@ struct ClientMutationQuota: MutationQuota {
 }
 
 extension BrokerLoop {
-    /// The requests that it is about, and since which version their clients know its error.
+    /// The APIs that the quota covers, with the first version of each that supports the quota's
+    /// error code.
     private static let strictFrom: [APIKey: Int16] = [
         .createTopics: 6, .deleteTopics: 5, .createPartitions: 3,
     ]
 
-    /// What the client of a request has left; `nil` for no bound.
+    /// Returns the mutation quota of a request's client, or `nil` if it is unlimited.
     func mutationQuota(_ context: RequestContext) -> ClientMutationQuota? {
         guard let version = Self.strictFrom[context.apiKey], let limit = limit(.mutations, context)
         else { return nil }
@@ -35,8 +38,8 @@ extension BrokerLoop {
             limit: limit, isStrict: context.apiVersion >= version, now: context.now)
     }
 
-    /// Has a client rest for as long as the controller's answer tells it to wait. Brokers that have
-    /// forwarded a request see to that themselves.
+    /// Mutes a connection for the throttle time in the controller's response. For a forwarded
+    /// request, the forwarding broker does this itself.
     func restAsTold(by message: any KafkaMessage, _ context: RequestContext) {
         guard Self.strictFrom[context.apiKey] != nil, context.envelope == nil,
             let pauseMs = (message as? any ThrottledResponse)?.throttleTimeMs, pauseMs > 0
@@ -44,7 +47,8 @@ extension BrokerLoop {
         _ = rest(Int64(pauseMs), context)
     }
 
-    /// The same for an answer as another node has encoded it: the pause comes first in its body.
+    /// Mutes a connection according to a response that another node encoded. The throttle time is
+    /// the first field of its body.
     func restAsTold(by answer: [UInt8], _ context: RequestContext) {
         guard Self.strictFrom[context.apiKey] != nil else { return }
         let header = context.apiKey.responseHeaderVersion(for: context.apiVersion) == 0 ? 4 : 5

@@ -2,19 +2,19 @@ import ClusterController
 import KafkaText
 import KafkaWire
 
-/// Who a quota may be for.
+/// The user and client id to which a quota may apply.
 struct QuotaClient: Hashable {
     @ComparedByBytes var user: String
     @ComparedByBytes var clientID: String
 }
 
-/// How clients are kept within their quotas: an answer tells how long to wait, and nothing more is
-/// read from the connection meanwhile (KIP-219).
+/// Client quota enforcement: the response carries a throttle time, and the connection is muted for
+/// that long (KIP-219).
 extension BrokerLoop {
-    /// Clients whose limits are remembered.
+    /// The maximum number of clients whose limits are cached.
     private static let mostLimits = 4096
 
-    /// What the client of a request may do; `nil` for no bound.
+    /// Returns the limit of a request's client, or `nil` if it is unlimited.
     func limit(_ kind: ClientQuotaKind, _ context: RequestContext) -> ClientLimit? {
         guard let used = view.clientQuotas else { return nil }
         let client = QuotaClient(
@@ -27,8 +27,8 @@ extension BrokerLoop {
         return limit
     }
 
-    /// Notes what a client has used; how long it has to wait now, in ms, for which its connection
-    /// rests.
+    /// Records a client's usage and mutes the connection if it exceeds the quota. Returns the
+    /// throttle time in ms.
     func throttle(
         _ bytes: Int, _ kind: ClientQuotaKind, _ context: RequestContext
     ) -> Int32 {
@@ -39,18 +39,18 @@ extension BrokerLoop {
 
     // MARK: Time (KIP-124)
 
-    /// Notes whose request the loop works on from now on, where its client's time has a bound, and
-    /// has the client wait that has used up its share; for how long, in ms.
+    /// Starts charging the loop's time to the request's client if it has a request time quota, and
+    /// throttles the client if the quota is exhausted. Returns the throttle time in ms.
     func beginCharge(_ context: RequestContext) -> Int32 {
         guard context.serves == .broker, let limit = limit(.requests, context) else { return 0 }
         charge = (limit, context.now.monotonicNs)
         return rest(limit, context)
     }
 
-    /// The work on a request has ended that was charged.
+    /// Stops charging time for the current request.
     ///
-    /// The time includes what the thread has waited for a core, which is not the client's doing. So
-    /// a debt ends with the windows, and no pause for it is longer than one of them, as in Kafka.
+    /// The time includes waiting for a CPU core, which the client did not cause. Therefore, as in
+    /// Kafka, a debt expires with the quota windows, and no throttle time exceeds one window.
     func endCharge(_ now: Int64) {
         guard let (limit, begun) = charge else { return }
         charge = nil
@@ -59,7 +59,7 @@ extension BrokerLoop {
             mostOwed: limit.burst)
     }
 
-    /// Has the connection rest while its client is beyond the limit; for how long, in ms.
+    /// Mutes the connection while the client exceeds its quota. Returns the throttle time in ms.
     func rest(_ limit: ClientLimit, _ context: RequestContext) -> Int32 {
         guard let pauseMs = limit.bucket.pauseMs(rate: limit.rate, now: context.now) else {
             return 0
@@ -67,14 +67,14 @@ extension BrokerLoop {
         return rest(min(pauseMs, limit.longestPauseMs), context)
     }
 
-    /// Has the connection rest for a while, in ms.
+    /// Mutes the connection for `pauseMs`. Returns the throttle time in ms.
     func rest(_ pauseMs: Int64, _ context: RequestContext) -> Int32 {
         guard let client = connections[context.connection] else { return 0 }
         meter.throttled(context.times.kind, milliseconds: pauseMs)
         client.restsUntil = max(client.restsUntil, context.now.deadline(afterMs: pauseMs))
         pauseReading(client.id, .quota)
         after(pauseMs, now: context.now) { loop, now in
-            // A later request may have made it longer.
+            // A later request may have extended the pause.
             if client.restsUntil <= now.monotonicNs { loop.emit(.resumeReading(client.id, .quota)) }
         }
         return Int32(clamping: pauseMs)

@@ -3,45 +3,45 @@ import KafkaWire
 import LogStorage
 import Replication
 
-/// What a fetcher knows of one of its partitions.
+/// A fetcher's state for one of its partitions.
 struct FetchedPartition {
     let cell: PartitionCell
-    /// The epoch in which it follows.
+    /// The leader epoch in which the partition is followed.
     let epoch: LeaderEpoch
     var phase = Phase.syncing
-    /// The first request that asks the leader for it from the position that it is at; answers to
-    /// earlier ones are of another position.
+    /// The number of the first request that fetched from the partition's current position.
+    /// Responses to earlier requests are for a different position.
     var askedBy: Int?
     var isAsked: Bool { askedBy != nil }
-    /// Errors in a row.
+    /// The number of consecutive errors.
     var failures = 0
-    /// Committed records that the leader had beyond the last answer.
+    /// The number of committed records that the leader had beyond the last response.
     var lag: Int64 = 0
 
-    /// Where a partition stands.
+    /// The fetch state of a partition.
     enum Phase: Equatable {
-        /// It is fetched from this position.
+        /// The partition is fetched from this position.
         case ready(PartitionReplica.FetchPosition)
-        /// What it has is not on disk yet.
+        /// The appended records are not on disk yet.
         case syncing
-        /// Its log is being cut off.
+        /// The log is being truncated.
         case truncating
-        /// The leader is asked where its log begins and ends.
+        /// The leader's log start and end offsets are being requested.
         case comparing
-        /// It is left alone after an error (monotonic ns).
+        /// The partition is backing off after an error, until the given time (monotonic ns).
         case resting(until: Int64)
     }
 }
 
 extension PartitionCell {
-    /// Where its follower stands, on disk or not.
+    /// The follower's position, whether or not it is on disk.
     var position: PartitionReplica.FetchPosition {
         locked { $0.position }
     }
 }
 
-/// Asks a leader where its log of one partition begins and ends, as a follower does that is out of
-/// its range.
+/// Requests the leader's log start and end offsets for one partition, after the follower's offset
+/// was out of range.
 final class LeaderOffsets {
     private let partition: FetchedPartition
     private let leader: BrokerID
@@ -60,7 +60,7 @@ final class LeaderOffsets {
         self.endpoint = endpoint
     }
 
-    /// - Parameter then: gets both, or `nil` when the leader did not tell.
+    /// - Parameter then: receives both offsets, or `nil` if the leader did not return both.
     func find(
         on loop: BrokerLoop,
         then: @escaping ((earliest: Offset, latest: Offset)?, ClockReading) -> Void

@@ -1,6 +1,6 @@
 import KafkaWire
 
-/// Names a fetcher: one connection to one leader.
+/// Identifies a fetcher, which is one connection to one leader.
 struct FetcherID: Hashable, Comparable, Sendable {
     let leader: BrokerID
     /// Below `num.replica.fetchers`.
@@ -11,7 +11,7 @@ struct FetcherID: Hashable, Comparable, Sendable {
     }
 }
 
-/// Names a partition among those that a fetcher follows.
+/// Identifies a partition among those that a fetcher follows.
 struct ReplicaKey: Hashable, Sendable {
     let topicID: KafkaUUID
     let partition: Int32
@@ -31,16 +31,15 @@ struct FollowedPartition: Sendable {
     let epoch: LeaderEpoch
 }
 
-/// What one fetcher follows; a new version with each change.
+/// The partitions that one fetcher follows. Every change produces a new version.
 struct FetcherPlan: Sendable {
     fileprivate(set) var version: UInt64 = 0
     fileprivate(set) var partitions: [ReplicaKey: FollowedPartition] = [:]
 }
 
-/// Which fetcher follows which partition; event loops see it through the view.
+/// The assignment of followed partitions to fetchers; event loops see it through the view.
 ///
-/// A fetcher that has nothing to follow any more keeps its empty plan, so that its loop learns of
-/// it.
+/// A fetcher with no partitions left keeps an empty plan, so that its loop notices the change.
 struct FetcherPlans: Sendable {
     private(set) var plans: [FetcherID: FetcherPlan] = [:]
     private var places: [ReplicaKey: FetcherID] = [:]
@@ -52,7 +51,8 @@ struct FetcherPlans: Sendable {
         self.fetchersPerLeader = max(1, fetchersPerLeader)
     }
 
-    /// Has the partition fetched from `leader`, by the fetcher that its name falls to.
+    /// Assigns the partition to one of the fetchers for `leader`, chosen by topic id and partition
+    /// number.
     mutating func follow(_ cell: PartitionCell, leader: BrokerID, epoch: LeaderEpoch) {
         let key = ReplicaKey(cell)
         guard leader != .none else { return unfollow(key) }
@@ -67,7 +67,7 @@ struct FetcherPlans: Sendable {
         change(id) { $0[key] = FollowedPartition(cell: cell, epoch: epoch) }
     }
 
-    /// Has the partition fetched from nobody.
+    /// Stops fetching the partition.
     mutating func unfollow(_ key: ReplicaKey) {
         guard let id = places.removeValue(forKey: key) else { return }
         change(id) { $0[key] = nil }

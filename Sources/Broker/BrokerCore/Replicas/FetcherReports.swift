@@ -1,15 +1,15 @@
 import KafkaWire
 
-/// What an operator is told of a fetcher that does not get on: the first of its failures that is
-/// not over in a moment, then again at intervals while it lasts, and its end.
+/// Decides when to report a failing fetcher to the operator: at the first failure that is not
+/// transient, then periodically while the failures last, and when they end.
 struct FetcherReports {
     private var lastReport: Int64?
 
-    /// Failures in a row before anything is said: a leader that moves causes some.
+    /// The number of consecutive failures before the first report; a leader change causes a few.
     static let quietFailures = 4
     static let intervalMs: Int64 = 60_000
 
-    /// Whether to speak of the failure that is the `failures`th in a row.
+    /// Returns whether to report the latest of `failures` consecutive failures.
     mutating func speaks(failures: Int, now: ClockReading) -> Bool {
         guard failures >= Self.quietFailures,
             lastReport.map({ now.monotonicMs - $0 >= Self.intervalMs }) ?? true
@@ -18,7 +18,8 @@ struct FetcherReports {
         return true
     }
 
-    /// Whether the end of failures is worth a word: they were spoken of.
+    /// Returns whether to report the recovery, which is only the case if the failures were
+    /// reported.
     mutating func ends() -> Bool {
         defer { lastReport = nil }
         return lastReport != nil

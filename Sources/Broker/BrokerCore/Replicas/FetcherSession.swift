@@ -2,20 +2,22 @@ import KafkaProtocol
 import KafkaWire
 import Replication
 
-/// The fetch session of one fetcher as it sees it (KIP-227): what the leader knows of the
-/// partitions that are followed, so that a request names only what has changed.
+/// A fetcher's side of its fetch session (KIP-227). It tracks the partitions that the leader has
+/// cached, so that a request lists only changes.
 ///
-/// States: none (the next request is full and asks for one), or open with the epoch of the next
-/// request. Anything unexpected ends the session; the leader drops it with the next full request.
+/// States: no session (the next request is a full fetch that requests one), or open, with the epoch
+/// of the next request. Anything unexpected ends the session; the leader drops it on the next full
+/// request.
 struct FetcherSession {
     private(set) var id: Int32 = 0
-    /// Counts the sessions, so that an answer of an earlier one is known.
+    /// Counts the sessions, so that a response from an earlier session can be recognized.
     private(set) var generation = 0
     private var epoch: Int32 = 0
-    /// What the leader fetches for the session besides what the next request names.
+    /// The partitions that the leader fetches for the session even if the next request does not
+    /// list them.
     private var known: Set<ReplicaKey> = []
 
-    /// One partition to ask for.
+    /// One partition to fetch.
     struct Item {
         let key: ReplicaKey
         let epoch: LeaderEpoch
@@ -25,7 +27,8 @@ struct FetcherSession {
     /// Whether the next request names every partition.
     var isFull: Bool { epoch == 0 }
 
-    /// The partitions that the leader has to forget, so that `gone` are not fetched.
+    /// Returns the partitions that the leader must remove from the session so that `gone` are no
+    /// longer fetched.
     private mutating func forget(_ gone: [ReplicaKey]) -> [FetchRequest.ForgottenTopic] {
         guard !isFull else { return [] }
         var topics: [FetchRequest.ForgottenTopic] = []
@@ -39,8 +42,8 @@ struct FetcherSession {
         return topics
     }
 
-    /// The next request: `items` are new or changed, in a full one all that there are; `gone` are
-    /// not to be fetched now.
+    /// Builds the next request. `items` are the new or changed partitions, or all partitions in a
+    /// full request; `gone` are those not to fetch for now.
     mutating func request(
         _ items: [Item], gone: [ReplicaKey], node: BrokerID, _ settings: ReplicationSettings
     ) -> FetchRequest {
@@ -72,7 +75,7 @@ struct FetcherSession {
         return request
     }
 
-    /// The leader has answered, with this session.
+    /// Applies the session id from the leader's response.
     mutating func accepted(_ sessionID: Int32) {
         if isFull {
             id = sessionID
@@ -82,7 +85,7 @@ struct FetcherSession {
         }
     }
 
-    /// Begins anew with a full request.
+    /// Ends the session, so that the next request is a full one.
     mutating func reset() {
         epoch = 0
         generation += 1
@@ -90,7 +93,7 @@ struct FetcherSession {
 }
 
 extension KafkaError {
-    /// Whether a new session mends it.
+    /// Whether starting a new fetch session resolves this error.
     var isOfFetchSession: Bool {
         switch self {
         case .fetchSessionIDNotFound, .invalidFetchSessionEpoch, .fetchSessionTopicIDError: true

@@ -3,19 +3,20 @@ import KafkaWire
 import LogStorage
 import Replication
 
-/// Cuts off the log of a follower, on an I/O thread, unless its role has changed meanwhile.
+/// Truncates a follower's log on an I/O thread, unless its role has changed in the meantime.
 ///
-/// The recovery point on disk goes below the cut first: recovery takes what lies below that point
-/// without looking.
+/// The checkpointed recovery point is lowered first, because recovery trusts the data below that
+/// point without validating it.
 struct FollowerTruncation: Sendable {
-    /// Where to cut.
+    /// The truncation target.
     struct Target: Sendable {
         enum Kind: Sendable {
-            /// The leader says that this epoch, the last that both may have, ends at `offset`.
+            /// The leader reports that this epoch, the last that both logs may share, ends at
+            /// `offset`.
             case epoch(LeaderEpoch)
-            /// The log shall end at `offset`.
+            /// Truncate the log so that it ends at `offset`.
             case end
-            /// The log shall hold nothing and begin at `offset`.
+            /// Empty the log and restart it at `offset`.
             case start
         }
         let kind: Kind
@@ -44,7 +45,7 @@ struct FollowerTruncation: Sendable {
         } catch LogError.io(let error) {
             result.failures.append((cell.logDirectory, error))
         } catch {
-            // The log had failed before, which its directory's owner knows.
+            // The log had already failed, which the owner of its directory knows.
         }
         return result
     }
@@ -66,8 +67,8 @@ struct FollowerTruncation: Sendable {
         return (end, try replica.prepareTruncation(to: end))
     }
 
-    /// False when the replica has been moved to another directory, whose recovery point is not
-    /// lowered yet.
+    /// Truncates the log. Returns `false` if the replica has moved to another directory, whose
+    /// recovery point has not been lowered yet.
     private func cut(at end: Offset, in directory: String) throws(LogError) -> Bool {
         let replica = cell.enter()
         defer { cell.leave() }

@@ -5,7 +5,7 @@ import Replication
 
 /// The replica fetchers of one event loop.
 extension BrokerLoop {
-    /// Brings this loop's fetchers in line with the view.
+    /// Reconciles this loop's fetchers with the view.
     func follow() {
         for (id, plan) in view.fetchers.plans.sorted(by: { $0.key < $1.key })
         where owner(of: id) == index {

@@ -6,56 +6,57 @@ import KafkaWire
 import LogStorage
 import Replication
 
-/// Follows one leader on behalf of some of this node's partitions: asks it for records, appends
-/// them, and cuts off what the leader does not have.
+/// Replicates some of this node's partitions from one leader: fetches records, appends them, and
+/// truncates records that the leader does not have.
 ///
-/// States of the fetcher: *asking* (a request is out), *syncing* (what came with the last answer
-/// is not on disk, in `flushed` mode), *resting* until an instant after a failure of the
-/// connection, or idle. States of a partition: see `FetchedPartition.Phase`.
+/// The fetcher is *fetching* (a request is in flight), *syncing* (in `flushed` mode, the last
+/// response's records are not on disk yet), *backing off* after a connection failure, or idle. For
+/// partition states, see `FetchedPartition.Phase`.
 ///
-/// A request may wait at the leader for long. Partitions that can be fetched only since then are
-/// asked for with a second one, at which the leader answers the first (a leader that does not goes
-/// on with it once the first is answered).
+/// A request may wait at the leader for a long time. Partitions that become fetchable meanwhile are
+/// sent in a second request, which makes the leader respond to the first. A leader that does not do
+/// so handles the second request after the first.
 ///
-/// The offset that it asks from is what the leader counts as held, so in `flushed` mode it asks
-/// only once all that it appended is synced. Used on its event loop alone.
+/// The leader treats the fetch offset as replicated, so in `flushed` mode the fetcher sends a
+/// request only after all appended records are synced. Used only on its event loop.
 final class ReplicaFetcher: Resumable {
     let id: FetcherID
     /// The version of the plan that it follows.
     private(set) var version: UInt64 = 0
     private var partitions: [ReplicaKey: FetchedPartition] = [:]
     private var session = FetcherSession()
-    /// What the next request has to say something about.
+    /// The partitions that the next request must add, update or remove.
     private var changed = ReplicaKeyList()
-    /// Requests that are out.
+    /// The number of in-flight requests.
     private var outstanding = 0
-    /// How many there have been.
+    /// The number of requests so far.
     private var requests = 0
     /// Partitions whose records are not on disk, and the ticket that is woken when they are.
     private var unsynced = ReplicaKeyList()
     private var syncTicket: WaitTicket?
-    /// Partitions that are left alone until an instant, and the first of these (monotonic ns).
+    /// The partitions that are backing off, with their end times, and the earliest of those times
+    /// (monotonic ns).
     private var resting: [ReplicaKey: Int64] = [:]
     private var restsEnd = Int64.max
-    /// When to go on after a failure of the connection (monotonic ns).
+    /// When to resume after a connection failure (monotonic ns).
     private var restUntil: Int64?
     private var failures = 0
     private var connectionReports = FetcherReports()
     private var partitionReports = FetcherReports()
 
-    /// Versions of Fetch that it speaks: with topic ids and the broker's epoch.
+    /// The Fetch versions that the fetcher uses: those with topic ids and the broker epoch.
     private static let versions: ClosedRange<Int16> = 15...FetchRequest.validVersions.upperBound
-    /// The first pause after an error, in ms; doubled with each more.
+    /// The initial backoff after an error, in ms; it doubles with each further error.
     private static let firstPauseMs: Int64 = 50
 
     init(_ id: FetcherID) { self.id = id }
 
-    /// Committed records that the partition lacks which is furthest behind.
+    /// The largest lag of any partition, in committed records.
     var lag: Int64 { partitions.values.reduce(0) { max($0, $1.lag) } }
 
     // MARK: What to follow
 
-    /// Takes up the partitions that are new, or of a new epoch; drops those that are gone.
+    /// Adds the partitions that are new or have a new epoch, and drops those no longer in the plan.
     func adopt(_ plan: FetcherPlan, on loop: BrokerLoop) {
         version = plan.version
         let gone = partitions.filter { plan.partitions[$0.key] == nil }
@@ -73,7 +74,7 @@ final class ReplicaFetcher: Resumable {
         step(on: loop)
     }
 
-    /// The leader may have an address now.
+    /// Retries after a view change, which may have provided the leader's address.
     func viewChanged(on loop: BrokerLoop) { step(on: loop) }
 
     private func drop(_ key: ReplicaKey) {
@@ -81,8 +82,8 @@ final class ReplicaFetcher: Resumable {
         changed.append(key)
     }
 
-    /// Finds out where a partition goes on. A log with records but without epochs is of an old
-    /// format: what is not known to be committed goes (KIP-101).
+    /// Determines where a partition resumes fetching. A log with records but no epochs has an old
+    /// format and is truncated to its high watermark (KIP-101).
     private func begin(_ key: ReplicaKey, on loop: BrokerLoop) {
         guard let partition = partitions[key] else { return }
         let uncommitted: Offset? = partition.cell.locked { replica in
@@ -99,7 +100,7 @@ final class ReplicaFetcher: Resumable {
         }
     }
 
-    /// Takes the partition's position from its log, once that is on disk.
+    /// Reads the partition's fetch position from its log, once the log is on disk.
     private func locate(_ key: ReplicaKey, on loop: BrokerLoop) {
         guard var partition = partitions[key] else { return }
         let ticket = syncTicket ?? loop.newTicket()
@@ -167,7 +168,7 @@ final class ReplicaFetcher: Resumable {
         loop.wake(self, at: instant)
     }
 
-    /// Asks the leader, if there is something to ask for and nothing to wait for.
+    /// Sends a fetch request if there is a partition to fetch and nothing to wait for.
     private func step(on loop: BrokerLoop) {
         guard unsynced.isEmpty, restUntil == nil, !partitions.isEmpty,
             outstanding == 0 || outstanding == 1 && !session.isFull && hasNews,
@@ -187,7 +188,7 @@ final class ReplicaFetcher: Resumable {
             partitions[key]?.askedBy = requests
         }
         guard !items.isEmpty || partitions.values.contains(where: \.isAsked) else {
-            // Nothing to fetch now; what is gone is told with the next request.
+            // Nothing to fetch now; the removals are sent with the next request.
             for key in gone { changed.append(key) }
             return
         }
@@ -204,7 +205,7 @@ final class ReplicaFetcher: Resumable {
         }
     }
 
-    /// Whether there is a partition to fetch that the request that is out says nothing of.
+    /// Whether a fetchable partition is missing from the in-flight request.
     private var hasNews: Bool {
         changed.keys.contains { key in
             guard let partition = partitions[key], case .ready = partition.phase else {
@@ -238,7 +239,7 @@ final class ReplicaFetcher: Resumable {
         case .failure(let failure): return rest(failure.description, now, on: loop)
         }
         guard response.errorCode == KafkaError.none.rawValue else {
-            // The session is gone, which costs one full request; anything else waits.
+            // A lost session only costs one full request; any other error causes a backoff.
             let error = KafkaError(rawValue: response.errorCode) ?? .unknownServerError
             guard error.isOfFetchSession, !session.isFull else {
                 return rest(error.name, now, on: loop)
@@ -257,7 +258,7 @@ final class ReplicaFetcher: Resumable {
         for topic in response.responses {
             for data in topic.partitions {
                 let key = ReplicaKey(topicID: topic.topicID, partition: data.partitionIndex)
-                // Since the request its log may have been cut off, and asked for anew.
+                // The log may have been truncated and requested again since this request was sent.
                 guard let asked = partitions[key]?.askedBy, asked <= request else { continue }
                 take(data, bytes, for: key, now: now, on: loop)
             }
@@ -265,7 +266,7 @@ final class ReplicaFetcher: Resumable {
         step(on: loop)
     }
 
-    /// Pauses after a failure of the connection.
+    /// Backs off after a connection failure.
     private func rest(_ reason: String, _ now: ClockReading, on loop: BrokerLoop) {
         session.reset()
         sometimes(.fetcherRests)
@@ -287,7 +288,7 @@ final class ReplicaFetcher: Resumable {
         min(Self.firstPauseMs << Int64(min(failures, 10)), loop.view.settings.replication.backoffMs)
     }
 
-    /// Takes in the answer for one partition.
+    /// Processes the response for one partition.
     private func take(
         _ data: FetchResponse.PartitionData, _ body: RawSpan, for key: ReplicaKey,
         now: ClockReading, on loop: BrokerLoop
@@ -315,10 +316,11 @@ final class ReplicaFetcher: Resumable {
         }
     }
 
-    /// Where to cut off the log, when it has parted from the leader's.
+    /// Returns the truncation target if the log has diverged from the leader's.
     ///
-    /// A leader whose log begins within a batch does not know the begin of that batch, and sees no
-    /// parting there: what it has for a log that ends where its own begins lies before that end.
+    /// A leader whose log starts in the middle of a batch does not know the batch's start and
+    /// cannot detect divergence there. For a follower whose log ends at the leader's log start, it
+    /// then returns a batch that starts before that end.
     private func divergence(
         _ data: FetchResponse.PartitionData, _ body: RawSpan,
         from position: PartitionReplica.FetchPosition
@@ -337,8 +339,8 @@ final class ReplicaFetcher: Resumable {
         return .init(kind: .start, offset: start)
     }
 
-    /// How long the partition has to wait for the follower's throttled rate (KIP-73), after what
-    /// came was counted. One that has caught up does not wait.
+    /// Charges the received bytes to the follower replication throttle (KIP-73) and returns how
+    /// long the partition must wait. A partition that has caught up does not wait.
     private func throttle(
         _ partition: FetchedPartition, _ data: FetchResponse.PartitionData,
         at position: PartitionReplica.FetchPosition, now: ClockReading, on loop: BrokerLoop
@@ -351,8 +353,8 @@ final class ReplicaFetcher: Resumable {
         return throttledPauseMs(partition, now, on: loop)
     }
 
-    /// How long a partition that is behind has to wait for the throttled rate; `nil` when it may go
-    /// on. It is asked anew each second, for the throttle may be lifted.
+    /// Returns how long a lagging partition must wait for the replication throttle, or `nil` if it
+    /// may continue. It is rechecked every second, because the throttle may be removed.
     private func throttledPauseMs(
         _ partition: FetchedPartition, _ now: ClockReading, on loop: BrokerLoop
     ) -> Int64? {
@@ -370,8 +372,8 @@ final class ReplicaFetcher: Resumable {
         }
     }
 
-    /// Appends the records and takes over the high watermark; where that has led, `nil` when it
-    /// went wrong.
+    /// Appends the records and applies the leader's high watermark. Returns the new position, or
+    /// `nil` on failure.
     private func append(
         _ data: FetchResponse.PartitionData, _ body: RawSpan, to partition: FetchedPartition,
         at position: PartitionReplica.FetchPosition, on loop: BrokerLoop
@@ -399,12 +401,13 @@ final class ReplicaFetcher: Resumable {
                 loop.emit(.directoryFailed(path: partition.cell.logDirectory, cause))
             }
         } catch {
-            // The log start that the leader tells is beyond the log's end: nothing is to be done.
+            // The leader's log start offset is beyond the local log end; there is nothing to do
+            // here.
         }
         return nil
     }
 
-    /// Leaves a partition out for a while.
+    /// Excludes a partition from fetches for a backoff period.
     private func pause(
         _ key: ReplicaKey, because reason: String = "its log does not continue the leader's",
         now: ClockReading, on loop: BrokerLoop
@@ -433,7 +436,7 @@ final class ReplicaFetcher: Resumable {
 
     // MARK: Truncation
 
-    /// Cuts the log off, on an I/O thread; then goes on from where it ends.
+    /// Truncates the log on an I/O thread, then resumes fetching from its new end.
     private func truncate(
         _ key: ReplicaKey, _ target: FollowerTruncation.Target, on loop: BrokerLoop
     ) {
@@ -448,8 +451,8 @@ final class ReplicaFetcher: Resumable {
             guard let self, let current = self.partitions[key], current.phase == .truncating,
                 current.cell === partition.cell, current.epoch == partition.epoch
             else { return }
-            // What the leader says next may cut off more; without any progress it would go on for
-            // ever.
+            // The leader's next response may truncate further. Back off if there was no progress,
+            // to avoid an endless loop.
             if case .ready(let before) = partition.phase, current.cell.position == before {
                 self.pause(key, now: now, on: loop)
             } else {
@@ -459,7 +462,7 @@ final class ReplicaFetcher: Resumable {
         }
     }
 
-    /// The leader does not have the offset: finds out what it has.
+    /// Handles an out-of-range fetch offset by requesting the leader's log start and end offsets.
     private func findLeaderOffsets(_ key: ReplicaKey, now: ClockReading, on loop: BrokerLoop) {
         guard let partition = partitions[key], let endpoint = loop.view.endpoint(of: id.leader)
         else { return pause(key, now: now, on: loop) }

@@ -1,11 +1,11 @@
-/// Keys of replicas in the order in which they came, each once.
+/// A set of replica keys in insertion order.
 struct ReplicaKeyList {
     private(set) var keys: [ReplicaKey] = []
     private var members: Set<ReplicaKey> = []
 
     var isEmpty: Bool { keys.isEmpty }
 
-    /// Adds a key behind the others, unless it is there.
+    /// Appends a key unless it is already present.
     mutating func append(_ key: ReplicaKey) {
         if members.insert(key).inserted { keys.append(key) }
     }

@@ -1,4 +1,5 @@
-/// What this node sends to followers and takes from leaders under a throttle.
+/// The token buckets for throttled replication: bytes sent to followers and bytes fetched from
+/// leaders.
 struct ReplicationQuotas: Sendable {
     let leader: RateBucket
     let follower: RateBucket

@@ -2,7 +2,7 @@ import ClusterController
 import KafkaConfig
 import KafkaWire
 
-/// How this node replicates: broker configs as they stand at one publication.
+/// This node's replication configs, as of one published view.
 public struct ReplicationSettings: Equatable, Sendable {
     /// The epoch of this broker's registration, which its fetches carry (KIP-903).
     public var brokerEpoch: Int64 = -1
@@ -10,7 +10,7 @@ public struct ReplicationSettings: Equatable, Sendable {
     public var listener = "PLAINTEXT"
     /// `replica.lag.time.max.ms`
     public var maxLagMs: Int64 = 30_000
-    /// `replica.fetch.max.bytes`: of one partition.
+    /// `replica.fetch.max.bytes`: the limit per partition.
     public var fetchMaxBytes: Int32 = 1_048_576
     /// `replica.fetch.response.max.bytes`
     public var responseMaxBytes: Int32 = 10_485_760
@@ -22,20 +22,21 @@ public struct ReplicationSettings: Equatable, Sendable {
     public var backoffMs: Int64 = 1000
     /// `replica.socket.timeout.ms`
     public var socketTimeoutMs: Int64 = 30_000
-    /// `replica.selector.class` is the one that knows of racks (KIP-392).
+    /// Whether `replica.selector.class` is the rack-aware selector (KIP-392).
     public var selectsByRack = false
 
-    /// `leader.replication.throttled.rate` and `follower.replication.throttled.rate`, in bytes a
-    /// second; `nil` for no bound.
+    /// `leader.replication.throttled.rate` and `follower.replication.throttled.rate`, in bytes per
+    /// second; `nil` for unlimited.
     public var leaderThrottledRate: Int64?
     public var followerThrottledRate: Int64?
 
     public init() {}
 
-    /// `inter.broker.listener.name`, or the listener that is called as its protocol.
+    /// Returns `inter.broker.listener.name`, or else the listener named after the inter-broker
+    /// security protocol.
     static func interBrokerListener(_ controller: Controller) -> String {
         let configs = controller.brokerConfigs
-        // Brokers are registered with the names of their listeners in capitals.
+        // Brokers register their listener names in upper case.
         return configs.text("inter.broker.listener.name")?.uppercased()
             ?? configs.text("security.inter.broker.protocol") ?? "PLAINTEXT"
     }

@@ -1,25 +1,27 @@
 import KafkaProtocol
 import KafkaWire
 
-/// The clients that push metrics over an event loop, and whether they keep to their interval.
+/// Tracks the clients that push metrics through an event loop and enforces their push interval.
 struct TelemetryClients {
     private struct Client {
         var lastQuestion = Int64.min
         var lastPush = Int64.min
         var lastHeard = Int64.min
-        /// It has asked since its last push.
+        /// Whether the client has requested its subscription since its last push.
         var hasAsked = false
-        /// What it was told last.
+        /// The subscription last sent to the client.
         var subscription: TelemetrySubscription?
-        /// It may ask at once after these.
+        /// Whether the client may request its subscription again immediately, as it may after
+        /// certain push errors.
         var mayAskAgain = false
         var hasEnded = false
     }
     private var clients: [KafkaUUID: Client] = [:]
-    /// Clients that are remembered; beyond it, the one that was silent for longest is forgotten.
+    /// The maximum number of tracked clients. Beyond it, the client that has been idle longest is
+    /// evicted.
     static let limit = 4096
 
-    /// Whether a client may ask for its subscription; notes that it does.
+    /// Checks whether a client may request its subscription now, and records the request.
     ///
     /// - Parameter now: monotonic, in ms.
     mutating func ask(
@@ -38,7 +40,7 @@ struct TelemetryClients {
         return .none
     }
 
-    /// Whether a client may push; notes that it does.
+    /// Checks whether a client may push now, and records the push.
     mutating func push(
         _ request: PushTelemetryRequest, _ subscription: TelemetrySubscription, maxBytes: Int,
         now: Int64
@@ -49,7 +51,8 @@ struct TelemetryClients {
         defer { clients[id] = client }
         guard !client.hasEnded else { return .invalidRequest }
         client.hasEnded = request.terminating
-        // The first push after a question comes when the client likes: it spreads the load.
+        // The first push after a subscription request may arrive at any time, which lets clients
+        // spread the load.
         guard
             client.hasAsked || request.terminating
                 || Self.isOver(subscription, since: client.lastPush, now: now)

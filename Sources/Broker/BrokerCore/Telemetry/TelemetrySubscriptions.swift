@@ -4,13 +4,13 @@ import KafkaRecords
 import KafkaText
 import KafkaWire
 
-/// What a client is asked to push, and how often (KIP-714).
+/// The metrics that a client should push, and the push interval (KIP-714).
 struct TelemetrySubscription: Equatable {
-    /// Prefixes of names, sorted; `*` alone for all; none for nothing.
+    /// Sorted metric name prefixes. A single `*` selects all metrics; an empty list selects none.
     @ComparedByBytes var metrics: [String] = []
     var intervalMs: Int32 = 300_000
 
-    /// Tells this subscription of a client from any other of it.
+    /// Returns an id that distinguishes this subscription from the client's other subscriptions.
     func id(for client: KafkaUUID) -> Int32 {
         let text = Array("\(metrics) \(intervalMs) \(client)".utf8)
         // Bytes have no padding.
@@ -18,7 +18,7 @@ struct TelemetrySubscription: Equatable {
     }
 }
 
-/// What subscriptions select clients by.
+/// The client attributes that subscriptions match on.
 struct TelemetryClientTraits {
     var instanceID: KafkaUUID
     var clientID: String
@@ -38,11 +38,11 @@ struct TelemetryClientTraits {
     }
 }
 
-/// The subscriptions that the cluster's configs have (`client-metrics`), as of one image.
+/// The subscriptions in the cluster's `client-metrics` configs, as of one image.
 struct TelemetrySubscriptions {
     fileprivate struct Entry {
         var subscription: TelemetrySubscription
-        /// Each must match; `nil` for a pattern that is none, which matches nobody.
+        /// All selectors must match. An invalid pattern is `nil` and matches no client.
         var selectors: [(name: String, pattern: TopicPattern?)]
     }
     let imageOffset: Offset
@@ -70,7 +70,7 @@ struct TelemetrySubscriptions {
         }
     }
 
-    /// All that subscriptions want of a client, together.
+    /// Returns the combination of all subscriptions that match a client.
     func subscription(for client: TelemetryClientTraits) -> TelemetrySubscription {
         var wanted = UTF8Set()
         var result = TelemetrySubscription()

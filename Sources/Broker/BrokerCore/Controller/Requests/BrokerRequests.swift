@@ -21,7 +21,7 @@ extension API {
         decided: ControllerRegistrationRequest.self, needsOfCluster: .clusterAction)
 }
 
-/// What brokers and controllers tell the active controller: BrokerRegistration (62),
+/// Requests from brokers and controllers to the active controller: BrokerRegistration (62),
 /// BrokerHeartbeat (63), UnregisterBroker (64), AllocateProducerIds (67), ControllerRegistration
 /// (70).
 extension BrokerRegistrationRequest: ControllerRequest {
@@ -32,7 +32,7 @@ extension BrokerRegistrationRequest: ControllerRequest {
             return controller.registerBroker(
                 self, context: context, newEpoch: active.endOffset.rawValue,
                 hasValidSession: known.map {
-                    // One that hands over what it leads may be replaced meanwhile.
+                    // A broker in controlled shutdown may be replaced before it finishes.
                     !$0.inControlledShutdown
                         && active.sessions.isValid(brokerID, epoch: $0.epoch, now: now)
                 } ?? false)
@@ -91,7 +91,7 @@ extension ControllerRegistrationRequest: ControllerRequest {
 extension ControllerRegistrationResponse: WholeResponse {}
 
 extension ActiveController {
-    /// A broker of which something was heard.
+    /// Renews the session of a broker that has made contact.
     func heard(from broker: Int32, epoch: Int64, metadataOffset: Int64) {
         timers.noteHeard(broker)
         sessions.touch(

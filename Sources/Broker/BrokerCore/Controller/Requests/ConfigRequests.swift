@@ -97,7 +97,7 @@ extension AlterUserScramCredentialsResponse: RefusableResponse {
 extension AlterUserScramCredentialsResponse.AlterUserScramCredentialsResult: AnswerItem {}
 
 extension Decision {
-    /// A request that only asks whether it would be accepted changes nothing.
+    /// Drops the decision's records if the request is validate-only.
     fileprivate func unless(_ validateOnly: Bool) -> Decision {
         validateOnly ? Decision(response) : self
     }

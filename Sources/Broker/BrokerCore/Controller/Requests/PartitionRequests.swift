@@ -14,13 +14,13 @@ extension API {
         decided: AssignReplicasToDirsRequest.self, needsOfCluster: .clusterAction)
 }
 
-/// What concerns partitions' replicas: ElectLeaders (43), AlterPartitionReassignments (45),
+/// Requests about partition replicas: ElectLeaders (43), AlterPartitionReassignments (45),
 /// ListPartitionReassignments (46), AlterPartition (56), AssignReplicasToDirs (73).
 extension ElectLeadersRequest: ControllerRequest {
     func answer(by active: ActiveController, _ context: DecisionContext) -> Response {
         active.decide { controller, _ in controller.electLeaders(self) }
     }
-    /// Asked for all partitions, there is nothing to name: the error is for the request then.
+    /// A request for all partitions names none, so only the top-level error applies.
     var blankAnswer: ElectLeadersResponse {
         ElectLeadersResponse(
             replicaElectionResults: (topicPartitions ?? []).map { topic in

@@ -2,8 +2,8 @@ import KafkaProtocol
 import KafkaWire
 import MetadataQuorum
 
-/// What nodes ask of this node's member of the metadata quorum, and what clients ask of its leader:
-/// Vote (52), BeginQuorumEpoch (53), EndQuorumEpoch (54), DescribeQuorum (55), FetchSnapshot (59),
+/// Requests from nodes to this member of the metadata quorum, and from clients to its leader: Vote
+/// (52), BeginQuorumEpoch (53), EndQuorumEpoch (54), DescribeQuorum (55), FetchSnapshot (59),
 /// AddRaftVoter (80), RemoveRaftVoter (81), UpdateRaftVoter (82).
 extension API {
     static let vote = API(VoteRequest.self, needsOfCluster: .clusterAction) {
@@ -50,8 +50,8 @@ extension UpdateRaftVoterRequest: RefusableRequest {}
 extension UpdateRaftVoterResponse: WholeResponse {}
 
 extension BrokerLoop {
-    /// Has the leader of the metadata quorum answer what clients may ask of it; all else is for
-    /// this node's member.
+    /// Routes client requests to the leader of the metadata quorum, and all others to this node's
+    /// member.
     func toQuorum(_ message: QuorumMessage, _ context: RequestContext) {
         let here = { (context: RequestContext) in
             ControllerWork.quorum(message, version: context.apiVersion)

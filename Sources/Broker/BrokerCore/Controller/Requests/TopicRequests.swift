@@ -4,7 +4,7 @@ import KafkaProtocol
 import KafkaWire
 
 extension API {
-    /// Who may create topics of the cluster may create any.
+    /// CREATE permission on the cluster allows creating any topic.
     static let createTopics = API(
         decided: CreateTopicsRequest.self,
         needs: .named((.create, .cluster), (.create, .topic), (.describeConfigs, .topic)))
@@ -33,7 +33,7 @@ extension CreateTopicsResponse.CreatableTopicResult: AnswerItem {}
 extension DeleteTopicsRequest: ControllerRequest {
     func answer(by active: ActiveController, _ context: DecisionContext) -> Response {
         guard active.decider.brokerConfigs.flag("delete.topic.enable") else {
-            // Versions before 3 do not know the code.
+            // Versions before 3 do not support TOPIC_DELETION_DISABLED.
             return refusal(context.requestVersion < 3 ? .invalidRequest : .topicDeletionDisabled)
         }
         return active.decide { controller, _ in

@@ -72,7 +72,7 @@ extension BrokerLoop {
 }
 
 extension ConsumerGroupDescribeResponse.DescribedGroup {
-    /// The topics that its members read, or will.
+    /// The topics in the members' current and target assignments.
     fileprivate var topicNames: [String] {
         members.flatMap {
             ($0.assignment.topicPartitions + $0.targetAssignment.topicPartitions).map(\.topicName)

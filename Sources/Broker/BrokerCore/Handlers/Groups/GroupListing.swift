@@ -5,7 +5,7 @@ import KafkaText
 import KafkaWire
 
 extension API {
-    /// Who may describe the cluster sees all groups.
+    /// DESCRIBE permission on the cluster allows listing all groups.
     static let listGroups = API(
         ListGroupsRequest.self, needs: .named((.describe, .cluster), (.describe, .group))
     ) { $0.listGroups($1, $2) }
@@ -25,7 +25,7 @@ extension BrokerLoop {
         let cells = view.coordinators.groups.sorted { $0.key < $1.key }.map(\.value)
         let parts = cells.map { cell in
             GatheredPart<GroupMachine>(cell: .success(cell)) {
-                // What another broker coordinates that one lists.
+                // Groups that another broker coordinates are listed by that broker.
                 ListGroupsResponse(errorCode: $0 == .notCoordinator ? 0 : $0.rawValue)
             } operation: { machine, caller, _ in
                 machine.listGroups(request, caller)

@@ -27,7 +27,7 @@ extension BrokerLoop {
         }
     }
 
-    /// One group up to version 7, then any number of them.
+    /// Handles one group up to version 7, and any number of groups in later versions.
     func offsetFetch(_ request: OffsetFetchRequest, _ context: RequestContext) {
         let version = context.apiVersion
         let groups = version >= 8 ? request.groups : [request.onlyGroup]
@@ -78,7 +78,7 @@ extension BrokerLoop {
 }
 
 extension OffsetFetchRequest {
-    /// The group that a request of before version 8 is about, as if it were a later one.
+    /// The single group of a request before version 8, in the form of later versions.
     fileprivate var onlyGroup: OffsetFetchRequestGroup {
         OffsetFetchRequestGroup(
             groupID: groupID,
@@ -87,7 +87,8 @@ extension OffsetFetchRequest {
             })
     }
 
-    /// The answer for one group as before version 8; version 1 tells errors by partition only.
+    /// Converts one group's result to a response before version 8. Version 1 has only per-partition
+    /// errors.
     fileprivate func answer(
         of group: OffsetFetchResponse.OffsetFetchResponseGroup, version: Int16
     ) -> OffsetFetchResponse {

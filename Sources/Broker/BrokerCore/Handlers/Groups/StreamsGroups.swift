@@ -92,7 +92,8 @@ extension BrokerLoop {
         }
     }
 
-    /// Descriptions are kept by a plug-in of Java's, which nobody has here.
+    /// Rejects the request: Kafka stores topology descriptions through a Java plug-in, which
+    /// Martlet does not have.
     func streamsGroupTopologyDescriptionUpdate(
         _ request: StreamsGroupTopologyDescriptionUpdateRequest, _ context: RequestContext
     ) {

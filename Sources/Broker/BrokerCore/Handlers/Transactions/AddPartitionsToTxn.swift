@@ -6,7 +6,7 @@ import KafkaText
 import KafkaWire
 
 extension API {
-    /// From version 4 on it is brokers that ask, for the cluster.
+    /// From version 4, only brokers send this request, and they need CLUSTER_ACTION.
     static let addPartitionsToTxn = API(
         AddPartitionsToTxnRequest.self,
         needs: .named((.write, .transactionalID), (.write, .topic), (.clusterAction, .cluster))
@@ -16,9 +16,10 @@ extension API {
     ) { $0.addOffsetsToTxn($1, $2) }
 }
 
-/// AddPartitionsToTxn (key 24) and AddOffsetsToTxn (key 25): partitions join a transaction.
+/// AddPartitionsToTxn (key 24) and AddOffsetsToTxn (key 25): add partitions to a transaction.
 ///
-/// Up to version 3 a client adds for one transaction; from 4 on a broker adds or verifies for many.
+/// Up to version 3, a client adds partitions to one transaction. From version 4, a broker adds or
+/// verifies partitions for many.
 extension BrokerLoop {
     func addPartitionsToTxn(_ request: AddPartitionsToTxnRequest, _ context: RequestContext) {
         typealias Added = AddPartitionsToTxnResponse.AddPartitionsToTxnResult
@@ -59,7 +60,8 @@ extension BrokerLoop {
             topic.partitions.map { TopicPartition(topic: topic.name, partition: $0) }
         }
         let id = transaction.transactionalID
-        // Brokers ask for clients whom they have let write.
+        // Brokers send this request on behalf of clients that they have already authorized to
+        // write.
         guard version >= 4 || allows(.write, .transactionalID, id, context) else {
             return then(partitions.mapped { _ in .transactionalIDAuthorizationFailed })
         }
@@ -85,7 +87,7 @@ extension BrokerLoop {
             producer: ProducerIdentity(
                 id: ProducerID(transaction.producerID), epoch: transaction.producerEpoch),
             partitions: partitions,
-            // Only who knows of an epoch for each transaction uses version 4 (KIP-890).
+            // Only senders that support per-transaction epochs use version 4 (KIP-890).
             version: version >= 4 ? 2 : 0, waits: false)
         join(addition, verifyOnly: transaction.verifyOnly, now: context.now) { errors, _ in
             then(errors.mapValues { $0.fencing(knownTo: version >= 2) })
@@ -119,8 +121,8 @@ extension BrokerLoop {
 
     // MARK: The coordinator
 
-    /// Has the coordinator add partitions to a transaction, or say whether they belong to it;
-    /// `then` gets an error, or `none`, for each.
+    /// Adds partitions to a transaction, or verifies that they belong to it, through the local
+    /// coordinator. `then` receives an error or `none` for each partition.
     func join(
         _ addition: PartitionAddition, verifyOnly: Bool, now: ClockReading,
         then: @escaping ([TopicPartition: KafkaError], ClockReading) -> Void
@@ -149,7 +151,7 @@ extension BrokerLoop {
     }
 }
 
-/// What the coordinator says to an addition, as the response that another broker would send.
+/// Encodes the coordinator's result as the response that a remote broker would send.
 private enum JoinAnswer {
     @Sendable static func message(
         _ result: Result<[TopicPartition: KafkaError], KafkaError>
@@ -163,7 +165,7 @@ private enum JoinAnswer {
 }
 
 extension AddPartitionsToTxnResponse {
-    /// The error, or `none`, of each partition of the one transaction that was asked about.
+    /// Returns an error or `none` for each partition of the request's single transaction.
     func errors(for partitions: [TopicPartition]) -> [TopicPartition: KafkaError] {
         let all = KafkaError(rawValue: errorCode) ?? .unknownServerError
         var errors = partitions.mapped { _ in all }
@@ -179,7 +181,7 @@ extension AddPartitionsToTxnResponse {
 }
 
 extension [TopicPartition] {
-    /// An error for each.
+    /// Maps each partition to an error.
     func mapped(_ error: (TopicPartition) -> KafkaError) -> [TopicPartition: KafkaError] {
         Dictionary(map { ($0, error($0)) }) { first, _ in first }
     }
@@ -201,7 +203,7 @@ extension [AddPartitionsToTxnResponse.AddPartitionsToTxnTopicResult] {
 }
 
 extension AddPartitionsToTxnRequest {
-    /// The one transaction of version 3 and before.
+    /// The single transaction of a request of version 3 or earlier.
     fileprivate var asOne: AddPartitionsToTxnTransaction {
         .init(
             transactionalID: v3AndBelowTransactionalID, producerID: v3AndBelowProducerID,

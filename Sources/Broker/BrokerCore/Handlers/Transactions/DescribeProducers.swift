@@ -9,7 +9,7 @@ extension API {
     ) { $0.describeProducers($1, $2) }
 }
 
-/// DescribeProducers (key 61): the idempotent and transactional producers a partition knows
+/// DescribeProducers (key 61): a partition's active idempotent and transactional producers
 /// (KIP-664).
 extension BrokerLoop {
     func describeProducers(_ request: DescribeProducersRequest, _ context: RequestContext) {

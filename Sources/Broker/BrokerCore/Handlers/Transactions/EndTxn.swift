@@ -8,8 +8,8 @@ extension API {
     }
 }
 
-/// EndTxn (key 26): commits or aborts. The answer leaves once the outcome is decided durably; the
-/// markers follow.
+/// EndTxn (key 26): commits or aborts a transaction. The response is sent once the outcome is
+/// durable; the markers are written afterwards.
 extension BrokerLoop {
     func endTxn(_ request: EndTxnRequest, _ context: RequestContext) {
         let id = request.transactionalID

@@ -4,7 +4,8 @@ import KafkaSecurity
 import KafkaWire
 
 extension API {
-    /// Without a transactional id, who may write idempotently or to any topic gets a producer id.
+    /// Without a transactional id, the caller needs IDEMPOTENT_WRITE on the cluster or WRITE on any
+    /// topic.
     static let initProducerID = API(
         InitProducerIDRequest.self,
         needs: .named(
@@ -13,11 +14,11 @@ extension API {
     ) { $0.initProducerID($1, $2) }
 }
 
-/// InitProducerId (key 22): a fresh producer id for an idempotent producer, or the id and the next
-/// epoch of a transactional id (KIP-98, KIP-360).
+/// InitProducerId (key 22): returns a new producer id for an idempotent producer, or the producer
+/// id and next epoch of a transactional id (KIP-98, KIP-360).
 ///
-/// Two-phase commit (KIP-939, version 6) is not final in Kafka and not there: that version is not
-/// offered.
+/// Two-phase commit (KIP-939, version 6) is not final in Kafka and is not implemented, so that
+/// version is not advertised.
 extension BrokerLoop {
     func initProducerID(_ request: InitProducerIDRequest, _ context: RequestContext) {
         let expected = ProducerIdentity(
@@ -60,8 +61,8 @@ extension BrokerLoop {
 }
 
 extension BrokerLoop {
-    /// Whether a client may write idempotently: of old that was allowed by itself, and now is for
-    /// who may write to any topic (KIP-679).
+    /// Returns whether a client may write idempotently. This used to require its own ACL; since
+    /// KIP-679, WRITE on any topic is enough.
     private func mayWriteSomething(_ context: RequestContext) -> Bool {
         let cluster = ACLResource.clusterName
         return allows(.idempotentWrite, .cluster, cluster, context, isAsked: false)
@@ -74,7 +75,8 @@ private func failure(_ error: KafkaError) -> any KafkaMessage {
 }
 
 extension KafkaError {
-    /// Older clients know `INVALID_PRODUCER_EPOCH` and not `PRODUCER_FENCED` (KIP-588).
+    /// Maps `PRODUCER_FENCED` to `INVALID_PRODUCER_EPOCH` for older clients that do not support it
+    /// (KIP-588).
     func fencing(knownTo isKnown: Bool) -> KafkaError {
         self == .producerFenced && !isKnown ? .invalidProducerEpoch : self
     }

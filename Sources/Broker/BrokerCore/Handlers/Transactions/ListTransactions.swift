@@ -76,7 +76,7 @@ extension BrokerLoop {
     }
 }
 
-/// The description of one id.
+/// Builds the partial response for one transactional id.
 private func description(
     of id: String, _ result: Result<DescribeTransactionsResponse.TransactionState, KafkaError>
 ) -> any KafkaMessage {
@@ -89,7 +89,7 @@ private func description(
     }
 }
 
-/// What one shard lists.
+/// Builds the partial response for one shard.
 private func listing(
     _ result: Result<[ListTransactionsResponse.TransactionState], KafkaError>
 ) -> any KafkaMessage {
@@ -99,12 +99,12 @@ private func listing(
     }
 }
 
-/// Which transactional ids are listed: those that a regular expression matches as a whole
-/// (KIP-1152), or all.
+/// A filter for the listed transactional ids: those that fully match a regular expression
+/// (KIP-1152), or all of them.
 private struct TransactionalIDPattern {
     private let pattern: TopicPattern?
 
-    /// `nil` for a pattern that makes no sense.
+    /// Returns `nil` if the pattern is invalid.
     init?(_ text: String?) {
         guard let text, !text.isEmpty else {
             pattern = nil
@@ -121,7 +121,8 @@ private struct TransactionalIDPattern {
         return states.filter { matcher.matches(Self.ascii($0.transactionalID)) }
     }
 
-    /// Patterns know ASCII: any other character becomes one that only `.` and the like match.
+    /// Patterns support only ASCII, so any other character is replaced by one that only wildcards
+    /// such as `.` match.
     private static func ascii(_ id: String) -> String {
         var text = String.UnicodeScalarView()
         for scalar in id.unicodeScalars { text.append(scalar.isASCII ? scalar : "\u{7F}") }

@@ -10,10 +10,10 @@ extension API {
     ) { $0.txnOffsetCommit($1, $2) }
 }
 
-/// TxnOffsetCommit (key 28): offsets of a group that count once a transaction commits.
+/// TxnOffsetCommit (key 28): stores group offsets that take effect when a transaction commits.
 ///
-/// As with Produce, the partition of the group's offsets joins the transaction first (version 5 and
-/// later, KIP-890), or the coordinator confirms that the client has added it.
+/// As with Produce, the group's offsets partition is first added to the transaction (version 5 and
+/// later, KIP-890), or the coordinator verifies that the client has added it.
 extension BrokerLoop {
     func txnOffsetCommit(_ request: TxnOffsetCommitRequest, _ context: RequestContext) {
         let version = context.apiVersion
@@ -33,7 +33,7 @@ extension BrokerLoop {
             version >= 6 ? view.image.topics[$0.topicID]?.name : $0.name
         }
         let isReadable = names.contains { allows(.read, .topic, $0, context) }
-        // Nothing is left to ask the transaction's coordinator about.
+        // If no topic is authorized, there is no need to contact the transaction coordinator.
         guard isReadable || names.isEmpty else { return refuse(.topicAuthorizationFailed) }
         let raisesEpochs = version >= 5
         guard raisesEpochs || view.transactionSettings.verifiesPartitions else {
@@ -90,7 +90,8 @@ extension BrokerLoop {
 }
 
 extension KafkaError {
-    /// What the coordinator of a transaction says, as committers of `version` understand it.
+    /// Maps a transaction coordinator error to one that clients of this TxnOffsetCommit version
+    /// understand.
     fileprivate func known(toCommitter version: Int16) -> KafkaError {
         switch self {
         case .producerFenced: .invalidProducerEpoch

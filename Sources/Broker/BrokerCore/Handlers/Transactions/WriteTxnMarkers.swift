@@ -36,8 +36,9 @@ extension WriteTxnMarkersResponse: RefusableResponse {
     }
 }
 
-/// WriteTxnMarkers (key 27): ends transactions in partitions that this node leads, as the
-/// coordinator of another broker asks, or an administrator who aborts a hanging one (KIP-664).
+/// WriteTxnMarkers (key 27): ends transactions in partitions that this node leads. It is sent by
+/// the coordinator on another broker, or by an administrator who aborts a hanging transaction
+/// (KIP-664).
 extension BrokerLoop {
     func writeTxnMarkers(_ request: WriteTxnMarkersRequest, _ context: RequestContext) {
         typealias Written = WriteTxnMarkersResponse.WritableTxnMarkerResult
