@@ -1,38 +1,38 @@
-/// A client's metrics as it has pushed them (KIP-714): numbers with their names and labels.
+/// The metrics that a client pushed (KIP-714): data points with names and labels.
 public struct ClientMetrics: Sendable {
-    /// One number.
+    /// One data point.
     struct Point: Sendable {
         var name: String
-        /// Only grows, until the client is started anew.
+        /// Whether the value only increases until the client restarts.
         var isCounter: Bool
         var labels: [(name: String, value: String)]
         var value: Double
     }
 
-    /// Labels of all of them: who the client is.
+    /// The labels common to all points, which identify the client.
     var labels: [(name: String, value: String)] = []
     var points: [Point] = []
 
-    /// How many numbers there are.
+    /// The number of data points.
     public var pointCount: Int { points.count }
 
-    /// Most numbers of one push; a client of Kafka has some hundreds.
+    /// The maximum number of data points per push; a Kafka client has a few hundred.
     public static let pointLimit = 10_000
 }
 
-/// Why a push cannot be read.
+/// The reason why a push cannot be parsed.
 public enum ClientMetricsError: Error, Equatable, Sendable {
-    /// It is no OpenTelemetry `MetricsData`.
+    /// The data is not a valid OpenTelemetry `MetricsData` message.
     case malformed
-    /// It has more than `ClientMetrics.pointLimit` numbers.
+    /// The push has more than `ClientMetrics.pointLimit` data points.
     case tooMany
 }
 
 extension ClientMetrics {
-    /// Reads OpenTelemetry's `MetricsData` (metrics/v1): gauges and sums; of the other kinds
-    /// clients of Kafka have none.
+    /// Parses the gauges and sums of OpenTelemetry's `MetricsData` (metrics/v1). Kafka clients send
+    /// no other kinds.
     ///
-    /// - Parameter labels: who the client is, besides what it says itself.
+    /// - Parameter labels: labels that identify the client, in addition to those that it sends.
     public init(
         _ bytes: [UInt8], labels: [(name: String, value: String)]
     ) throws(ClientMetricsError) {
@@ -73,7 +73,7 @@ extension ClientMetrics {
         }
     }
 
-    /// Whether a sum is the total of what only grows.
+    /// Returns whether a sum is cumulative and monotonic.
     private static func isCounter(_ sum: ProtobufReader) throws(ClientMetricsError) -> Bool {
         var sum = sum
         var isCumulative = false
@@ -117,7 +117,8 @@ extension ClientMetrics {
         return labels
     }
 
-    /// A key with its value as text; nothing where that is no text or number.
+    /// Returns an attribute's key and its value as a string, or an empty array unless the value is
+    /// a string, Boolean or number.
     private static func attribute(
         _ pair: ProtobufReader
     ) throws(ClientMetricsError) -> [(name: String, value: String)] {
@@ -142,13 +143,13 @@ extension ClientMetrics {
     }
 }
 
-/// Reads the fields of a protobuf message, one after the other; never beyond its end.
+/// Reads the fields of a protobuf message in sequence, never past its end.
 struct ProtobufReader {
     struct Field {
         var number: Int
         /// A varint, or the bits of a fixed number.
         var integer: UInt64 = 0
-        /// What a string or a message consists of; `nil` for a number.
+        /// The payload of a string or message field; `nil` for a number.
         var bytes: ArraySlice<UInt8>?
 
         var message: ProtobufReader {

@@ -1,28 +1,31 @@
-/// The last push of each client, for those who ask for metrics: bounded, whoever pushes what.
+/// Stores each client's latest push for the metrics endpoint. Its size is bounded regardless of the
+/// pushes.
 public struct ClientMetricsStore: Sendable {
     private struct Entry: Sendable {
         var metrics: ClientMetrics
         /// Monotonic, in ms.
         var until: Int64
-        /// Grows with each push.
+        /// A sequence number that increases with each push.
         var turn: UInt64
     }
     private var entries: [String: Entry] = [:]
     private(set) var pointCount = 0
     private var turns: UInt64 = 0
 
-    /// Numbers kept of all clients together; beyond it, those go that were pushed first.
+    /// The maximum number of data points over all clients. Beyond it, the oldest pushes are
+    /// evicted.
     public static let pointLimit = 500_000
 
-    /// Nothing was pushed yet.
+    /// Creates an empty store.
     public init() {}
 
-    /// Keeps a client's push in place of the one before.
+    /// Stores a client's push, replacing its previous one.
     ///
     /// - Parameters:
-    ///   - client: its instance id.
+    ///   - client: the client's instance id.
     ///   - now: monotonic, in ms.
-    ///   - keptMs: for how long it counts: a client that is gone pushes no more.
+    ///   - keptMs: how long the push remains valid, so that the metrics of a departed client
+    ///     expire.
     public mutating func take(
         _ metrics: ClientMetrics, of client: String, now: Int64, keptMs: Int64
     ) {
@@ -39,12 +42,12 @@ public struct ClientMetricsStore: Sendable {
         entries[client] = Entry(metrics: metrics, until: now + keptMs, turn: turns)
     }
 
-    /// Forgets a client that has ended.
+    /// Removes the metrics of a client that has terminated.
     public mutating func remove(_ client: String) {
         pointCount -= entries.removeValue(forKey: client)?.metrics.points.count ?? 0
     }
 
-    /// All that is kept and still counts, in order of names and clients.
+    /// Returns all unexpired metrics, ordered by name and client.
     ///
     /// - Parameter now: monotonic, in ms.
     public func families(now: Int64) -> [MetricFamily] {
@@ -74,13 +77,13 @@ public struct ClientMetricsStore: Sendable {
 }
 
 extension MetricName {
-    /// The name that OpenTelemetry's metrics have in Prometheus.
+    /// Creates the Prometheus name of an OpenTelemetry metric.
     init(measured name: String, isCounter: Bool) {
         let words = Self.sanitized(name)
         self.init(isCounter && !words.hasSuffix("_total") ? words + "_total" : words)
     }
 
-    /// Only letters, digits and underscores, not a digit first.
+    /// Returns `name` restricted to letters, digits and underscores, and not starting with a digit.
     static func sanitized(_ name: String) -> String {
         let bytes = name.utf8.map { byte in
             switch byte {
@@ -96,7 +99,8 @@ extension MetricName {
 }
 
 extension LabelTable {
-    /// Adds a row whose labels somebody else has named; of several with one name the first counts.
+    /// Adds a row with externally supplied label names. Among labels with the same name, the first
+    /// wins.
     mutating func add(named labels: [(name: String, value: String)]) {
         var seen = Set<String>()
         add(

@@ -1,10 +1,10 @@
-/// The labels of many samples, written once for all the metrics that have them.
+/// The labels of many samples, encoded once for all metrics that share them.
 public struct LabelTable: Sendable {
-    /// `topic="orders",partition="3"`, one behind the other.
+    /// The concatenated rows, each like `topic="orders",partition="3"`.
     private var bytes: [UInt8] = []
     private var ends: [Int] = []
 
-    /// No rows yet.
+    /// Creates an empty table.
     public init() {}
 
     /// The row of a metric that has one sample without labels.
@@ -14,12 +14,12 @@ public struct LabelTable: Sendable {
         return table
     }()
 
-    /// How many rows there are.
+    /// The number of rows.
     public var count: Int { ends.count }
 
     /// Adds a row.
     ///
-    /// - Parameter labels: names as they are to be written, values as they are.
+    /// - Parameter labels: the names, which are written verbatim, and the unescaped values.
     public mutating func add(_ labels: [(name: StaticString, value: String)]) {
         for (index, label) in labels.enumerated() {
             if index > 0 { bytes.append(UInt8(ascii: ",")) }
@@ -29,7 +29,8 @@ public struct LabelTable: Sendable {
         ends.append(bytes.count)
     }
 
-    /// Adds a row whose labels' names are made at run time, of characters that names may have.
+    /// Adds a row whose label names are built at run time. The names must contain only valid
+    /// characters.
     mutating func add(written labels: [(name: String, value: String)]) {
         for (index, label) in labels.enumerated() {
             if index > 0 { bytes.append(UInt8(ascii: ",")) }
@@ -45,7 +46,7 @@ public struct LabelTable: Sendable {
         bytes.append(UInt8(ascii: "\""))
     }
 
-    /// The labels of a row, as they are written.
+    /// The encoded labels of a row.
     subscript(row: Int) -> ArraySlice<UInt8> { bytes[(row == 0 ? 0 : ends[row - 1])..<ends[row]] }
 }
 
@@ -54,7 +55,7 @@ extension [UInt8] {
         text.withUTF8Buffer { unsafe append(contentsOf: $0) }
     }
 
-    /// Appends a text as labels and help lines have it.
+    /// Appends a string, escaped for label values and help lines.
     mutating func appendEscaped(_ text: String, quotes: Bool) {
         for byte in text.utf8 {
             switch byte {
@@ -66,7 +67,7 @@ extension [UInt8] {
         }
     }
 
-    /// Appends a whole number.
+    /// Appends an integer in decimal.
     mutating func append(number: Int) {
         guard number >= 10 || number < 0 else { return append(UInt8(48 + number)) }
         if number < 0 { append(UInt8(ascii: "-")) }
@@ -79,7 +80,7 @@ extension [UInt8] {
         self[start...].reverse()
     }
 
-    /// Appends a number as Prometheus reads it.
+    /// Appends a number in Prometheus's format.
     mutating func append(number: Double) {
         if let whole = Int(exactly: number) { return append(number: whole) }
         if number.isNaN { return append("NaN" as StaticString) }

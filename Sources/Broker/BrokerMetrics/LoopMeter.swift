@@ -1,40 +1,42 @@
-/// Counts and times the requests and connections of one event loop, which alone calls it.
+/// Counts and times the requests and connections of one event loop, which is its only caller.
 ///
-/// The clock is read between requests, not for each of their stations: a reading ends the work on
-/// one request and begins the next. `arrived` and `read` take the readings in, `sent` tells that
-/// the answers have left.
+/// The clock is read between requests rather than at each phase: one reading ends the work on one
+/// request and starts the next. `arrived` and `read` record the readings, and `sent` records that
+/// the responses have been sent.
 public final class LoopMeter {
     private var counted = LoopMetrics()
-    /// Answers that were handed to their sockets since these last took some.
+    /// The requests whose responses were handed to their sockets since the last call to `sent`.
     private var leaving: [RequestTimes] = []
-    /// How many of `leaving` have been given the end of the loop's work on them.
+    /// The number of entries in `leaving` whose `handled` time is set.
     private var handled = 0
     private var arrival: Int64 = 0
     private var now: Int64 = 0
     private var minuteBegan: Int64 = 0
     private static let minute: Int64 = 60_000_000_000
-    /// Answers whose times may wait to be added; who never says `sent` has them added without it.
+    /// The maximum size of `leaving`. At this size the times are recorded even if `sent` is never
+    /// called.
     static let mostLeaving = 1024
 
-    /// Nothing yet.
+    /// Creates a meter with no measurements.
     public init() {}
 
     // MARK: The clock
 
-    /// Whether to read the clock before the next request of a read: one like the last would be
-    /// timed, or the work on one that is has just ended.
+    /// Whether to read the clock before the next request of a socket read: a request like the last
+    /// one would be timed, or the work on a timed request has just ended.
     public var wantsInstant: Bool { isInstantWanted }
     private var isInstantWanted = true
-    /// Whether answers have left of whose requests the times are taken: `read` and `sent` are due.
+    /// Whether responses to timed requests were handed off, so that `read` and `sent` must be
+    /// called.
     public var isWaiting: Bool { !leaving.isEmpty }
 
-    /// Bytes have arrived, be they of one request or of several.
+    /// Records the arrival of bytes, which may contain one request or several.
     public func arrived(now: Int64) {
         read(now: now)
         arrival = now
     }
 
-    /// The clock was read: what the loop did before has ended.
+    /// Records a clock reading, which ends the loop's preceding work.
     public func read(now: Int64) {
         while handled < leaving.count {
             leaving[handled].handled = now
@@ -43,7 +45,7 @@ public final class LoopMeter {
         self.now = now
     }
 
-    /// The sockets have taken what was handed to them.
+    /// Records that the sockets have accepted the responses handed to them.
     public func sent(now: Int64) {
         guard !leaving.isEmpty else { return }
         if handled < leaving.count { read(now: now) }
@@ -56,19 +58,19 @@ public final class LoopMeter {
 
     // MARK: Connections
 
-    /// A listener has accepted a connection.
+    /// Counts a connection that a listener accepted.
     public func opened(on listener: String) {
         counted.connections[listener, default: (0, 0)].opened += 1
     }
 
-    /// One of its connections has ended.
+    /// Counts a closed connection of a listener.
     public func closed(on listener: String) {
         counted.connections[listener, default: (0, 0)].closed += 1
     }
 
     // MARK: Requests
 
-    /// A request's handler begins at `now`: what the loop did before has ended.
+    /// Counts a request whose handler starts at `now`, which ends the loop's preceding work.
     public func begin(
         _ kind: RequestKind, version: Int16, now: Int64
     ) -> RequestTimes {
@@ -81,7 +83,7 @@ public final class LoopMeter {
             kind: kind, version: version, weight: weight, arrived: arrival, begun: now)
     }
 
-    /// A request is of another kind than its API's.
+    /// Counts a request under a different kind than its API's default.
     public func reclassify(_ request: inout RequestTimes, as kind: RequestKind) {
         counted.requests[counted.place(of: request.kind)].count(
             version: Int(request.version), by: -1)
@@ -89,10 +91,10 @@ public final class LoopMeter {
         request.kind = kind
     }
 
-    /// A request's answer is known now, and waits for those of earlier requests.
+    /// Records that a request's response is ready but waits for the responses to earlier requests.
     public func answer(_ request: inout RequestTimes?) { request?.answered = now }
 
-    /// A request's answer leaves now, or the request is over without one.
+    /// Records that a request's response is being sent, or that the request completed without one.
     public func leave(_ request: RequestTimes) {
         guard request.isTimed else { return }
         if leaving.count >= Self.mostLeaving { sent(now: now) }
@@ -102,25 +104,25 @@ public final class LoopMeter {
         leaving[leaving.count - 1].left = now
     }
 
-    /// A client has to wait because of a quota.
+    /// Records the throttle time that a quota imposed on a client.
     public func throttled(_ kind: RequestKind, milliseconds: Int64) {
         counted.requests[counted.place(of: kind)].add(throttledMs: milliseconds)
     }
 
-    /// An answer tells of an error.
+    /// Counts an error in a response.
     public func failed(_ kind: RequestKind, error: Int16) {
         counted.requests[counted.place(of: kind)].add(error: error)
     }
 
     // MARK: Reading
 
-    /// Begins the next minute of the percentiles when it is due.
+    /// Rotates the one-minute percentile window if that is due.
     public func turn(now: Int64) {
         guard now - minuteBegan >= Self.minute else { return }
         minuteBegan = now
         for index in counted.requests.indices { counted.requests[index].turn() }
     }
 
-    /// What it has counted until now.
+    /// The measurements so far.
     public var metrics: LoopMetrics { counted }
 }

@@ -1,20 +1,21 @@
-/// What event loops have counted: requests by kind, connections by listener.
+/// The counters of event loops: requests by kind and connections by listener.
 public struct LoopMetrics: Sendable {
-    /// The kinds of request that there were, and where each is by its index; 0 for none.
+    /// The statistics of the request kinds seen so far, and each kind's position among them; 0 for
+    /// a kind not yet seen.
     var requests: [RequestStatistics] = [RequestStatistics()]
     private var places = [UInt8](repeating: 0, count: RequestKind.count)
-    /// Connections accepted and ended, by listener.
+    /// The number of connections accepted and closed, by listener.
     public internal(set) var connections: [String: (opened: Int, closed: Int)] = [:]
 
-    /// Nothing yet.
+    /// Creates empty metrics.
     public init() {}
 
-    /// The requests of a kind; `nil` before the first.
+    /// The statistics of a kind of request; `nil` before the first such request.
     public subscript(kind: RequestKind) -> RequestStatistics? {
         places[Int(kind.index)] == 0 ? nil : requests[Int(places[Int(kind.index)])]
     }
 
-    /// Where a kind's statistics are, made at its first request.
+    /// Returns the index of a kind's statistics, creating them on its first request.
     @inline(__always)
     mutating func place(of kind: RequestKind) -> Int {
         if places[Int(kind.index)] == 0 {

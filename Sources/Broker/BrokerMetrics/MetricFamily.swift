@@ -2,9 +2,9 @@
 public struct MetricFamily: Sendable {
     /// Its name in each scheme.
     public let name: MetricName
-    /// What its numbers mean.
+    /// The metric's type.
     public let kind: MetricKind
-    /// One line that says what it is.
+    /// A one-line description.
     public let help: String
     let labels: LabelTable
     let values: Values
@@ -15,9 +15,9 @@ public struct MetricFamily: Sendable {
         case summaries([Summary])
     }
 
-    /// Quantiles of a recent time; count and sum of all.
+    /// Quantiles over a recent window, with the all-time count and sum.
     public struct Summary: Sendable {
-        /// By `quantiles`.
+        /// One value for each of `quantiles`.
         var recent: [Double]
         var count: Int
         var sum: Double

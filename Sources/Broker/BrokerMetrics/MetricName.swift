@@ -1,5 +1,5 @@
-/// Whose names metrics are given by: both made from those of Kafka's own MBeans, by the rules that
-/// are published for Prometheus' JMX exporter.
+/// The naming convention for metrics. Both derive from Kafka's MBean names, using rules published
+/// for the Prometheus JMX exporter.
 public enum NamingScheme: String, CaseIterable, Sendable {
     /// `kafka_server_brokertopicmetrics_messagesin_total`
     case strimzi
@@ -7,12 +7,12 @@ public enum NamingScheme: String, CaseIterable, Sendable {
     case confluent
 }
 
-/// What a metric's numbers mean.
+/// The type of a metric.
 public enum MetricKind: Sendable {
-    /// Only grows, until the node is started anew.
+    /// Only increases until the node restarts.
     case counter
     case gauge
-    /// Quantiles of a recent time, with the count and the sum of all since the start.
+    /// Quantiles over a recent window, with the count and sum since startup.
     case summary
 }
 
@@ -24,7 +24,7 @@ public struct MetricName: Sendable {
     /// A name that both schemes share.
     public init(_ name: String) { self.init(strimzi: name, confluent: name) }
 
-    /// A name that no rule gives.
+    /// A name that is spelled out for each scheme, because no rule derives it.
     public init(strimzi: String, confluent: String) {
         self.strimzi = strimzi
         self.confluent = confluent
@@ -58,7 +58,8 @@ public struct MetricName: Sendable {
 }
 
 extension String {
-    /// Where the word that ends the name begins; `nil` when it ends otherwise.
+    /// Returns the index at which the suffix `word` starts, or `nil` if the string does not end
+    /// with it.
     fileprivate func range(ofWord word: String) -> String.Index? {
         hasSuffix(word) ? index(endIndex, offsetBy: -word.count) : nil
     }

@@ -1,11 +1,11 @@
-/// The two forms of the text that Prometheus reads.
+/// The two exposition formats that Prometheus reads.
 public enum MetricsFormat: Sendable {
     /// Prometheus' text format 0.0.4.
     case text
     /// OpenMetrics 1.0.0.
     case openMetrics
 
-    /// The answer's `Content-Type`.
+    /// The response's `Content-Type`.
     public var contentType: String {
         switch self {
         case .text: "text/plain; version=0.0.4; charset=utf-8"
@@ -13,7 +13,7 @@ public enum MetricsFormat: Sendable {
         }
     }
 
-    /// The format that a request's `Accept` prefers; the plain one where it does not say.
+    /// Selects the format that a request's `Accept` header prefers, defaulting to plain text.
     public init(accept: String) {
         var openMetrics = 0.0
         var text = 0.0

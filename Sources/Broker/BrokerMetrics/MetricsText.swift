@@ -1,5 +1,5 @@
-/// The text of metrics, made piece by piece: however many there are, the next piece takes a
-/// fraction of a millisecond, and whoever sends it need not hold the whole.
+/// Renders metrics as text in chunks. Each chunk takes a fraction of a millisecond however many
+/// metrics there are, and the sender need not buffer the whole output.
 public struct MetricsText: Sendable, Sequence, IteratorProtocol {
     private let families: [MetricFamily]
     private let format: MetricsFormat
@@ -9,17 +9,17 @@ public struct MetricsText: Sendable, Sequence, IteratorProtocol {
     private var row = 0
     private var isEnded = false
 
-    /// Bytes from which on a piece ends.
+    /// A chunk ends once it reaches this many bytes.
     public static let pieceBytes = 65_536
 
-    /// The text of `families`, in their order.
+    /// Creates a renderer for `families`, in their order.
     public init(_ families: [MetricFamily], _ format: MetricsFormat, _ scheme: NamingScheme) {
         self.families = families
         self.format = format
         self.scheme = scheme
     }
 
-    /// The next piece; `nil` after the last one.
+    /// Returns the next chunk, or `nil` after the last one.
     public mutating func next() -> [UInt8]? {
         guard !isEnded else { return nil }
         var piece: [UInt8] = []
@@ -33,7 +33,8 @@ public struct MetricsText: Sendable, Sequence, IteratorProtocol {
         return piece
     }
 
-    /// Writes a family from `row` on, as far as the piece has room; its head never without a row.
+    /// Writes a family's rows from `row` until the chunk is full. The header is never written
+    /// without a row.
     private mutating func write(_ family: MetricFamily, to piece: inout [UInt8]) {
         let name = Array(family.name.text(scheme).utf8)
         if row == 0, family.labels.count > 0 { writeHead(of: family, name, to: &piece) }
@@ -58,10 +59,10 @@ public struct MetricsText: Sendable, Sequence, IteratorProtocol {
         row = 0
     }
 
-    /// Writes what the metric is.
+    /// Writes the metric's HELP and TYPE lines.
     ///
-    /// OpenMetrics knows a counter by the end of its samples' names, which is no part of its own;
-    /// one that is named otherwise has no kind.
+    /// In OpenMetrics, a counter's samples end in `_total`, which is not part of the family name. A
+    /// counter without that suffix gets the type `unknown`.
     private func writeHead(of family: MetricFamily, _ name: [UInt8], to piece: inout [UInt8]) {
         var name = name[...]
         var kind: StaticString
@@ -89,7 +90,7 @@ public struct MetricsText: Sendable, Sequence, IteratorProtocol {
         piece.append(UInt8(ascii: "\n"))
     }
 
-    /// Writes all of a sample but its value.
+    /// Writes a sample's name and labels, but not its value.
     private static func begin(
         _ name: [UInt8], _ labels: ArraySlice<UInt8>, _ piece: inout [UInt8]
     ) {

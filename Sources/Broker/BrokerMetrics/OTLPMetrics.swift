@@ -1,9 +1,9 @@
 import KafkaWire
 
-/// The bodies of OTLP's ExportMetricsServiceRequest (metrics/v1) that tell a set of metrics: a few
-/// thousand samples in each, so that neither side holds much at once.
+/// Encodes metrics as a sequence of OTLP ExportMetricsServiceRequest bodies (metrics/v1). Each has
+/// a few thousand samples, so that neither side buffers much at once.
 public struct OTLPMetrics: Sendable, Sequence, IteratorProtocol {
-    /// Whom the metrics are of, and from when to when.
+    /// The resource that the metrics describe, and their time range.
     public struct Origin: Sendable {
         /// Attributes of the resource: `service.name`.
         public var attributes: [(name: String, value: String)]
@@ -25,7 +25,7 @@ public struct OTLPMetrics: Sendable, Sequence, IteratorProtocol {
     private var family = 0
     private var row = 0
 
-    /// Samples of one body.
+    /// The maximum number of samples per body.
     static let samplesPerBody = 5000
 
     /// The bodies for `families`, in their order.
@@ -70,7 +70,7 @@ public struct OTLPMetrics: Sendable, Sequence, IteratorProtocol {
         switch family.kind {
         case .gauge: metric.message(5, data)
         case .counter:
-            // Cumulative, and it only grows.
+            // Cumulative and monotonic.
             data.varint(2, 2)
             data.varint(3, 1)
             metric.message(7, data)
@@ -105,7 +105,7 @@ public struct OTLPMetrics: Sendable, Sequence, IteratorProtocol {
 }
 
 extension ProtobufWriter {
-    /// A `KeyValue` whose value is a text.
+    /// Writes a `KeyValue` with a string value.
     fileprivate mutating func attribute(_ field: Int, _ name: String, _ value: String) {
         var text = ProtobufWriter()
         text.string(1, value)
@@ -117,7 +117,7 @@ extension ProtobufWriter {
 }
 
 extension LabelTable {
-    /// The labels of a row, as they were before they were written.
+    /// Returns a row's labels, decoded to their original names and values.
     func labels(of row: Int) -> [(name: String, value: String)] {
         var rest = self[row]
         var labels: [(name: String, value: String)] = []

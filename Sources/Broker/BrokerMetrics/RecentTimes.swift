@@ -1,17 +1,17 @@
 import Histogram
 
-/// How long something took lately: a histogram of microseconds over the last one to two minutes.
+/// A histogram of durations in microseconds over the last one to two minutes.
 ///
-/// HdrHistogram's buckets: a value is kept to two significant digits, whatever its size. Nothing is
-/// allocated when a time is added, unless it is the first or longer than any before.
+/// It uses HdrHistogram's buckets, which keep two significant digits at any magnitude. Adding a
+/// duration allocates only if it is the first or exceeds all earlier ones.
 struct RecentTimes: Sendable {
     private var current = Self.empty
     private var previous = Self.empty
 
-    /// One hour; what takes longer counts as that.
+    /// One hour; longer durations are clamped to this.
     private static let longest: UInt64 = 3_600_000_000
 
-    /// All share its storage until something is added.
+    /// All instances share this storage until a value is added.
     private static let empty: Histogram<UInt32> = {
         var histogram = Histogram<UInt32>(
             lowestDiscernibleValue: 1, highestTrackableValue: 16_384,
@@ -20,15 +20,15 @@ struct RecentTimes: Sendable {
         return histogram
     }()
 
-    /// Adds the time of so many requests. Most phases of most requests take none: those are known
-    /// by the number of requests alone.
+    /// Adds a duration with a weight of `requests`. Most phases of most requests take no time;
+    /// those are not recorded but inferred from the number of requests.
     @inline(__always)
     mutating func add(nanoseconds: Int64, _ requests: UInt32) {
         guard nanoseconds >= 1000 else { return }
         current.record(min(UInt64(nanoseconds) / 1000, Self.longest), count: requests)
     }
 
-    /// Begins the next minute; what is older than the last one is forgotten.
+    /// Starts the next minute and discards data older than the previous one.
     mutating func turn() {
         swap(&current, &previous)
         if current.totalCount > 0 { current.reset() }
@@ -40,10 +40,10 @@ struct RecentTimes: Sendable {
         if other.previous.totalCount > 0 { previous.add(other.previous) }
     }
 
-    /// The times, in milliseconds, that `quantiles` (0...1, ascending) of the requests stayed
-    /// within.
+    /// Returns the durations, in milliseconds, at `quantiles` (0...1, ascending).
     ///
-    /// - Parameter requests: of the same two minutes; those that nothing was added of took none.
+    /// - Parameter requests: the number of requests in the same two minutes; those without a
+    ///   recorded duration count as zero.
     func milliseconds(at quantiles: [Double], of requests: Int) -> [Double] {
         var all = previous
         all.add(current)

@@ -1,8 +1,8 @@
-/// The requests of one kind that an event loop has answered.
+/// Statistics for the requests of one kind that an event loop has handled.
 public struct RequestStatistics: Sendable {
-    /// How many, by version of the API.
+    /// The number of requests, by API version.
     public private(set) var countsByVersion: [Int] = []
-    /// Errors in their answers, by code.
+    /// The number of errors in the responses, by error code.
     public private(set) var errors: [Int16: Int] = [:]
     /// Requests of this minute and of the last one.
     private var recent = (current: 0, previous: 0)
@@ -13,20 +13,21 @@ public struct RequestStatistics: Sendable {
     private var responseQueue = PhaseTimes()
     private var responseSend = PhaseTimes()
     private var total = PhaseTimes()
-    /// Requests a minute that are all timed; of more, one in `sampled` stands for as many.
+    /// Up to `timedEach` requests per minute are all timed. Beyond that, one in `sampled` is timed
+    /// and weighted accordingly.
     static let timedEach = 8192
     static let sampled = 8
 
-    /// How many have come.
+    /// The total number of requests received.
     public var count: Int { countsByVersion.reduce(0, +) }
 
-    /// How long all of them have spent in `phase`, in milliseconds.
+    /// Returns the total time that the requests spent in `phase`, in milliseconds.
     public func totalMilliseconds(in phase: RequestPhase) -> Double {
         Double(times(in: phase).sum) / 1_000_000
     }
 
-    /// The times in `phase`, in milliseconds, that `quantiles` (0...1, ascending) of the requests
-    /// of the last one to two minutes stayed within.
+    /// Returns the times in `phase`, in milliseconds, at `quantiles` (0...1, ascending) of the
+    /// requests of the last one to two minutes.
     public func milliseconds(in phase: RequestPhase, at quantiles: [Double]) -> [Double] {
         times(in: phase).recent.milliseconds(
             at: quantiles, of: recent.current + recent.previous)
@@ -44,13 +45,13 @@ public struct RequestStatistics: Sendable {
         }
     }
 
-    /// How many requests the times of the next one stand for; 0 when they need not be taken.
+    /// The sampling weight of the next request; 0 if it need not be timed.
     var nextWeight: UInt8 {
         guard recent.current >= Self.timedEach else { return 1 }
         return recent.current % Self.sampled == 0 ? UInt8(Self.sampled) : 0
     }
 
-    /// Counts a request; one that turned out to be of another kind is taken back by `by: -1`.
+    /// Counts a request. Pass `by: -1` to undo the count of a reclassified request.
     @inline(__always)
     mutating func count(version: Int, by difference: Int = 1) {
         if version >= countsByVersion.count { makeRoom(for: version) }
@@ -58,7 +59,7 @@ public struct RequestStatistics: Sendable {
         recent.current &+= difference
     }
 
-    /// Adds the times of a request whose answer has been sent.
+    /// Adds the times of a request whose response has been sent.
     mutating func add(_ request: RequestTimes, sent: Int64) {
         let worked = request.parked == 0 ? 0 : request.parked - request.begun
         let weight = request.weight
@@ -74,10 +75,10 @@ public struct RequestStatistics: Sendable {
         while countsByVersion.count <= version { countsByVersion.append(0) }
     }
 
-    /// Counts a request whose client has to wait because of a quota.
+    /// Adds the throttle time of a request whose client exceeded a quota.
     mutating func add(throttledMs: Int64) { throttle.add(throttledMs * 1_000_000, 1) }
 
-    /// Counts an error in an answer.
+    /// Counts an error in a response.
     mutating func add(error: Int16) { errors[error, default: 0] += 1 }
 
     /// Begins the next minute.
@@ -92,7 +93,7 @@ public struct RequestStatistics: Sendable {
         total.recent.turn()
     }
 
-    /// Adds what another event loop has counted.
+    /// Adds the statistics of another event loop.
     public mutating func merge(_ other: RequestStatistics) {
         for (version, count) in other.countsByVersion.enumerated() {
             makeRoom(for: version)
@@ -113,7 +114,7 @@ public struct RequestStatistics: Sendable {
 
 /// How long requests have spent in one phase.
 private struct PhaseTimes: Sendable {
-    /// Nanoseconds, all together.
+    /// The total, in nanoseconds.
     var sum: Int64 = 0
     var recent = RecentTimes()
 

@@ -1,12 +1,13 @@
-/// What requests are counted by: the API, and for Fetch whether a follower asks.
+/// The category under which requests are counted: the API and, for Fetch, whether the sender is a
+/// follower.
 public struct RequestKind: Hashable, Sendable {
     /// The API's key, or `followerFetch`.
     let index: UInt8
-    /// Room for Kafka's keys and those of the next versions.
+    /// Enough for Kafka's current API keys and those of future versions.
     static let count = 128
     private static let followerFetchIndex = UInt8(count - 1)
 
-    /// - Parameter apiKey: the key on the wire; keys that no version has yet count as one.
+    /// - Parameter apiKey: the key on the wire. Keys beyond the reserved range share one kind.
     public init(apiKey: Int16) {
         index = min(UInt8(clamping: apiKey), Self.followerFetchIndex - 1)
     }
@@ -21,7 +22,7 @@ public struct RequestKind: Hashable, Sendable {
     public var apiKey: Int16 { self == .followerFetch ? 1 : Int16(index) }
 }
 
-/// The parts of a request's time, as Kafka names them.
+/// The phases of a request's time, named as in Kafka.
 public enum RequestPhase: Int, CaseIterable, Sendable {
     /// From the arrival of its bytes until its handler began.
     case requestQueue
@@ -31,11 +32,11 @@ public enum RequestPhase: Int, CaseIterable, Sendable {
     case remote
     /// Waiting because of a quota.
     case throttle
-    /// From its answer until those of earlier requests had left.
+    /// From the response being ready until the responses to earlier requests were sent.
     case responseQueue
-    /// Until the socket had taken the answer, or would take no more.
+    /// Until the socket accepted the response, or would accept no more.
     case responseSend
-    /// All of it.
+    /// The total time.
     case total
 
     /// The name of the measurement in Kafka's `RequestMetrics`.
@@ -52,27 +53,27 @@ public enum RequestPhase: Int, CaseIterable, Sendable {
     }
 }
 
-/// When a request passed its stations, in nanoseconds of the monotonic clock.
+/// The timestamps of a request's phases, in nanoseconds of the monotonic clock.
 public struct RequestTimes: Sendable {
-    /// What it is counted as.
+    /// The kind under which the request is counted.
     public internal(set) var kind: RequestKind
     /// The API's version.
     public let version: Int16
-    /// How many requests its times stand for; 0 when they are not taken.
+    /// The number of requests that these times represent; 0 if the request is not timed.
     let weight: UInt8
-    /// Its bytes had arrived.
+    /// When the request's bytes arrived.
     let arrived: Int64
-    /// Its handler began.
+    /// When its handler started.
     let begun: Int64
-    /// Its handler had done what it could, and the request began to wait; 0 when it did not.
+    /// When its handler finished and the request was delayed; 0 if it was not delayed.
     public var parked: Int64 = 0
-    /// Its answer was known.
+    /// When its response was ready.
     var answered: Int64 = 0
-    /// The answers of earlier requests had left.
+    /// When the responses to earlier requests had been sent.
     var left: Int64 = 0
-    /// Its answer was handed to the socket; 0 until the clock was read again.
+    /// When its response was handed to the socket; 0 until the next clock reading.
     var handled: Int64 = 0
 
-    /// Whether the clock has to be read for it.
+    /// Whether the request is timed, which requires clock readings.
     public var isTimed: Bool { weight > 0 }
 }

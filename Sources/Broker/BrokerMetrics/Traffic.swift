@@ -1,10 +1,11 @@
-/// What has gone in and out of a partition, or of all of them, since the node was started.
+/// The traffic of one partition, or of all partitions, since the node started.
 ///
-/// Plain numbers: whoever owns the partition's lock, or the event loop, adds to them.
+/// The counters are not atomic: only the holder of the partition's lock, or the owning event loop,
+/// updates them.
 public struct Traffic: Equatable, Sendable {
     /// Records that clients have produced.
     public var messagesIn = 0
-    /// Bytes of their batches, compressed as they came.
+    /// Bytes of the produced batches as received, without decompression.
     public var bytesIn = 0
     /// Bytes of records sent to consumers.
     public var bytesOut = 0
@@ -12,17 +13,17 @@ public struct Traffic: Equatable, Sendable {
     public var replicationBytesIn = 0
     /// Bytes of records sent to followers.
     public var replicationBytesOut = 0
-    /// Batches that clients wanted to append; of those, the refused ones.
+    /// The number of batches that clients tried to append, and how many of those were rejected.
     public var produceRequests = 0
     public var failedProduceRequests = 0
-    /// How often the partition was read for a fetch; of those, how often in vain.
+    /// The number of partition reads for fetches, and how many of those failed.
     public var fetchRequests = 0
     public var failedFetchRequests = 0
 
-    /// Nothing yet.
+    /// Creates counters set to zero.
     public init() {}
 
-    /// A client's batch was appended.
+    /// Counts an appended client batch.
     @inlinable
     public mutating func produced(messages: Int, bytes: Int) {
         produceRequests += 1
@@ -30,7 +31,7 @@ public struct Traffic: Equatable, Sendable {
         bytesIn += bytes
     }
 
-    /// Adds another partition's.
+    /// Adds another partition's counters.
     public mutating func add(_ other: Traffic) {
         messagesIn += other.messagesIn
         bytesIn += other.bytesIn

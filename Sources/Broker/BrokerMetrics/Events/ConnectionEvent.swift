@@ -1,4 +1,4 @@
-/// What a node reports of its clients' connections.
+/// Events about a node's client connections.
 public enum ConnectionEvent: Sendable {
     case closed(UInt64, reason: String)
     case failed(UInt64, reason: String)
@@ -14,9 +14,9 @@ public enum ConnectionEvent: Sendable {
     /// A request to change them was rejected, for a reason that the client must not see.
     case securityConfigsRejected(reason: String)
     case auditNotWritten(path: String, reason: String)
-    /// Whoever reaches them is let in.
+    /// These listeners accept any client that can reach them, without authentication.
     case openListeners([String])
-    /// The system refuses a thread that serves connections the scheduling that it asks for.
+    /// The operating system denied the scheduling requested for a thread that serves connections.
     case priorityKept(reason: String)
 
     var words: EventWords {

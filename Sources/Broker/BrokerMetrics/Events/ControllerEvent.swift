@@ -1,9 +1,9 @@
-/// What the active controller reports, and brokers of it.
+/// Events of the active controller, and broker events about the controller.
 public enum ControllerEvent: Sendable {
     case brokerFenced(Int32, reason: String)
     case heartbeatRefused(reason: String)
     case registrationReplaced(Int32)
-    /// - Parameter what: what was to be written.
+    /// - Parameter what: a description of the data that could not be written.
     case metadataNotWritten(what: String, reason: String)
     case snapshotNotWritten(reason: String)
     case internalTopicGrown(String)
@@ -45,9 +45,9 @@ public enum ControllerEvent: Sendable {
     }
 }
 
-/// What a broker reports of its configuration.
+/// Events about a broker's configuration.
 public enum ConfigEvent: Sendable {
-    /// These dynamic configs are stored, and this node does not follow them.
+    /// These dynamic configs are stored, but this node does not apply them.
     case notInForce([String])
 
     var words: EventWords {

@@ -1,6 +1,6 @@
 public import KafkaWire
 
-/// What coordinators of groups and transactions report.
+/// Events of the group and transaction coordinators.
 public enum CoordinatorEvent: Sendable {
     case notLoaded(TopicPartition, reason: String)
     case recordsSkipped(TopicPartition, count: Int, first: String)

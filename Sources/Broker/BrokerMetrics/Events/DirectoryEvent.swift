@@ -1,4 +1,4 @@
-/// What a node reports of its log directories.
+/// Events about a node's log directories.
 public enum DirectoryEvent: Sendable {
     case failed(String, reason: String)
     case offlineAtStart(String, reason: String)

@@ -1,4 +1,4 @@
-/// Which events are written: by level, and no more of one kind than its limit.
+/// Filters events by level and rate-limits each kind of event.
 public struct EventFilter: Sendable {
     private struct Window: Sendable {
         /// Monotonic, in ms.
@@ -9,10 +9,11 @@ public struct EventFilter: Sendable {
     private var windows: [String: Window] = [:]
     private static let windowMs: Int64 = 60_000
 
-    /// Nothing was told yet.
+    /// Creates a filter that has seen no events.
     public init() {}
 
-    /// How many events of its kind were left out before this one; `nil` when it is left out too.
+    /// Returns the number of events of the same kind suppressed before this one, or `nil` if this
+    /// one is suppressed too.
     ///
     /// - Parameter now: monotonic, in ms.
     public mutating func admit(

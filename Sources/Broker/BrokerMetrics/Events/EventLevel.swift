@@ -1,4 +1,4 @@
-/// How much an event matters, by the names that Kafka's log levels have.
+/// The severity of an event, named like Kafka's log levels.
 public enum EventLevel: String, CaseIterable, Comparable, Sendable {
     case trace = "TRACE"
     case debug = "DEBUG"
@@ -11,9 +11,9 @@ public enum EventLevel: String, CaseIterable, Comparable, Sendable {
     public static func < (a: EventLevel, b: EventLevel) -> Bool { a.rank < b.rank }
 }
 
-/// The parts of a node that tell of events, each with a level of its own (`broker-loggers`).
+/// The components of a node that log events, each with its own level (`broker-loggers`).
 public enum EventComponent: String, CaseIterable, Sendable {
-    /// All that have no level of their own.
+    /// The default for all components without their own level.
     case root
     case config = "martlet.config"
     case connections = "martlet.connections"
@@ -25,7 +25,7 @@ public enum EventComponent: String, CaseIterable, Sendable {
     case storage = "martlet.storage"
 }
 
-/// From which level on the events of each component are told. It may change at any time.
+/// The minimum logged level of each component. It may change at any time.
 public struct EventLevels: Equatable, Sendable {
     private var own: [EventComponent: EventLevel] = [:]
     /// The level of `root` that the node was started with.
@@ -38,7 +38,7 @@ public struct EventLevels: Equatable, Sendable {
         own[component] ?? own[.root] ?? initial
     }
 
-    /// Gives a component a level; `nil` takes its own away, so that it follows `root` again.
+    /// Sets a component's level. `nil` removes it, so that the component follows `root` again.
     public mutating func set(_ component: EventComponent, to level: EventLevel?) {
         own[component] = level
     }

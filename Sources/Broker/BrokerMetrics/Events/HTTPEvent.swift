@@ -1,4 +1,4 @@
-/// What a node reports of its HTTP listener, and of the collector that it sends metrics to.
+/// Events about a node's HTTP listener and the collector to which it sends metrics.
 public enum HTTPEvent: Sendable {
     case listenerNotOpened(address: String, reason: String)
     case requestFailed(String, reason: String)

@@ -1,6 +1,6 @@
 public import KafkaWire
 
-/// What a node reports of its work on the logs of partitions.
+/// Events about a node's work on partition logs.
 public enum LogEvent: Sendable {
     case filesNotRemoved(reason: String)
     case retentionFailed(TopicPartition, reason: String)

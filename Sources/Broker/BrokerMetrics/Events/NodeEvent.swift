@@ -1,5 +1,5 @@
-/// Everything that a node reports to its operator. The file of each part says what its events are
-/// called, how much they matter, and in what words they are told.
+/// An event that a node reports to its operator. Each component's file defines the names, levels
+/// and messages of its events.
 public enum NodeEvent: Sendable {
     case replication(ReplicationEvent)
     case controller(ControllerEvent)
@@ -12,7 +12,7 @@ public enum NodeEvent: Sendable {
     case connection(ConnectionEvent)
     case http(HTTPEvent)
 
-    /// How the event is written.
+    /// The event's log entry.
     public var words: EventWords {
         switch self {
         case .replication(let event): event.words
@@ -31,15 +31,16 @@ public enum NodeEvent: Sendable {
 
 /// An event as it is written to a log.
 public struct EventWords: Sendable {
-    /// What programs know it by: `directory-failed`.
+    /// The event's machine-readable name, such as `directory-failed`.
     public var name: String
     public var component: EventComponent
     public var level: EventLevel
-    /// What happened, what follows from it, what is to be done about it.
+    /// The message: the event, its consequences and the remedy.
     public var text: String
-    /// What is in the text, by name, for programs.
+    /// The values in the message as named, machine-readable fields.
     public var fields: [(name: String, value: String)]
-    /// Most lines a minute of this event; those left out are counted in the next one.
+    /// The maximum number of lines per minute for this event. The next line reports how many were
+    /// suppressed.
     public var linesPerMinute = 60
 
     init(

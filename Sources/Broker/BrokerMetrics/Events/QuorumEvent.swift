@@ -1,6 +1,6 @@
 public import KafkaWire
 
-/// What a member of the metadata quorum reports.
+/// Events of a member of the metadata quorum.
 public enum QuorumEvent: Sendable {
     case electionBegun(LeaderEpoch)
     case leads(LeaderEpoch, from: Offset)
@@ -9,7 +9,7 @@ public enum QuorumEvent: Sendable {
     case logCut(at: Offset)
     case snapshotFetched(String)
     case snapshotNotRead(reason: String)
-    /// Something that another member sent is not used.
+    /// A message from another member was rejected.
     case messageRefused(reason: String)
 
     var words: EventWords {

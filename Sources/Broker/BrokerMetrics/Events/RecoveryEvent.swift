@@ -1,12 +1,13 @@
 public import KafkaWire
 
-/// What a stop leaves to the next start's recovery, and what recovery finds.
+/// Events about logs that a shutdown leaves for recovery at the next startup, and about the
+/// findings of recovery.
 public enum RecoveryEvent: Sendable {
     case logNotClosed(TopicPartition, reason: String)
     case metadataLogNotClosed(reason: String)
-    /// A partition's directory is renamed: it is no log for anybody.
+    /// A partition's directory was renamed and is no longer used as a log.
     case logSetAside(path: String, reason: String, name: String)
-    /// What lies behind the end of a log is kept in a directory of its own.
+    /// The data beyond a log's recovered end was moved to a separate directory.
     case logEndSetAside(path: String, end: Offset, files: Int, bytes: Int, kept: String)
     case onlyCopyKept(path: String, TopicPartition)
 

@@ -1,6 +1,6 @@
 public import KafkaWire
 
-/// What followers report of the leaders that they fetch from.
+/// Follower events about fetching from leaders.
 public enum ReplicationEvent: Sendable {
     case fetchFailed(leader: Int32, partitions: Int, reason: String)
     case fetchResumed(leader: Int32)
