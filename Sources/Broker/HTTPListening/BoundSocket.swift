@@ -3,9 +3,9 @@ import NIOCore
 
 /// A TCP socket that is bound to a port. It is closed when the last reference goes away.
 ///
-/// Until `listen` is called, connections are refused at once and the kernel does not hand the port
-/// out as a free one. Another socket with `SO_REUSEADDR` can bind the port and listen meanwhile, so
-/// a server can reserve a port that it opens later.
+/// Until `listen` is called, connection attempts fail immediately and the kernel does not hand the
+/// port out as a free one. Another socket with `SO_REUSEADDR` can bind the port and listen
+/// meanwhile, so a server can reserve a port that it opens later.
 package final class BoundSocket: Sendable {
     /// The socket's file descriptor.
     package let descriptor: Int32
@@ -69,7 +69,7 @@ package final class BoundSocket: Sendable {
             }
         }
         guard result == 0 else { throw IOError(errnoCode: errno, reason: "getsockname") }
-        // The port lies at the same place in the addresses of both families.
+        // The port is at the same offset in the addresses of both families.
         let number = withUnsafeBytes(of: &bound) { $0.load(fromByteOffset: 2, as: UInt16.self) }
         return Int(UInt16(bigEndian: number))
     }

@@ -24,7 +24,7 @@ final class ConnectionTasks: Sendable {
         }
     }
 
-    /// Cancels all, and waits for their end, but no longer than so many seconds.
+    /// Cancels all tasks and waits up to `seconds` for them to finish.
     func end(within seconds: Int) {
         for task in open.withLock({ Array($0.tasks.values) }) { task.cancel() }
         _ = group.wait(timeout: .now() + .seconds(seconds))

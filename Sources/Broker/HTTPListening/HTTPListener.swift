@@ -5,18 +5,18 @@ import NIOCore
 package import NIOPosix
 package import NIOSSL
 
-/// Accepts HTTP connections and has a responder answer them, on threads of its own: what is asked
-/// here costs the event loops of Kafka's clients nothing.
+/// Accepts HTTP connections and passes their requests to a responder. It has its own threads, so
+/// HTTP requests put no load on the event loops that serve Kafka clients.
 ///
-/// Of Hummingbird it takes the router and the handling of a connection. Its `Application` would
-/// bring signal handlers and a task that wakes every second.
+/// It uses only Hummingbird's router and connection handling. Hummingbird's `Application` would add
+/// signal handlers and a task that wakes every second.
 package final class HTTPListener: Sendable {
-    /// Its threads.
+    /// The listener's threads.
     package let group: MultiThreadedEventLoopGroup
     private let channel: any Channel
     private let executors: [ObjectIdentifier: LoopExecutor]
     private let connections = ConnectionTasks()
-    /// How long requests may take to end that are cancelled.
+    /// How long to wait for cancelled requests to finish, in seconds.
     private static let patience = 5
 
     /// Binds a port, or a free one for 0, and listens on it. See the other initializer.
@@ -30,14 +30,14 @@ package final class HTTPListener: Sendable {
             logger: logger, reportFailure: reportFailure)
     }
 
-    /// Accepts connections from `socket`. The listener keeps a descriptor of its own for it.
+    /// Accepts connections from `socket`. The listener keeps its own descriptor for it.
     ///
     /// - Parameters:
-    ///   - threads: how many connections may be worked on at a time. What answers a request runs on
-    ///     them as well, so it must not block.
-    ///   - tls: gives what a connection begins with; nil for none.
-    ///   - reportFailure: told of requests that the responder gave up; 500 is the answer.
-    /// - Throws: why the port cannot be had.
+    ///   - threads: the number of connections that can be processed at once. The responder runs on
+    ///     these threads too, so it must not block.
+    ///   - tls: returns the TLS context for a new connection; nil for plaintext.
+    ///   - reportFailure: called when the responder throws; the response then has status 500.
+    /// - Throws: if listening on the port fails.
     package init(
         socket: BoundSocket, threads: Int = 1, tls: (@Sendable () -> NIOSSLContext)? = nil,
         _ responder: some HTTPResponder<BasicRequestContext>,
@@ -90,7 +90,7 @@ package final class HTTPListener: Sendable {
     /// The port that it listens on.
     package var port: Int { channel.localAddress?.port ?? 0 }
 
-    /// Cancels all requests, and ends connections and threads.
+    /// Cancels all requests, closes the connections and stops the threads.
     package func close() throws {
         try channel.close().wait()
         connections.end(within: Self.patience)

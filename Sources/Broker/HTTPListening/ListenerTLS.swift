@@ -3,14 +3,14 @@ package import Logging
 package import NIOSSL
 import Synchronization
 
-/// How a listener for HTTPS proves who it is, and whom it lets in: `ssl.*` as Kafka has them.
-/// Stores are PEM, PKCS12 or JKS.
+/// The server identity and client authentication of an HTTPS listener, configured with Kafka's
+/// `ssl.*` keys. Stores are PEM, PKCS12 or JKS.
 ///
-/// A file that changes is read anew with the next connection.
+/// A changed file is reloaded on the next connection.
 public final class ListenerTLS: Sendable {
     private struct State {
         var context: NIOSSLContext
-        /// Of the files as they were read.
+        /// The stamps of the files when they were last read.
         var stamps: [FileStamp?]
     }
     private let keys: Keys
@@ -18,14 +18,16 @@ public final class ListenerTLS: Sendable {
 
     /// Reads keys and certificates.
     ///
-    /// - Parameter text: gives the value of `ssl.keystore.location` and the others that a node has.
-    /// - Throws: `ListenerTLSFailure` for what is missing or cannot be read.
+    /// - Parameter text: returns the value of `ssl.keystore.location` and of a node's other `ssl.*`
+    ///   keys.
+    /// - Throws: `ListenerTLSFailure` if a setting is missing or a store cannot be read.
     public init(_ text: (String) -> String?) throws(ListenerTLSFailure) {
         keys = try Keys(text)
         state = Mutex(State(context: try keys.context(), stamps: keys.stamps))
     }
 
-    /// What a connection begins with. Files that cannot be read leave the old ones in use.
+    /// Returns the TLS context for a new connection. If changed files cannot be read, the previous
+    /// context stays in use.
     package func context(_ log: Logger) -> NIOSSLContext {
         state.withLock { state in
             let stamps = keys.stamps
@@ -45,7 +47,7 @@ public final class ListenerTLS: Sendable {
         let key: StoreSource?
         let password: String?
         let keyPassword: String?
-        /// Of clients; nil for whom the system trusts.
+        /// The trust store for client certificates; nil for the system's trust roots.
         let trusted: StoreSource?
         let trustedPassword: String?
         let clients: ClientCertificates
@@ -85,7 +87,7 @@ public final class ListenerTLS: Sendable {
             } catch { throw ListenerTLSFailure(error.description) }
         }
 
-        /// Nil for files that are not there, and what is in no file.
+        /// The stamps of the stores; nil for a missing file or a store that is not a file.
         var stamps: [FileStamp?] {
             [store, trusted].map { source in
                 if case .file(let path)? = source { FileStamp(path) } else { nil }
@@ -120,7 +122,7 @@ public final class ListenerTLS: Sendable {
     }
 }
 
-/// Why a listener cannot have HTTPS.
+/// The reason why a listener cannot use HTTPS.
 public struct ListenerTLSFailure: Error, CustomStringConvertible {
     public let description: String
 

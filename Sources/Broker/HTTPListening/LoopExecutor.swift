@@ -2,8 +2,9 @@ import Dispatch
 import NIOCore
 import Synchronization
 
-/// Runs tasks on an event loop: those of a connection need not change threads between reading,
-/// answering and writing. What is left of them once the loop is about to end runs elsewhere.
+/// Runs tasks on an event loop, so that a connection's task need not switch threads between
+/// reading, handling and writing. Once the loop is about to shut down, remaining jobs run on a
+/// global queue.
 final class LoopExecutor: TaskExecutor {
     private let eventLoop: any EventLoop
     private let isDetached = Mutex(false)
@@ -18,6 +19,6 @@ final class LoopExecutor: TaskExecutor {
         }
     }
 
-    /// Sends nothing to the event loop any more.
+    /// Stops submitting jobs to the event loop.
     func detach() { isDetached.withLock { $0 = true } }
 }

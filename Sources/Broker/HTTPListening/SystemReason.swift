@@ -2,12 +2,13 @@ import Glibc
 import NIOCore
 
 extension Error {
-    /// What failed, in the system's words where it was a system call: `Address already in use`.
+    /// A description of the error. For a failed system call it is the system's message, such as
+    /// `Address already in use`.
     package var reason: String {
         guard let error = self as? IOError, let words = strerror(error.errnoCode) else {
             return "\(self)"
         }
-        // What strerror gives ends with a zero and is copied at once.
+        // The result of `strerror` is null-terminated and is copied immediately.
         return String(cString: words)
     }
 }
