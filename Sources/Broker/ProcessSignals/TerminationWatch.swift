@@ -1,19 +1,20 @@
 import Foundation
 import Synchronization
 
-/// Hears SIGTERM and SIGINT from the moment that it is made, for a program that ends in order.
+/// Receives SIGTERM and SIGINT from the moment of its creation, so that a program can shut down
+/// cleanly.
 ///
-/// Dispatch's signal sources begin to listen some time after `resume`, on another thread. On a busy
-/// machine that is many milliseconds, and a signal that comes in between is lost.
+/// Dispatch's signal sources start listening some time after `resume`, on another thread. On a busy
+/// machine that takes many milliseconds, and a signal that arrives in between is lost.
 package final class TerminationWatch: Sendable {
     private struct Watches {
         var handlers: [ObjectIdentifier: @Sendable () -> Void] = [:]
-        /// What each signal did before there was a watch.
+        /// Each signal's disposition before the first watch.
         var actions: [Int32: sigaction] = [:]
     }
     private static let watches = Mutex(Watches())
 
-    /// Counts signals: to post it is among the few things that a signal handler may do.
+    /// Counts signals. Posting a semaphore is one of the few async-signal-safe operations.
     nonisolated(unsafe) private static let received = {
         let semaphore = UnsafeMutablePointer<sem_t>.allocate(capacity: 1)
         sem_init(semaphore, 0, 0)
@@ -21,11 +22,11 @@ package final class TerminationWatch: Sendable {
     }()
 
     private static let startCalling: Void = {
-        // Here, and not in a signal handler.
+        // Initialize the semaphore here rather than in a signal handler.
         _ = received
         let thread = Thread {
             while true {
-                // It fails when it is interrupted.
+                // `sem_wait` fails when it is interrupted.
                 guard sem_wait(received) == 0 else { continue }
                 for handler in watches.withLock({ Array($0.handlers.values) }) { handler() }
             }
@@ -48,7 +49,8 @@ package final class TerminationWatch: Sendable {
         }
     }
 
-    /// After the last watch, signals do what they did before the first.
+    /// Stops calling the handler. Cancelling the last watch restores the signals' original
+    /// dispositions.
     package func cancel() {
         Self.watches.withLock { watches in
             watches.handlers[ObjectIdentifier(self)] = nil
