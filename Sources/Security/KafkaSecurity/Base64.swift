@@ -1,10 +1,10 @@
-/// Base64 with padding, as RFC 4648 has it and SCRAM's messages use it.
+/// Base64 with padding (RFC 4648), as used in SCRAM messages.
 public enum Base64 {
     private static let digits = Array(
         "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/".utf8)
     private static let pad = UInt8(ascii: "=")
 
-    /// The bytes as text.
+    /// Returns the encoding of `bytes`.
     public static func encode(_ bytes: [UInt8]) -> String {
         var text: [UInt8] = []
         text.reserveCapacity((bytes.count + 2) / 3 * 4)
@@ -12,7 +12,7 @@ public enum Base64 {
         return String(decoding: text, as: UTF8.self)
     }
 
-    /// Appends the text of the bytes, in ASCII.
+    /// Appends the encoding of `bytes` to `text`, in ASCII.
     public static func encode(_ bytes: [UInt8], into text: inout [UInt8]) {
         for start in stride(from: 0, to: bytes.count, by: 3) {
             let count = min(3, bytes.count - start)
@@ -26,7 +26,8 @@ public enum Base64 {
         }
     }
 
-    /// The bytes; `nil` for anything but whole groups of four with nothing in the unused bits.
+    /// Decodes `text`. Returns `nil` unless it consists of complete four-character groups whose
+    /// unused bits are zero.
     public static func decode(_ text: some StringProtocol) -> [UInt8]? {
         let text = Array(text.utf8)
         guard text.count.isMultiple(of: 4) else { return nil }

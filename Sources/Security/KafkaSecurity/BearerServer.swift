@@ -1,17 +1,18 @@
-/// The server's side of OAUTHBEARER (RFC 7628): the first message has the token, which others
-/// check.
+/// The server side of OAUTHBEARER (RFC 7628). The first message carries the token, which is
+/// validated elsewhere.
 struct BearerServer: Sendable {
-    /// Why the token was not accepted, once the client has been told so.
+    /// The reason why the token was rejected; set once the client has been sent the error.
     private let reason: String?
 
-    /// What the client is told then: nothing but that.
+    /// The error sent to the client, which reveals no details.
     static let refusal = Array(#"{"status":"invalid_token"}"#.utf8)
 
     init(refusal reason: String? = nil) { self.reason = reason }
 
     func take(_ text: String) throws(SaslRefusal) -> SaslServer.Step {
         if let reason { throw .evidence(reason) }
-        // `n,a=IDENTITY,` and then `KEY=VALUE` pairs, each with 0x01 behind it, and one more.
+        // The format is `n,a=IDENTITY,` followed by `KEY=VALUE` pairs, each terminated by 0x01, and
+        // a final 0x01.
         let parts = text.split(separator: "\u{1}", omittingEmptySubsequences: false)
         let header = parts[0].split(separator: ",", omittingEmptySubsequences: false)
         guard parts.count >= 4, parts.suffix(2).allSatisfy(\.isEmpty), header.count == 3,

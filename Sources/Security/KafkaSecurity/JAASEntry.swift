@@ -1,6 +1,6 @@
 public import KafkaText
 
-/// One entry of `sasl.jaas.config`, as Kafka's clients and brokers take it:
+/// One entry of `sasl.jaas.config`, in the syntax that Kafka's clients and brokers accept:
 ///
 ///     org.apache.kafka.common.security.plain.PlainLoginModule required
 ///         username="alice" password="secret";
@@ -9,7 +9,7 @@ public struct JAASEntry: Equatable, Sendable {
     public var module: String
     public var options = UTF8Dictionary<String>()
 
-    /// `nil` for what cannot be read.
+    /// Parses an entry, or returns `nil` if it is malformed.
     public init?(_ text: String) {
         var words = JAASWords(text)
         guard let module = words.next(), let flag = words.next(),
@@ -29,16 +29,16 @@ public struct JAASEntry: Equatable, Sendable {
         return nil
     }
 
-    /// Whether the module is Java's for a mechanism.
+    /// Returns whether the module is Java's login module for `mechanism`.
     public func isFor(_ mechanism: LoginMechanism) -> Bool {
         module.hasSuffix("." + mechanism.loginModule)
     }
 
-    /// The same for one that a client uses.
+    /// Returns whether the module is Java's login module for a client mechanism.
     public func isFor(_ mechanism: SaslMechanism) -> Bool { isFor(mechanism.atServers) }
 }
 
-/// The words of a JAAS entry; `=` and `;` are words of their own, quotes hold one together.
+/// The tokens of a JAAS entry. `=` and `;` are separate tokens, and a quoted string is one token.
 private struct JAASWords: Sequence, IteratorProtocol {
     // Scalars, because a quote and a combining mark after it form a single `Character`.
     private var rest: Substring.UnicodeScalarView

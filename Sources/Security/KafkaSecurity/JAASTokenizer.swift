@@ -36,7 +36,7 @@ struct JAASTokenizer {
         guard try take(.symbol(symbol)) else { throw error("expected '\(symbol)'") }
     }
 
-    /// Consumes a word or a quoted string, or throws an error that names what was `expected`.
+    /// Consumes a word or a quoted string, or throws an error that includes `expected`.
     mutating func text(_ expected: String) throws(DataError) -> String {
         guard case .text(let text) = try next() else { throw error("expected \(expected)") }
         return text

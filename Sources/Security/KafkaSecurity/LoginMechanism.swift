@@ -1,4 +1,4 @@
-/// How clients may log in at a server; the names are those of `sasl.enabled.mechanisms`.
+/// A SASL mechanism that a server supports. The raw values are those of `sasl.enabled.mechanisms`.
 public enum LoginMechanism: String, Sendable, CaseIterable {
     case scramSHA512 = "SCRAM-SHA-512"
     case scramSHA256 = "SCRAM-SHA-256"
@@ -21,7 +21,7 @@ extension SaslMechanism {
     /// The name of Java's login module for it, without its package.
     public var loginModule: String { atServers.loginModule }
 
-    /// What it is to the server.
+    /// The corresponding server-side mechanism.
     public var atServers: LoginMechanism {
         switch self {
         case .plain: .plain
@@ -32,31 +32,33 @@ extension SaslMechanism {
     }
 }
 
-/// Who has logged in.
+/// The identity of an authenticated client.
 public struct LoggedIn: Equatable, Sendable {
     public var principal: Principal
-    /// By a delegation token: whoever has one gets no others by it.
+    /// Whether the client authenticated with a delegation token, which cannot be used to obtain
+    /// further tokens.
     public var isByToken = false
-    /// When what the client has shown ends, in ms since 1970; `nil` for never.
+    /// When the client's credential expires, in ms since 1970; `nil` for never.
     public var expiresAt: Int64?
 
-    /// A login of a user.
+    /// Creates the identity of an authenticated user.
     public init(_ principal: Principal) { self.principal = principal }
 }
 
-/// What a client shows that a core cannot check: keys have to be fetched, or a library be asked.
+/// Client credentials that a core cannot verify, because that requires fetching keys or calling a
+/// library.
 public enum LoginEvidence: Equatable, Sendable {
-    /// A JSON web token, and whom the client wants to act as.
+    /// A JSON web token and the authorization identity that the client requests.
     case bearerToken(Secret, identity: String)
-    /// A message of Kerberos 5 (RFC 4752).
+    /// A Kerberos 5 message (RFC 4752).
     case kerberos([UInt8])
 }
 
-/// What came of a look at such evidence.
+/// The result of verifying `LoginEvidence`.
 public enum LoginVerdict: Equatable, Sendable {
-    /// The client has to say more.
+    /// The client must respond to another challenge.
     case challenge([UInt8])
-    /// The client is who it says, and gets a last message.
+    /// The client is authenticated and receives a final message.
     case accepted(LoggedIn, [UInt8])
     case refused(reason: String)
 }

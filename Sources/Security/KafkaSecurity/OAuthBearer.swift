@@ -1,8 +1,8 @@
-/// A bearer token, as an identity provider gives it out.
+/// A bearer token issued by an identity provider.
 public struct OAuthToken: Sendable, Equatable {
     /// Usually a JSON web token in its compact form.
     public var token: Secret
-    /// Extensions that brokers may ask for (KIP-342), by name.
+    /// SASL extensions that brokers may require (KIP-342), by name.
     public var extensions: [String: String]
 
     public init(_ token: String, extensions: [String: String] = [:]) {
@@ -11,8 +11,9 @@ public struct OAuthToken: Sendable, Equatable {
     }
 }
 
-/// OAUTHBEARER (RFC 7628): the token goes with the first message; a server that refuses it says
-/// why, and has the client acknowledge that before it ends the authentication.
+/// The client side of OAUTHBEARER (RFC 7628). The first message carries the token. A server that
+/// rejects it sends the reason and waits for the client's acknowledgement before it ends the
+/// authentication.
 struct OAuthBearerClient: Sendable {
     let token: OAuthToken
     private var refusal: String?

@@ -1,4 +1,5 @@
-/// How a client proves who it is; the names are those of `sasl.mechanism`.
+/// A SASL mechanism with which a client authenticates. The raw values are those of
+/// `sasl.mechanism`.
 public enum SaslMechanism: String, Sendable, CaseIterable {
     case plain = "PLAIN"
     case scramSHA256 = "SCRAM-SHA-256"
@@ -6,11 +7,11 @@ public enum SaslMechanism: String, Sendable, CaseIterable {
     case oauthBearer = "OAUTHBEARER"
 }
 
-/// What one authentication begins with.
+/// The credentials for one authentication.
 public enum SaslCredentials: Sendable, Equatable {
     /// RFC 4616.
     case plain(username: String, password: Secret)
-    /// RFC 5802. The nonce is new and not to be guessed, of printable ASCII without a comma.
+    /// RFC 5802. The nonce must be fresh, unpredictable, and printable ASCII without a comma.
     case scram(ScramHash, username: String, password: Secret, nonce: String)
     /// RFC 7628.
     case oauthBearer(OAuthToken)
@@ -25,15 +26,15 @@ public enum SaslCredentials: Sendable, Equatable {
     }
 }
 
-/// Why an authentication came to nothing.
+/// The reason why an authentication failed.
 public enum SaslError: Error, Equatable, Sendable {
     /// The credentials cannot be sent as they are.
     case unusableCredentials(String)
-    /// The server has refused them.
+    /// The server rejected the credentials.
     case refused(String)
-    /// The server's message makes no sense, or asks for what must not be.
+    /// The server's message is malformed or demands unacceptable parameters.
     case unacceptableChallenge(String)
-    /// The server has not shown that it knows the password: it is not who it should be.
+    /// The server failed to prove that it knows the password, so it is not the expected server.
     case serverNotProven
 }
 
@@ -48,16 +49,17 @@ extension SaslError: CustomStringConvertible {
     }
 }
 
-/// The client's side of one authentication, without the connection: what the server says goes in,
-/// what to answer comes out.
+/// The client side of one authentication, without I/O: it consumes server messages and produces the
+/// responses.
 ///
-/// States: new → `begin` → `take`, once for each message of the server, until it is `done` or
-/// throws; after either it is of no more use.
+/// Call `begin`, then `take` once for each server message until it returns `done` or throws. The
+/// value cannot be used after that.
 public struct SaslClient: Sendable {
-    /// What follows a message of the server.
+    /// The next step after a server message.
     public enum Step: Sendable, Equatable {
         case send([UInt8])
-        /// The server has accepted the client and, where the mechanism has that, proven itself.
+        /// The server has accepted the client and, if the mechanism supports it, authenticated
+        /// itself.
         case done
     }
 
@@ -67,7 +69,7 @@ public struct SaslClient: Sendable {
         case oauthBearer(OAuthBearerClient)
     }
 
-    /// The longest message of a server in bytes.
+    /// The maximum size of a server message in bytes.
     public static let challengeLimit = 65_536
 
     public let mechanism: SaslMechanism
@@ -85,7 +87,7 @@ public struct SaslClient: Sendable {
         }
     }
 
-    /// The first message.
+    /// Returns the first message.
     ///
     /// - Throws: `unusableCredentials`.
     public func begin() throws(SaslError) -> [UInt8] {
@@ -100,16 +102,16 @@ public struct SaslClient: Sendable {
         }
     }
 
-    /// Takes a message of the server.
+    /// Processes a server message.
     ///
-    /// - Throws: what keeps the authentication from its end; no message follows then.
+    /// - Throws: `SaslError` if the authentication fails; no further message is sent.
     public mutating func take(_ challenge: [UInt8]) throws(SaslError) -> Step {
         guard challenge.count <= Self.challengeLimit else {
             throw .unacceptableChallenge("\(challenge.count) bytes are too many")
         }
         switch exchange {
         case .plain:
-            // The server has nothing to say; what it says nonetheless changes nothing.
+            // The server's message should be empty; any content is ignored.
             return .done
         case .scram(var client):
             let step = try client.take(challenge)

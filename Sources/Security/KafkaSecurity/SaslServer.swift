@@ -1,27 +1,28 @@
 import KafkaText
 
-/// What a server checks clients against.
+/// The credentials against which a server authenticates clients.
 public protocol SaslAccounts {
-    /// The password of a user for PLAIN; `nil` where nobody has that name.
+    /// Returns a user's PLAIN password, or `nil` if the user does not exist.
     func password(of user: String) -> Secret?
-    /// What is kept of a user's password for SCRAM; `nil` where nobody has that name.
+    /// Returns a user's stored SCRAM credential, or `nil` if the user does not exist.
     func credential(of user: String, _ hash: ScramHash) -> ScramCredential?
-    /// The same of a delegation token (KIP-48), with whom it lets in; `nil` where there is none.
+    /// Returns the SCRAM credential and owner of a delegation token (KIP-48), or `nil` if the token
+    /// does not exist.
     func credential(
         ofToken id: String, _ hash: ScramHash
     ) -> (credential: ScramCredential, owner: LoggedIn)?
 }
 
-/// Why a server does not let a client in. What clients are told is the same for each reason, so
-/// that nobody learns which users there are.
+/// The reason why a server rejects a client. Clients get the same message for every reason, so that
+/// they cannot discover which users exist.
 public enum SaslRefusal: Error, Equatable, Sendable {
-    /// The message is not one of the mechanism.
+    /// The message is not valid for the mechanism.
     case malformed(String)
-    /// There is no such user, or the password is another.
+    /// The user does not exist or the password is wrong.
     case wrongCredentials(user: String)
-    /// The client wants to act as somebody else.
+    /// The client requested a different authorization identity.
     case otherIdentity(user: String)
-    /// What the client has shown is not accepted.
+    /// The client's `LoginEvidence` was rejected.
     case evidence(String)
 }
 
@@ -35,24 +36,24 @@ extension SaslRefusal: CustomStringConvertible {
         }
     }
 
-    /// What a stranger has sent, fit for a line of a log: quoted, escaped and of bounded length.
+    /// Makes untrusted input safe for a log line: quoted, escaped and limited in length.
     public static func quoted(_ text: String) -> String {
         text.unicodeScalars.count > 64
             ? String(text.unicodeScalars.prefix(64)).debugDescription + "…" : text.debugDescription
     }
 }
 
-/// The server's side of one authentication, without the connection: what the client says goes in,
-/// what to answer comes out.
+/// The server side of one authentication, without I/O: it consumes client messages and produces the
+/// responses.
 ///
-/// It takes messages until it is `done` or throws; after either it is of no more use.
+/// It accepts messages until it returns `done` or throws, and cannot be used after that.
 public struct SaslServer: Sendable {
-    /// What follows a message of the client.
+    /// The next step after a client message.
     public enum Step: Sendable, Equatable {
         case challenge([UInt8])
-        /// Others look at what the client shows; `take(_ verdict:)` goes on.
+        /// The caller must verify the evidence and continue with `take(_ verdict:)`.
         case check(LoginEvidence)
-        /// The client is in, and gets a last message.
+        /// The client is authenticated and receives a final message.
         case done(LoggedIn, [UInt8])
     }
 
@@ -66,7 +67,7 @@ public struct SaslServer: Sendable {
     public let mechanism: LoginMechanism
     private var exchange: Exchange
 
-    /// - Parameter nonces: a source of what nobody can guess.
+    /// - Parameter nonces: a source of unpredictable nonces.
     public init(_ mechanism: LoginMechanism, _ nonces: inout Nonces) {
         self.mechanism = mechanism
         switch mechanism {
@@ -78,9 +79,9 @@ public struct SaslServer: Sendable {
         }
     }
 
-    /// Takes a message of the client.
+    /// Processes a client message.
     ///
-    /// - Throws: why the client is not let in.
+    /// - Throws: `SaslRefusal` if the client is rejected.
     public mutating func take(
         _ message: [UInt8], _ accounts: some SaslAccounts
     ) throws(SaslRefusal) -> Step {
@@ -99,22 +100,23 @@ public struct SaslServer: Sendable {
         }
     }
 
-    /// Takes what came of a `check`.
+    /// Processes the result of a `check`.
     ///
-    /// - Throws: why the client is not let in.
+    /// - Throws: `SaslRefusal` if the client is rejected.
     public mutating func take(_ verdict: LoginVerdict) throws(SaslRefusal) -> Step {
         switch verdict {
         case .challenge(let bytes): return .challenge(bytes)
         case .accepted(let client, let bytes): return .done(client, bytes)
         case .refused(let reason):
             guard case .bearer = exchange else { throw .evidence(reason) }
-            // The client is told why, and says once more that it has heard it (RFC 7628).
+            // Send the client the error, which it acknowledges with one more message (RFC 7628).
             exchange = .bearer(BearerServer(refusal: reason))
             return .challenge(BearerServer.refusal)
         }
     }
 
-    /// RFC 4616: whom to act as (or nothing), user and password, with zero bytes between them.
+    /// RFC 4616: the authorization identity (may be empty), user name and password, separated by
+    /// zero bytes.
     private static func plain(
         _ text: String, _ accounts: some SaslAccounts
     ) throws(SaslRefusal) -> Step {
@@ -124,7 +126,7 @@ public struct SaslServer: Sendable {
         }
         let user = String(parts[1])
         let known = accounts.password(of: user)
-        // As long for a user who is not there.
+        // Compare even for an unknown user, so that the timing is the same.
         let isRight = areEqual(Array(parts[2].utf8), Array((known?.text ?? "").utf8))
         guard known != nil, isRight else { throw .wrongCredentials(user: user) }
         guard parts[0].isEmpty || parts[0].hasSameBytes(as: user) else {

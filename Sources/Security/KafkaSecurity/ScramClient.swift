@@ -1,10 +1,10 @@
 import KafkaText
 
-/// SCRAM-SHA-256 and SCRAM-SHA-512 (RFC 5802, RFC 7677) without channel binding: neither side
-/// tells the password, both show that they know it.
+/// The client side of SCRAM-SHA-256 and SCRAM-SHA-512 (RFC 5802, RFC 7677), without channel
+/// binding. Both sides prove that they know the password without sending it.
 ///
-/// States: `begun` (the nonce was sent) → `proven` (so was the proof) → done. Names and passwords
-/// are taken as their UTF-8 bytes, as Kafka takes them.
+/// States: `begun` (the nonce was sent) → `proven` (the proof was sent) → done. As in Kafka, names
+/// and passwords are used as their raw UTF-8 bytes.
 struct ScramClient: Sendable {
     private enum State {
         case begun
@@ -12,8 +12,9 @@ struct ScramClient: Sendable {
         case done
     }
 
-    /// How often a server may have the password hashed. Kafka's brokers refuse to store fewer or
-    /// more; fewer make a stolen message cheap to guess from, more let a server burn our time.
+    /// The accepted iteration counts, which are the range that Kafka's brokers store. Fewer would
+    /// make it cheap to guess the password from a captured message; more would let a server waste
+    /// the client's CPU time.
     static let iterations = 4096...16_384
 
     private let hash: ScramHash
@@ -100,7 +101,7 @@ struct ScramClient: Sendable {
     }
 }
 
-/// `a=…,b=…` as SCRAM's messages have it; of attributes that come twice the first counts.
+/// The `a=…,b=…` attributes of a SCRAM message. If an attribute is repeated, the first one wins.
 struct ScramAttributes {
     private let parts: [Substring]
 
@@ -121,7 +122,7 @@ struct ScramAttributes {
     var withoutLast: String { parts.dropLast().joined(separator: ",") }
 }
 
-/// Takes as long for what differs early as for what differs late.
+/// Compares in constant time: the duration does not depend on where the arrays differ.
 func areEqual(_ a: [UInt8], _ b: [UInt8]) -> Bool {
     guard a.count == b.count else { return false }
     return zip(a, b).reduce(UInt8(0)) { $0 | ($1.0 ^ $1.1) } == 0

@@ -1,4 +1,5 @@
-/// What a broker keeps of a password: enough to check it, and not the password (RFC 5802).
+/// The data that a broker stores to verify a password without storing the password itself (RFC
+/// 5802).
 public struct ScramCredential: Equatable, Sendable {
     public var salt: [UInt8]
     public var iterations: Int
@@ -14,10 +15,11 @@ public struct ScramCredential: Equatable, Sendable {
 }
 
 extension ScramHash {
-    /// How often brokers let a password be hashed.
+    /// The iteration counts that brokers accept.
     public static let iterations = ScramClient.iterations
 
-    /// The hash of a mechanism (`SCRAM-SHA-256`); `nil` for another's name.
+    /// Creates the hash for a mechanism name such as `SCRAM-SHA-256`, or returns `nil` for any
+    /// other mechanism.
     public init?(mechanism: String) {
         switch mechanism {
         case "SCRAM-SHA-256": self = .sha256
@@ -26,7 +28,7 @@ extension ScramHash {
         }
     }
 
-    /// What to keep of a password.
+    /// Derives the stored credential from a password.
     public func credential(
         password: [UInt8], salt: [UInt8], iterations: Int
     ) -> ScramCredential {
@@ -35,7 +37,7 @@ extension ScramHash {
             iterations: iterations)
     }
 
-    /// What to keep of a password that was salted and hashed elsewhere.
+    /// Derives the stored credential from a password that was salted and hashed elsewhere.
     public func credential(
         saltedPassword: [UInt8], salt: [UInt8], iterations: Int
     ) -> ScramCredential {

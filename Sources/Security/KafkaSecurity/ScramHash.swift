@@ -6,7 +6,7 @@ public enum ScramHash: Sendable, Equatable {
     case sha256
     case sha512
 
-    /// What client and server show each other.
+    /// The proofs that the client and the server exchange.
     struct Proof: Equatable {
         /// `ClientProof`
         var client: [UInt8]
@@ -23,7 +23,7 @@ public enum ScramHash: Sendable, Equatable {
             serverSignature: code(of: message, key: serverKey))
     }
 
-    /// `ServerSignature`, for a client whose proof shows that it knows the password; else `nil`.
+    /// Returns `ServerSignature` if the client's proof is valid, otherwise `nil`.
     func check(
         _ proof: [UInt8], of credential: ScramCredential, message: [UInt8]
     ) -> [UInt8]? {
@@ -34,7 +34,7 @@ public enum ScramHash: Sendable, Equatable {
         return code(of: message, key: credential.serverKey)
     }
 
-    /// HMAC: who does not know the key cannot make it.
+    /// Returns the HMAC of `message`, which cannot be computed without `key`.
     public func code(of message: [UInt8], key: [UInt8]) -> [UInt8] {
         let key = SymmetricKey(data: key)
         return switch self {
@@ -43,7 +43,7 @@ public enum ScramHash: Sendable, Equatable {
         }
     }
 
-    /// `SaltedPassword`, which stands for the password without telling it.
+    /// Returns `SaltedPassword`, which substitutes for the password without revealing it.
     public func saltedPassword(_ password: [UInt8], _ salt: [UInt8], _ iterations: Int) -> [UInt8] {
         let (function, count): (KDF.Insecure.PBKDF2.HashFunction, Int) =
             switch self {

@@ -1,10 +1,10 @@
 import KafkaText
 
-/// The server's side of SCRAM-SHA-256 and SCRAM-SHA-512 (RFC 5802, RFC 7677), without channel
+/// The server side of SCRAM-SHA-256 and SCRAM-SHA-512 (RFC 5802, RFC 7677), without channel
 /// binding.
 ///
-/// States: `new` → `challenged` → done. A user who is not there is challenged like any other, and
-/// refused when the proof has come: who asks learns no names.
+/// States: `new` → `challenged` → done. An unknown user is challenged like any other and rejected
+/// only after the proof arrives, so that clients cannot discover user names.
 struct ScramServer: Sendable {
     private enum State {
         case new
@@ -14,7 +14,7 @@ struct ScramServer: Sendable {
 
     private struct Challenge {
         let name: String
-        /// Who logs in by it.
+        /// The identity that the client gets on success.
         let client: LoggedIn
         /// `nil`: there is no such user.
         let credential: ScramCredential?
@@ -87,7 +87,7 @@ struct ScramServer: Sendable {
         guard let proof = attributes.last("p").flatMap({ Base64.decode($0) }) else {
             throw .malformed("it has no proof at its end")
         }
-        // librdkafka up to 2.0 says its own part of the nonce twice.
+        // librdkafka up to 2.0 sends its own part of the nonce twice.
         guard
             attributes["r"]?.utf8.reversed().starts(with: challenge.nonce.utf8.reversed()) == true,
             attributes["c"].map(String.init) == Base64.encode(Array(challenge.header.utf8))

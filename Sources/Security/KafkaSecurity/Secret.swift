@@ -1,6 +1,6 @@
 import KafkaText
 
-/// Text that is not to be seen where settings are printed or dumped: a password, a token, a key.
+/// A string that is hidden when settings are printed or dumped, such as a password, token or key.
 public struct Secret: Sendable, Equatable, ExpressibleByStringLiteral {
     @ComparedByBytes public var text: String
 

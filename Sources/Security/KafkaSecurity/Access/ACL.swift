@@ -1,22 +1,22 @@
 import KafkaText
 
-/// One rule of who may do what: an entry of an access control list with what it is about.
+/// An ACL binding: an access control entry and the resource pattern to which it applies.
 public struct ACL: Hashable, Sendable {
     public var resource: ACLResource
     public var pattern: ACLPattern
-    /// Of the resource, as `pattern` says; `*` is any.
+    /// The resource name, interpreted according to `pattern`; `*` matches any name.
     @ComparedByBytes public var name: String
-    /// `User:alice`; `User:*` is everybody.
+    /// A principal such as `User:alice`; `User:*` matches all users.
     @ComparedByBytes public var principal: String
     /// An address, a range of them (`10.1.0.0/16`), or `*`.
     @ComparedByBytes public var host: String
     public var operation: ACLOperation
     public var permission: ACLPermission
 
-    /// The name, the principal's name or the host that stands for all.
+    /// The wildcard for a resource name, principal name or host.
     public static let wildcard = "*"
 
-    /// A rule.
+    /// Creates an ACL.
     public init(
         _ permission: ACLPermission, _ principal: String, _ operation: ACLOperation,
         _ resource: ACLResource, _ name: String, _ pattern: ACLPattern = .literal,
@@ -31,7 +31,7 @@ public struct ACL: Hashable, Sendable {
         self.permission = permission
     }
 
-    /// Whether the rule is about the resource with that name.
+    /// Returns whether the ACL applies to the resource with the given name.
     public func covers(_ name: String) -> Bool {
         switch pattern {
         case .literal: self.name.hasSameBytes(as: name) || self.name == Self.wildcard
@@ -40,12 +40,12 @@ public struct ACL: Hashable, Sendable {
     }
 }
 
-/// Which rules are meant; `nil` is any.
+/// A filter that selects ACLs. A `nil` field matches any value.
 public struct ACLFilter: Sendable {
     public enum Pattern: Equatable, Sendable {
-        /// Rules with this very pattern and name.
+        /// Matches ACLs with exactly this pattern type and name.
         case exactly(ACLPattern?)
-        /// Rules that apply to the resource of that name.
+        /// Matches ACLs that apply to the resource with the filter's name.
         case covering
     }
     public var resource: ACLResource?
@@ -56,10 +56,10 @@ public struct ACLFilter: Sendable {
     public var operation: ACLOperation?
     public var permission: ACLPermission?
 
-    /// All rules.
+    /// Creates a filter that matches all ACLs.
     public init() { pattern = .exactly(nil) }
 
-    /// Whether a rule is meant.
+    /// Returns whether the filter matches `acl`.
     public func matches(_ acl: ACL) -> Bool {
         if let resource, resource != acl.resource { return false }
         if let principal, !principal.hasSameBytes(as: acl.principal) { return false }

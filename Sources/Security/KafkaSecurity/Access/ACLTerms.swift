@@ -1,6 +1,6 @@
-/// What can be allowed or denied (KIP-11); the numbers are the protocol's.
+/// An operation that an ACL allows or denies (KIP-11). The raw values are the protocol's codes.
 public enum ACLOperation: Int8, CaseIterable, Sendable {
-    /// In a rule: each of the others.
+    /// In an ACL, matches every operation.
     case all = 2
     case read = 3
     case write = 4
@@ -16,11 +16,11 @@ public enum ACLOperation: Int8, CaseIterable, Sendable {
     case describeTokens = 14
     case twoPhaseCommit = 15
 
-    /// `DESCRIBE_CONFIGS`
+    /// Kafka's name, such as `DESCRIBE_CONFIGS`.
     public var name: String { "\(self)".upperCased }
 
-    /// Whether a rule that allows this operation allows `other`, too. One that denies it denies
-    /// nothing else.
+    /// Returns whether an ACL that allows this operation also allows `other`. A deny ACL implies no
+    /// other operation.
     func implies(_ other: ACLOperation) -> Bool {
         switch other {
         case .describe: [.describe, .read, .write, .delete, .alter].contains(self)
@@ -30,7 +30,7 @@ public enum ACLOperation: Int8, CaseIterable, Sendable {
     }
 }
 
-/// What access rules are about; the numbers are the protocol's.
+/// A resource type to which ACLs apply. The raw values are the protocol's codes.
 public enum ACLResource: Int8, CaseIterable, Sendable {
     case topic = 2
     case group = 3
@@ -39,13 +39,13 @@ public enum ACLResource: Int8, CaseIterable, Sendable {
     case delegationToken = 6
     case user = 7
 
-    /// `TRANSACTIONAL_ID`
+    /// Kafka's name, such as `TRANSACTIONAL_ID`.
     public var name: String { "\(self)".upperCased }
 
-    /// The only name that the cluster has in rules.
+    /// The only name of the cluster resource in ACLs.
     public static let clusterName = "kafka-cluster"
 
-    /// What can be done with it, in the order of the numbers.
+    /// The operations that apply to this resource type, ordered by code.
     public var operations: [ACLOperation] {
         switch self {
         case .topic:
@@ -63,28 +63,28 @@ public enum ACLResource: Int8, CaseIterable, Sendable {
     }
 }
 
-/// How a rule's name is compared; the numbers are the protocol's.
+/// How an ACL's resource name is matched. The raw values are the protocol's codes.
 public enum ACLPattern: Int8, CaseIterable, Sendable {
-    /// With whole names; `*` is any.
+    /// Matches the whole name; `*` matches any name.
     case literal = 3
-    /// With how names begin.
+    /// Matches a prefix of the name.
     case prefixed = 4
 
-    /// `PREFIXED`
+    /// Kafka's name, such as `PREFIXED`.
     public var name: String { "\(self)".upperCased }
 }
 
-/// What a rule does; the numbers are the protocol's.
+/// Whether an ACL allows or denies. The raw values are the protocol's codes.
 public enum ACLPermission: Int8, CaseIterable, Sendable {
     case deny = 2
     case allow = 3
 
-    /// `ALLOW`
+    /// Kafka's name, such as `ALLOW`.
     public var name: String { "\(self)".upperCased }
 }
 
 extension String {
-    /// `describeConfigs` as `DESCRIBE_CONFIGS`.
+    /// The string in upper snake case: `describeConfigs` becomes `DESCRIBE_CONFIGS`.
     fileprivate var upperCased: String {
         var text = ""
         var isAfterLower = false

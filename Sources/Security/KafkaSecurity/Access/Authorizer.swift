@@ -1,34 +1,35 @@
 import KafkaText
 
-/// Decides who may do what by Kafka's rules (KIP-11, KIP-290): a rule that denies beats all that
-/// allow, and what no rule allows is denied.
+/// Authorizes operations according to Kafka's rules (KIP-11, KIP-290): a deny ACL overrides all
+/// allow ACLs, and an operation that no ACL allows is denied.
 ///
-/// Immutable: there is a new one when the rules change.
+/// Immutable: a new authorizer is created when the ACLs change.
 public final class Authorizer: Sendable {
-    /// What the node's configuration says.
+    /// The authorizer settings from the node's configuration.
     public struct Settings: Equatable, Sendable {
-        /// `super.users`: they may do everything.
+        /// `super.users`: principals that may perform every operation.
         public var superUsers: Set<Principal> = []
-        /// `allow.everyone.if.no.acl.found`: what no rule is about is open to all.
+        /// `allow.everyone.if.no.acl.found`: whether a resource without any ACL is open to all.
         public var allowsWithoutRules = false
 
-        /// Nobody may do anything without a rule.
+        /// Creates settings that deny every operation that no ACL allows.
         public init() {}
     }
 
     public let settings: Settings
-    /// How many rules there are.
+    /// The number of ACLs.
     public let count: Int
     private let sections: [ACLResource: Section]
 
-    /// The rules of one kind of resource.
+    /// The ACLs of one resource type.
     private struct Section {
         var literal: UTF8Dictionary<[Rule]> = [:]
         var prefixed: UTF8Dictionary<[Rule]> = [:]
-        /// The lengths of the prefixes, in UTF-8.
+        /// The lengths of the prefixes, in UTF-8 bytes.
         var lengths: Set<Int> = []
 
-        /// The rules about a resource, the longest prefixes first.
+        /// Returns the ACLs that apply to a resource: the literal ones, then the prefixed ones in
+        /// no particular order.
         func rules(about name: String) -> [[Rule]] {
             var found = [literal[name], literal[ACL.wildcard]].compactMap(\.self)
             if name == ACL.wildcard, found.count == 2 { found.removeLast() }
@@ -43,13 +44,13 @@ public final class Authorizer: Sendable {
         }
     }
 
-    /// A rule, read once.
+    /// An ACL with its principal and host parsed.
     private struct Rule {
         enum Host {
             case any
             case address(NetworkAddress)
             case range(NetworkRange)
-            /// Of a rule that names no address: no client has it.
+            /// The ACL's host is not a valid address, so it matches no client.
             case none
         }
         let principal: Principal?
@@ -111,7 +112,7 @@ public final class Authorizer: Sendable {
         self.sections = sections
     }
 
-    /// Whether somebody may do something.
+    /// Returns whether `requester` may perform an operation on a resource.
     public func allows(
         _ operation: ACLOperation, _ resource: ACLResource, _ name: String, by requester: Requester
     ) -> Bool {
@@ -126,7 +127,8 @@ public final class Authorizer: Sendable {
         return isAllowed
     }
 
-    /// Whether somebody may do something with any resource of a kind, be it there or not.
+    /// Returns whether `requester` may perform an operation on at least one resource of a type,
+    /// whether or not that resource exists.
     public func allowsAny(
         _ operation: ACLOperation, _ resource: ACLResource, by requester: Requester
     ) -> Bool {
@@ -145,7 +147,7 @@ public final class Authorizer: Sendable {
         guard !denied.contains(ACL.wildcard) else { return false }
         let allowed = names(section.literal, .allow)
         if allowed.contains(ACL.wildcard) { return true }
-        // There are always names that no rule is about.
+        // Some names are always covered by no ACL.
         if settings.allowsWithoutRules, section.literal[ACL.wildcard] == nil { return true }
         let deniedPrefixes = names(section.prefixed, .deny)
         return allowed.subtracting(denied).union(names(section.prefixed, .allow)).contains { name in

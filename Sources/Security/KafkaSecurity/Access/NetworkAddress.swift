@@ -1,22 +1,23 @@
 /// An IP address.
 public struct NetworkAddress: Hashable, Sendable, CustomStringConvertible {
-    /// Four, or sixteen.
+    /// The address bytes: 4 for IPv4, 16 for IPv6.
     public let bytes: [UInt8]
 
-    /// `nil` for a text that is no address, as `::ffff:1.2.3.4`, which no socket names itself.
+    /// Parses an address, or returns `nil` if it is invalid. Forms such as `::ffff:1.2.3.4`, which
+    /// no socket reports, are rejected.
     public init?(_ text: String) {
         let parsed = text.contains(":") ? Self.version6(text) : Self.version4(text)
         guard let parsed else { return nil }
         bytes = parsed
     }
 
-    /// `nil` for what is not four or sixteen bytes.
+    /// Returns `nil` unless there are 4 or 16 bytes.
     public init?(_ bytes: [UInt8]) {
         guard bytes.count == 4 || bytes.count == 16 else { return nil }
         self.bytes = bytes
     }
 
-    /// As Java writes it: a group for each two bytes of a long one.
+    /// The address in Java's format; an IPv6 address has one group for every two bytes.
     public var description: String {
         guard bytes.count == 16 else { return bytes.map { "\($0)" }.joined(separator: ".") }
         return stride(from: 0, to: 16, by: 2).map {
@@ -31,7 +32,7 @@ public struct NetworkAddress: Hashable, Sendable, CustomStringConvertible {
     }
 
     private static func version6(_ text: String) -> [UInt8]? {
-        // A scope (`%eth0`) means nothing elsewhere.
+        // Drop the scope (`%eth0`), which is meaningless on other hosts.
         let address = text.prefix { $0 != "%" }
         guard let gap = address.firstRange(of: "::") else {
             let all = groups(address)
@@ -54,12 +55,12 @@ public struct NetworkAddress: Hashable, Sendable, CustomStringConvertible {
     }
 }
 
-/// The addresses that begin with the same bits, as `10.1.0.0/16` names them (CIDR).
+/// A CIDR range of addresses with a common prefix, such as `10.1.0.0/16`.
 public struct NetworkRange: Hashable, Sendable {
     private let first: NetworkAddress
     private let bits: Int
 
-    /// `nil` for a text that is none.
+    /// Parses a range, or returns `nil` if it is invalid.
     public init?(_ text: String) {
         let parts = text.split(separator: "/", omittingEmptySubsequences: false)
         guard parts.count == 2, parts[1].allSatisfy(\.isNumber), let bits = Int(parts[1]),
@@ -69,7 +70,7 @@ public struct NetworkRange: Hashable, Sendable {
         self.bits = bits
     }
 
-    /// Whether an address is one of them.
+    /// Returns whether the range contains `address`.
     public func contains(_ address: NetworkAddress) -> Bool {
         guard address.bytes.count == first.bytes.count else { return false }
         let whole = bits / 8

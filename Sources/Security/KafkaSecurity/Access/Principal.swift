@@ -1,28 +1,28 @@
 import KafkaText
 
-/// Who does something, as access rules name them: `User:alice`.
+/// A client identity as named in ACLs, such as `User:alice`.
 public struct Principal: Hashable, Sendable, CustomStringConvertible {
-    /// `User`, as long as no plug-in names principals otherwise.
+    /// The principal type: `User`, unless a plug-in builds other types.
     @ComparedByBytes public private(set) var type: String
     @ComparedByBytes public private(set) var name: String
 
-    /// The type of those who log in.
+    /// The principal type of authenticated clients.
     public static let userType = "User"
-    /// Whoever has not logged in.
+    /// The principal of unauthenticated clients.
     public static let anonymous = Principal(user: "ANONYMOUS")
-    /// In a rule: everybody.
+    /// The wildcard principal of ACLs.
     static let everybody = Principal(user: "*")
 
-    /// A user.
+    /// Creates a principal of type `User`.
     public init(user name: String) { self.init(type: Self.userType, name: name) }
 
-    /// A principal of any type.
+    /// Creates a principal of any type.
     public init(type: String, name: String) {
         self.type = type
         self.name = name
     }
 
-    /// `nil` for a text that is not a type and a name with a colon between them.
+    /// Parses `type:name`, or returns `nil` if the colon is missing.
     public init?(_ text: String) {
         let parts = text.splitScalars(
             separator: ":", maxSplits: 1, omittingEmptySubsequences: false)
@@ -33,12 +33,12 @@ public struct Principal: Hashable, Sendable, CustomStringConvertible {
     public var description: String { "\(type):\(name)" }
 }
 
-/// Who asks for something, and from where: what access depends on.
+/// The principal and host of a request's sender, on which authorization depends.
 public final class Requester: Sendable {
     public let principal: Principal
-    /// The client's address as text.
+    /// The client's address as a string.
     public let host: String
-    /// Whether the client has logged in by a delegation token.
+    /// Whether the client authenticated with a delegation token.
     public let usesToken: Bool
     let address: NetworkAddress?
 
