@@ -1,13 +1,13 @@
 import Glibc
 
-/// By what a file is known to be the same as before.
+/// A file's inode, size and modification time, used to detect changes.
 package struct FileStamp: Equatable, Sendable {
     private let inode: UInt
     private let size: Int
     private let seconds: Int
     private let nanoseconds: Int
 
-    /// `nil` when there is none.
+    /// Returns `nil` if the file does not exist.
     package init?(_ path: String) {
         var status = stat()
         guard stat(path, &status) == 0 else { return nil }

@@ -2,26 +2,28 @@ import Crypto
 import Foundation
 import SwiftASN1
 
-/// A store of Java's own format JKS, which was the default before Java 9.
+/// A store in Java's JKS format, which was the default before Java 9.
 ///
-/// Numbers are big-endian. After a header come the entries: an encrypted key with its certificates,
-/// or a trusted certificate. The end is a digest over password and contents.
+/// Numbers are big-endian. A header is followed by the entries, each an encrypted key with its
+/// certificates or a trusted certificate. The file ends with a digest of the password and the
+/// contents.
 struct JavaStore {
     struct Entry {
-        /// As it is encrypted; `nil` for a trusted certificate.
+        /// The encrypted private key; `nil` for a trusted certificate.
         var key: [UInt8]?
-        /// In DER, the entry's own first.
+        /// The certificates in DER, starting with the entry's own.
         var certificates: [[UInt8]] = []
     }
 
     private(set) var entries: [Entry] = []
     private let name: String
 
-    /// What such a store begins with.
+    /// The first bytes of a JKS store.
     static let magic: [UInt8] = [0xFE, 0xED, 0xFE, 0xED]
     private static let digestBytes = 20
 
-    /// - Parameter password: checks the digest; without one it is not looked at, as by Java.
+    /// - Parameter password: used to verify the digest. As in Java, the digest is not verified
+    ///   without one.
     init(_ bytes: [UInt8], password: String?, name: String) throws(StoreError) {
         self.name = name
         if let password, !Self.isWhole(bytes, password) {
@@ -37,7 +39,7 @@ struct JavaStore {
             var entry = Entry()
             if isKey { entry.key = try reader.part(4) }
             for _ in 0..<(isKey ? try reader.number(4) : 1) {
-                // Their type: X.509.
+                // The certificate type: X.509.
                 if version == 2 { _ = try reader.part(2) }
                 entry.certificates.append(try reader.part(4))
             }
@@ -51,7 +53,7 @@ struct JavaStore {
         return Insecure.SHA1.hash(data: words).elementsEqual(digest)
     }
 
-    /// As Java hashes passwords: UTF-16, big-endian.
+    /// Encodes a password as Java does for hashing: UTF-16, big-endian.
     private static func characters(of password: String) -> [UInt8] {
         password.utf16.flatMap { [UInt8($0 >> 8), UInt8($0 & 0xFF)] }
     }
@@ -68,18 +70,18 @@ struct JavaStore {
         mutating func number(_ size: Int) throws(StoreError) -> Int {
             try bytes(size).reduce(0) { $0 << 8 | Int($1) }
         }
-        /// Bytes after their count.
+        /// Reads length-prefixed bytes.
         mutating func part(_ size: Int) throws(StoreError) -> [UInt8] {
             try bytes(try number(size))
         }
     }
 
-    /// The private key of an entry, in DER (PKCS #8).
+    /// Decrypts an entry's private key to DER (PKCS #8).
     ///
-    /// Java adds to it a stream of SHA-1 digests, each over the password and the one before, of
-    /// which a salt is the first; behind it is a digest to check the outcome by.
+    /// Java XORs the key with a stream of SHA-1 digests, each computed from the password and the
+    /// previous digest, starting from a salt. A trailing digest verifies the result.
     func privateKey(of entry: Entry, password: String) throws(StoreError) -> [UInt8] {
-        // An algorithm and what it has made.
+        // An algorithm identifier and the encrypted data.
         guard let key = entry.key, let parts = try? DER.parse(key).children, parts.count == 2,
             case let bytes = parts[1].bytes, bytes.count > 2 * Self.digestBytes
         else { throw StoreError("the private key in \(name) is damaged") }
@@ -104,7 +106,7 @@ extension ASN1Node {
         if case .constructed(let nodes) = content { Array(nodes) } else { [] }
     }
 
-    /// What it holds, put together where it came in pieces.
+    /// The node's content, concatenated if it was encoded in pieces.
     var bytes: [UInt8] {
         switch content {
         case .primitive(let bytes): Array(bytes)

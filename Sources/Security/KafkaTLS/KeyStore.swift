@@ -1,17 +1,17 @@
 public import NIOSSL
 
-/// A private key and the certificates that vouch for it (`ssl.keystore.*`).
+/// A private key and its certificate chain (`ssl.keystore.*`).
 public struct KeyStore: Sendable {
-    /// The key's own certificate first.
+    /// The certificate chain, starting with the key's own certificate.
     public let chain: [NIOSSLCertificate]
     public let privateKey: NIOSSLPrivateKey
 
-    /// Reads it.
+    /// Loads a key store.
     ///
     /// - Parameters:
-    ///   - certificates: the chain, and the key unless `key` has it.
-    ///   - password: of a PKCS12 or JKS store (`ssl.keystore.password`).
-    ///   - keyPassword: of an encrypted key in PEM, or of one in JKS that has a password of its own
+    ///   - certificates: the chain, and the key unless `key` provides it.
+    ///   - password: the password of a PKCS12 or JKS store (`ssl.keystore.password`).
+    ///   - keyPassword: the password of an encrypted PEM key, or of a JKS key that has its own
     ///     (`ssl.key.password`).
     public init(
         _ certificates: StoreSource, key: StoreSource? = nil, password: String?,
@@ -75,11 +75,11 @@ public struct KeyStore: Sendable {
     }
 }
 
-/// The certificates of who may vouch for others (`ssl.truststore.*`).
+/// The certificates of trusted certificate authorities (`ssl.truststore.*`).
 public struct TrustStore: Sendable {
     public let certificates: [NIOSSLCertificate]
 
-    /// - Parameter password: of a PKCS12 or JKS store (`ssl.truststore.password`).
+    /// - Parameter password: the password of a PKCS12 or JKS store (`ssl.truststore.password`).
     public init(_ source: StoreSource, password: String?) throws(StoreError) {
         switch try StoreContents(of: source) {
         case .pem(let pem): certificates = try KeyStore.certificates(in: pem, source)
@@ -107,7 +107,8 @@ public struct TrustStore: Sendable {
 }
 
 private enum PKCS12 {
-    /// What NIOSSL reads of a store. It ends the process over one without a private key.
+    /// Reads a store with NIOSSL, after checking for a private key: NIOSSL aborts the process on a
+    /// store without one.
     static func bundle(
         _ bytes: [UInt8], _ password: String?, _ source: StoreSource
     ) throws(StoreError) -> NIOSSLPKCS12Bundle {
@@ -140,9 +141,9 @@ private enum PKCS12 {
         StoreError("the password does not open \(source.name), or the file is damaged")
     }
 
-    /// Whether one of the bags is a key, encrypted or not (RFC 7292, 4.2: the types
-    /// 1.2.840.113549.1.12.10.1.1 and .2). Bags of keys are not within encrypted contents, those of
-    /// certificates mostly are.
+    /// Returns whether one of the bags is a key, encrypted or not (RFC 7292, 4.2: the types
+    /// 1.2.840.113549.1.12.10.1.1 and .2). Key bags are not inside encrypted contents, whereas
+    /// certificate bags usually are.
     static func hasKey(_ bytes: [UInt8]) -> Bool {
         let keyBag: [UInt8] = [0x2A, 0x86, 0x48, 0x86, 0xF7, 0x0D, 0x01, 0x0C, 0x0A, 0x01]
         return bytes.indices.dropLast(keyBag.count).contains {
@@ -153,7 +154,7 @@ private enum PKCS12 {
 }
 
 extension StoreSource {
-    /// For messages: nothing of a text.
+    /// The name to use in messages. It never includes inline contents.
     var name: String {
         switch self {
         case .file(let path): path

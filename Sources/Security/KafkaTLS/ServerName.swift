@@ -2,8 +2,8 @@ import NIOCore
 public import NIOSSL
 
 extension NIOSSLClientHandler {
-    /// The name that a client asks a host for: `nil` for an address, which is checked against the
-    /// certificate too, but is no name to ask for.
+    /// Returns the SNI name for `host`, or `nil` for an IP address, which is also checked against
+    /// the certificate but is not valid in SNI.
     public static func name(toAsk host: String) -> String? {
         (try? SocketAddress(ipAddress: host, port: 0)) == nil ? host : nil
     }

@@ -3,22 +3,23 @@ import KafkaText
 
 /// Where keys and certificates are: in a file, or in the configuration itself (KIP-651).
 public enum StoreSource: Sendable, Equatable {
-    /// PEM, PKCS12 or JKS, whatever the file's name or `ssl.keystore.type` say.
+    /// A PEM, PKCS12 or JKS file. The format is detected regardless of the file name and
+    /// `ssl.keystore.type`.
     case file(String)
     /// PEM.
     case text(String)
 }
 
-/// Why keys or certificates cannot be used, and what to do.
+/// The reason why keys or certificates cannot be used, with the remedy.
 public struct StoreError: Error, Equatable, CustomStringConvertible {
     public let description: String
 
     init(_ description: String) { self.description = description }
 }
 
-/// What a store is, by its first bytes.
+/// A store's contents, with the format detected from its first bytes.
 enum StoreContents {
-    /// As BoringSSL reads it.
+    /// PEM, normalized for BoringSSL.
     case pem([UInt8])
     case pkcs12([UInt8])
     case jks([UInt8])
@@ -59,20 +60,20 @@ enum StoreContents {
     }
 }
 
-/// Texts with keys and certificates between lines of dashes (RFC 7468).
+/// The textual encoding of keys and certificates between lines of dashes (RFC 7468).
 enum PEM {
-    /// The blocks of a text with lines as BoringSSL wants them.
+    /// Extracts the PEM blocks from `text`, with the line layout that BoringSSL requires.
     ///
-    /// People save them with blanks in front, other line ends and notes in between, and in
-    /// `.properties` all of it may stand on one line.
+    /// Input may have leading whitespace, other line endings and notes between blocks, and in a
+    /// `.properties` file it may all be on one line.
     static func normalized(_ text: String, name: String) throws(StoreError) -> [UInt8] {
         var lines: [Substring] = []
         let blocks = /(?s)-----BEGIN ([A-Z0-9 ]+)-----(.+?)-----END \1-----/
         for match in text.matches(of: blocks) {
             lines.append("-----BEGIN \(match.1)-----")
             if match.2.contains(":") {
-                // An encrypted key of OpenSSL's old form begins with lines of its own, the last of
-                // them empty.
+                // An encrypted key in OpenSSL's legacy format starts with header lines, the last of
+                // which is empty.
                 let body = match.2.split(
                     omittingEmptySubsequences: false, whereSeparator: \.isNewline)
                 lines += body.dropFirst().dropLast().map { $0.drop(while: \.isWhitespace) }

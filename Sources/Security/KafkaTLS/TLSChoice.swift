@@ -111,11 +111,12 @@ public struct TLSChoice: Sendable {
     }
 }
 
-/// Whether clients have to show a certificate (`ssl.client.auth`).
+/// Whether clients must present a certificate (`ssl.client.auth`).
 public enum ClientCertificates: String, Sendable {
     case required, requested, none
 
-    /// What NIOSSL does about it. Who vouches for a client counts, not from where it connects.
+    /// The NIOSSL verification mode. A client's certificate chain is verified, but not its host
+    /// name.
     public var verification: CertificateVerification {
         switch self {
         case .required: .noHostnameVerification

@@ -1,8 +1,9 @@
 import NIOSSL
 
-/// What went wrong with TLS, in words for who runs the node.
+/// Describes TLS errors for the node's operator.
 public enum TLSFailure {
-    /// Why a client and a listener did not come to terms; `nil` for a connection that just ended.
+    /// Returns why TLS failed between a client and a listener, or `nil` if the connection simply
+    /// closed.
     public static func reason(ofClient error: any Error) -> String? {
         switch error {
         case NIOSSLError.uncleanShutdown: return nil
@@ -13,7 +14,7 @@ public enum TLSFailure {
         return clientFaults.first { name.contains($0.name) }?.words ?? name
     }
 
-    /// Names that BoringSSL gives, parts of them at times.
+    /// BoringSSL's error names, or substrings of them, with their explanations.
     private static let clientFaults: [(name: String, words: String)] = [
         (
             "PEER_DID_NOT_RETURN_A_CERTIFICATE",
@@ -32,8 +33,8 @@ public enum TLSFailure {
         ("EOF during handshake", "the client left before TLS was set up"),
     ]
 
-    /// BoringSSL's name for what is wrong, which stands between its library and a line of its
-    /// source; all of the text where there is none.
+    /// Returns BoringSSL's name for the error, which appears between the library name and a source
+    /// location, or the whole description if there is none.
     public static func name(of error: any Error) -> String {
         let text = "\(error)"
         guard let library = text.firstRange(of: "OPENSSL_internal:") else { return text }

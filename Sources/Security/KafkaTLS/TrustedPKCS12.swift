@@ -3,18 +3,18 @@ import CryptoExtras
 import Foundation
 import SwiftASN1
 
-/// The certificates of a PKCS12 store without a private key, as `keytool -importcert` makes it
-/// (RFC 7292). NIOSSL reads those with one.
+/// The certificates of a PKCS12 store without a private key, as created by `keytool -importcert`
+/// (RFC 7292). NIOSSL reads the stores that have a key.
 ///
-/// Its MAC is not looked at: whoever may write the file may write one of PEM, too.
+/// The MAC is not verified: an attacker who can write the file could write a PEM file instead.
 struct TrustedPKCS12 {
-    /// In DER.
+    /// The certificates in DER.
     private(set) var certificates: [[UInt8]] = []
     private let password: String
 
     enum Fault: Error {
         case malformed, wrongPassword
-        /// Encrypted as before 2021, with RC2 or Triple DES.
+        /// The store uses RC2 or Triple DES encryption, as was usual before 2021.
         case outdated
     }
 
@@ -33,7 +33,7 @@ struct TrustedPKCS12 {
 
     init(_ bytes: [UInt8], password: String) throws {
         self.password = password
-        // A version, the contents, a MAC.
+        // The top-level sequence holds a version, the contents and a MAC.
         let (type, safe) = try Self.typed(try BER.parse(bytes).part(1))
         guard type == Self.data else { throw Fault.malformed }
         for content in try BER.parse(safe.bytes).children {
@@ -46,7 +46,7 @@ struct TrustedPKCS12 {
         }
     }
 
-    /// A type, and what there is of it.
+    /// Splits a node into its type identifier and its value.
     private static func typed(
         _ node: ASN1Node
     ) throws -> (type: ASN1ObjectIdentifier, value: ASN1Node) {
@@ -61,13 +61,15 @@ struct TrustedPKCS12 {
         }
     }
 
-    /// - Parameter content: its type, how it is encrypted, the bytes.
+    /// - Parameter content: a sequence of the content type, the encryption algorithm and the
+    ///   encrypted bytes.
     private func decrypted(_ content: ASN1Node) throws -> [UInt8] {
         let (scheme, parameters) = try Self.typed(try content.part(1))
         guard scheme == Self.pbes2 else { throw Fault.outdated }
         let (_, derivation) = try Self.typed(try parameters.part(0))
         let (cipher, vector) = try Self.typed(try parameters.part(1))
-        // Salt, rounds, the key's length if it is told, the hash if it is not SHA-1.
+        // The parameters are the salt, the iteration count, an optional key length, and the hash
+        // unless it is SHA-1.
         let hash = try derivation.children.last.flatMap {
             $0.children.isEmpty ? nil : try ASN1ObjectIdentifier(derEncoded: try $0.part(0))
         }
