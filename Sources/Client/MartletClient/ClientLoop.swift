@@ -5,13 +5,14 @@ package import NIOCore
 import NIOPosix
 import Synchronization
 
-/// Runs a client's core: one event loop holds its sockets and its timer, one lock guards the core.
+/// Runs a client's core. One event loop owns its sockets and its timer, and one lock guards the
+/// core.
 ///
-/// The user's threads enter the core under the lock to add what they want done, and leave; the
-/// loop performs the effects. The lock is never held over a wait, nor while outputs are told.
+/// Application threads take the lock only to submit work; the event loop performs the effects. The
+/// lock is never held while waiting or while outputs are delivered.
 package final class ClientLoop<Machine: ClientMachine>: @unchecked Sendable {
-    // Sendable: `machine` and `isPumpDue` are touched under `lock` only, which makes each access
-    // the only one; all that is marked so on the event loop only.
+    // Sendable: `machine` and `isPumpDue` are accessed only under `lock`, which guarantees
+    // exclusive access. The properties marked below are accessed only on the event loop.
     private let lock = Mutex(())
     @exclusivity(unchecked) private var machine: Machine
     @exclusivity(unchecked) private var isPumpDue = false
@@ -21,25 +22,25 @@ package final class ClientLoop<Machine: ClientMachine>: @unchecked Sendable {
     private let network: NetworkSettings
     private let tls: TLSConnector?
     private let tell: @Sendable ([Machine.Output]) -> Void
-    // On the event loop only.
+    // Accessed only on the event loop.
     private var channels: [ConnectionID: any Channel] = [:]
-    /// Those that the core waits for.
+    /// The connection attempts that the core is waiting for.
     private var connecting: Set<ConnectionID> = []
     private var timer: Scheduled<Void>?
     private var timerAt: ClientInstant?
     private var isStopped = false
     private let metrics: ClientMetrics
-    /// Who waits for the id that the cluster gives this client.
+    /// The tasks that are waiting for the client instance id.
     private var instanceWaits:
         [UInt64: CheckedContinuation<Result<KafkaUUID, ClientError>, Never>] = [:]
     private var nextInstanceWait: UInt64 = 1
-    /// Kept by `stop` while the last push of metrics is under way.
+    /// The promise that `stop` awaits while the final metrics push is in flight.
     private var farewell: EventLoopPromise<Void>?
-    /// When measures are due.
+    /// When the next metrics report is due.
     private var reportAt = ClientInstant(nanoseconds: 0)
 
-    /// - Parameter tell: gets the outputs, on the event loop, in order.
-    /// - Throws: `invalidSetting` for keys and certificates that cannot be read.
+    /// - Parameter tell: receives the outputs in order, on the event loop.
+    /// - Throws: `invalidSetting` if a key or certificate cannot be read.
     package init(
         _ machine: sending Machine, eventLoop: any EventLoop, log: Logger,
         network: NetworkSettings, metrics: ClientMetrics,
@@ -63,7 +64,8 @@ package final class ClientLoop<Machine: ClientMachine>: @unchecked Sendable {
         ClientInstant(nanoseconds: Int64(NIODeadline.now().uptimeNanoseconds))
     }
 
-    /// Changes the core; `body` says whether the core must be advanced soon.
+    /// Runs `body` on the core under the lock. If it returns `wakes`, the core is advanced soon
+    /// afterwards.
     @inline(__always)
     package func enter<Result>(
         _ body: (inout Machine, ClientInstant) -> (result: Result, wakes: Bool)
@@ -72,7 +74,7 @@ package final class ClientLoop<Machine: ClientMachine>: @unchecked Sendable {
         return enterUntimed { machine in body(&machine, now) }
     }
 
-    /// The same, for what seldom needs the time.
+    /// Like `enter`, but does not read the clock.
     @inline(__always)
     func enterUntimed<Result>(
         _ body: (inout Machine) -> (result: Result, wakes: Bool)
@@ -92,7 +94,7 @@ package final class ClientLoop<Machine: ClientMachine>: @unchecked Sendable {
 
     // MARK: On the event loop
 
-    /// Advances the core and performs what comes out.
+    /// Advances the core and performs its effects.
     private func pump(_ events: [ConnectionEvent] = []) {
         guard !isStopped else { return tellLast() }
         let now = Self.now
@@ -119,7 +121,7 @@ package final class ClientLoop<Machine: ClientMachine>: @unchecked Sendable {
         if !done.isFinishing { farewell.take()?.succeed() }
     }
 
-    /// What comes out of the core when it has been advanced.
+    /// The results of advancing the core.
     private struct Advance {
         var effects: [ConnectionEffect]
         var outputs: [Machine.Output]
@@ -133,12 +135,13 @@ package final class ClientLoop<Machine: ClientMachine>: @unchecked Sendable {
         machine.takeMeasures(now: now, timestamp: WallClock.milliseconds)
     }
 
-    /// Reports measures, at intervals; the next moment at which there is anything to do.
+    /// Reports `measures` if a report was due. Returns the next time to wake up.
     private func report(
         _ measures: ClientMeasures?, _ now: ClientInstant, or wake: ClientInstant?
     ) -> ClientInstant? {
         guard let measures else {
-            // What has happened since the last report must not wait for something else to happen.
+            // Wake up for the next report, so that recent activity is reported even if the client
+            // becomes idle.
             return wake.map { min($0, reportAt) } ?? reportAt
         }
         metrics.report(measures)
@@ -146,7 +149,7 @@ package final class ClientLoop<Machine: ClientMachine>: @unchecked Sendable {
         return wake
     }
 
-    /// After the end a core still has answers, for those who come too late.
+    /// Delivers the outputs that a stopped core produces for late calls.
     private func tellLast() {
         let outputs = lock.withLock { _ in
             isPumpDue = false
@@ -175,7 +178,7 @@ package final class ClientLoop<Machine: ClientMachine>: @unchecked Sendable {
         let (maxFrameBytes, tls) = (network.maxResponseBytes, tls)
         let longest = min(network.connectTimeoutMax, .seconds(86_400))
         var bootstrap = ClientBootstrap(group: eventLoop)
-            // The core gives up before.
+            // The core's own connect timeout expires first.
             .connectTimeout(.seconds(1) + .nanoseconds(longest.wholeNanoseconds))
             .channelOption(.socketOption(.tcp_nodelay), value: 1)
             .channelOption(
@@ -214,7 +217,7 @@ package final class ClientLoop<Machine: ClientMachine>: @unchecked Sendable {
     }
 
     private func connected(_ id: ConnectionID, _ channel: any Channel) {
-        // The core may have given up meanwhile.
+        // The core may have abandoned the attempt in the meantime.
         guard !isStopped, connecting.remove(id) != nil else { return channel.close(promise: nil) }
         channels[id] = channel
         if tls == nil { pump([.connected(id)]) }
@@ -235,8 +238,8 @@ package final class ClientLoop<Machine: ClientMachine>: @unchecked Sendable {
         }
     }
 
-    /// Has the core advanced at `wake`, or before: a timer that goes off too early costs less than
-    /// one made anew for each request.
+    /// Schedules the core to advance at `wake` or earlier. A timer that fires early is cheaper than
+    /// a new timer for each request.
     private func schedule(_ wake: ClientInstant?, _ now: ClientInstant) {
         guard let wake else { return }
         if let timerAt, timerAt <= wake { return }
@@ -258,7 +261,7 @@ package final class ClientLoop<Machine: ClientMachine>: @unchecked Sendable {
 
     // MARK: Telemetry
 
-    /// The id that the cluster knows this client by (KIP-714).
+    /// Returns the client instance id that the cluster assigned (KIP-714).
     func clientInstanceID(timeout: Duration) async throws(ClientError) -> KafkaUUID {
         let result: Result<KafkaUUID, ClientError> = await withCheckedContinuation {
             continuation in
@@ -289,8 +292,8 @@ package final class ClientLoop<Machine: ClientMachine>: @unchecked Sendable {
 
     // MARK: The end
 
-    /// Ends it: pushes metrics a last time if the cluster wants them, changes the core a last time,
-    /// performs what comes out, closes all connections.
+    /// Stops the client: pushes final metrics if the cluster has subscribed to them, applies `last`
+    /// to the core, performs its effects and closes all connections.
     package func stop(_ last: @escaping @Sendable (inout Machine, ClientInstant) -> Void) async {
         do {
             try await eventLoop.flatSubmit { self.pushLast() }.get()
@@ -309,7 +312,7 @@ package final class ClientLoop<Machine: ClientMachine>: @unchecked Sendable {
         guard mustWait else { return eventLoop.makeSucceededVoidFuture() }
         let promise = farewell ?? eventLoop.makePromise()
         farewell = promise
-        // Nobody waits long for it.
+        // Bound the wait for the final push.
         eventLoop.scheduleTask(in: .seconds(5)) { self.farewell.take()?.succeed() }
         pump()
         return promise.futureResult
@@ -328,15 +331,15 @@ package final class ClientLoop<Machine: ClientMachine>: @unchecked Sendable {
     }
 }
 
-/// Carries a value out of the lock that nothing inside refers to any more.
+/// Transfers a value out of the lock. The guarded state must hold no reference to it.
 struct UncheckedBox<Value>: @unchecked Sendable {
-    // Sendable: made under the lock, read once by the thread that held it.
+    // Sendable: created under the lock, and read once by the thread that held it.
     let value: Value
     init(_ value: Value) { self.value = value }
 }
 
 extension Channel {
-    /// Writes a request: its fields, with each payload in its place.
+    /// Writes a request, splicing each payload between its fields.
     fileprivate func send(_ frame: OutgoingFrame) {
         var buffer = allocator.buffer(capacity: frame.byteCount)
         var position = 0

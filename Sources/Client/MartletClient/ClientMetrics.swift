@@ -2,12 +2,12 @@ package import ClientCore
 package import CoreMetrics
 import KafkaProtocol
 
-/// Reports a client's measures to the process's metrics system (swift-metrics), under the names
-/// that Kafka gives its clients' metrics (KIP-714), with `client-id` as a dimension.
+/// Reports a client's metrics to swift-metrics under Kafka's client metric names (KIP-714), with
+/// `client-id` as a dimension.
 ///
-/// On one event loop only.
+/// It must be used on a single event loop.
 package final class ClientMetrics {
-    /// Between two reports, at least.
+    /// The minimum time between two reports.
     static let interval = Duration.seconds(1)
 
     private let prefix: String

@@ -11,7 +11,7 @@ import NIOPosix
 #endif
 
 extension BrokerAddress {
-    /// Why no connection came about, in words.
+    /// Returns a readable reason why connecting to this address failed.
     func whyUnreachable(_ error: any Error) -> String {
         guard let error = error as? NIOConnectionError else {
             return "cannot connect to \(self): \(error)"
@@ -25,9 +25,9 @@ extension BrokerAddress {
 }
 
 extension IOError {
-    /// The system's words, such as `Connection refused`.
+    /// The operating system's message, such as `Connection refused`.
     fileprivate var reason: String {
-        // What strerror gives is text that ends with a zero, and is copied at once.
+        // `strerror` returns a NUL-terminated string, which is copied immediately.
         strerror(errnoCode).map { String(cString: $0) } ?? "error \(errnoCode)"
     }
 }

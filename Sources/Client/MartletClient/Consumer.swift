@@ -6,7 +6,7 @@ public import NIOCore
 import NIOPosix
 public import Tracing
 
-/// Reads records of a Kafka cluster.
+/// Consumes records from a Kafka cluster.
 ///
 ///     let consumer = try Consumer(bootstrap: "localhost:9092") { $0.offsetReset = .earliest }
 ///     try await consumer.assign(topic: "greetings")
@@ -14,15 +14,15 @@ public import Tracing
 ///         print(record.offset, String(decoding: record.value ?? [], as: UTF8.self))
 ///     }
 ///
-/// Records of a partition come in the order of their offsets. What waits to be read is bounded by
-/// `bufferBytes`: while the reader is busy elsewhere, nothing more is fetched. One task reads at a
-/// time; all other methods may be called from any task or thread.
+/// A partition's records are delivered in offset order. Buffered data is limited to `bufferBytes`,
+/// so fetching pauses while the application is busy. Only one task may read at a time; all other
+/// methods may be called from any task or thread.
 public final class Consumer: Sendable {
     let loop: ClientLoop<ConsumerCore>
     let endings: ConsumerEndings
     let reader: ConsumerReader
 
-    /// A consumer with Kafka's defaults, changed by `configure`.
+    /// Creates a consumer with Kafka's default settings, as modified by `configure`.
     ///
     /// - Throws: `invalidSetting`.
     public convenience init(
@@ -36,10 +36,10 @@ public final class Consumer: Sendable {
     }
 
     /// - Parameters:
-    ///   - metrics: where metrics go; what the process has been given by default.
-    ///   - tracer: who makes spans of polls; what the process has been given by default.
-    ///   - interceptors: see each batch before it is read, in this order, and what is committed.
-    ///   - group: where the sockets live; the process's own event loops by default.
+    ///   - metrics: the metrics backend; by default the process-wide one.
+    ///   - tracer: creates a span for each poll; by default the process-wide tracer.
+    ///   - interceptors: called in this order before each batch is returned, and after each commit.
+    ///   - group: the event loops that run the connections; by default the shared singleton group.
     /// - Throws: `invalidSetting`.
     public init(
         _ settings: ConsumerSettings, logger: Logger = Logger(label: "martlet.consumer"),
@@ -80,77 +80,79 @@ public final class Consumer: Sendable {
 
     // MARK: What to read
 
-    /// Reads these partitions and no others. Those that were assigned before go on where they are;
-    /// new ones begin where `auto.offset.reset` says, unless `seek` says otherwise.
-    /// In a group, new ones begin where the group has committed.
+    /// Replaces the assignment with these partitions. Previously assigned partitions keep their
+    /// positions. New ones start at the group's committed offset, if any, or according to
+    /// `auto.offset.reset`, unless `seek` is called.
     ///
-    /// - Throws: `invalidState` for a consumer that has subscribed.
+    /// - Throws: `invalidState` if the consumer has a subscription.
     public func assign(_ partitions: [TopicPartition]) throws(ClientError) {
         try move { core throws(ClientError) in
             try core.assign(partitions, now: ClientLoop<ConsumerCore>.now)
         }
     }
 
-    /// Reads all partitions that the topic has now.
+    /// Assigns all current partitions of a topic.
     ///
-    /// - Throws: `broker` with `unknownTopicOrPartition`; `timedOut` after
-    ///   `default.api.timeout.ms`, when no broker answers.
+    /// - Throws: `broker` with `unknownTopicOrPartition`; `timedOut` if no broker responds within
+    ///   `default.api.timeout.ms`.
     public func assign(topic: String) async throws(ClientError) {
         try assign(try await partitions(of: topic))
     }
 
-    /// The partitions that are assigned.
+    /// The assigned partitions.
     public var assignment: [TopicPartition] { loop.enter { core, _ in (core.assignment, false) } }
 
-    /// Goes on reading at `offset`.
+    /// Sets the partition's position to `offset`.
     ///
-    /// - Throws: `invalidState` for a partition that is not assigned.
+    /// - Throws: `invalidState` if the partition is not assigned.
     public func seek(_ partition: TopicPartition, to offset: Offset) throws(ClientError) {
         try move { core throws(ClientError) in try core.seek(partition, to: offset) }
     }
 
-    /// Goes on reading at the first record of each partition.
+    /// Seeks to the first record of each partition.
     public func seekToBeginning(_ partitions: [TopicPartition]) throws(ClientError) {
         try move { core throws(ClientError) in
             for id in partitions { try core.seek(id, toBeginning: true) }
         }
     }
 
-    /// Goes on reading after the last record of each partition.
+    /// Seeks to the end of each partition.
     public func seekToEnd(_ partitions: [TopicPartition]) throws(ClientError) {
         try move { core throws(ClientError) in
             for id in partitions { try core.seek(id, toBeginning: false) }
         }
     }
 
-    /// Gives no records of these partitions until `resume`; their positions stay.
+    /// Stops returning records from these partitions until `resume` is called. Their positions are
+    /// kept.
     public func pause(_ partitions: [TopicPartition]) throws(ClientError) {
         try change { core throws(ClientError) in
             for id in partitions { try core.setPaused(true, id) }
         }
     }
 
-    /// Gives records of these partitions again.
+    /// Resumes paused partitions.
     public func resume(_ partitions: [TopicPartition]) throws(ClientError) {
         try change { core throws(ClientError) in
             for id in partitions { try core.setPaused(false, id) }
         }
     }
 
-    /// The offset after the last record that the reader is done with: one is done with a record
-    /// when one asks for the next. `nil` while the first position is looked up.
+    /// Returns the offset after the last processed record. A record counts as processed once the
+    /// next one is requested. Returns `nil` while the initial position is being looked up.
     public func position(of partition: TopicPartition) throws(ClientError) -> Offset? {
         reader.noteProgress()
         return try change { core throws(ClientError) in try core.position(partition) }
     }
 
-    /// Records after the position; `nil` before the first answer of a broker.
+    /// Returns the number of records after the position, or `nil` before the broker's first
+    /// response.
     public func lag(of partition: TopicPartition) -> Int64? {
         reader.noteProgress()
         return loop.enter { core, _ in (core.lag(partition), false) }
     }
 
-    /// Bytes of records that were fetched and not read to their end.
+    /// The size in bytes of the fetched records that have not been fully consumed.
     public var bufferedBytes: Int { loop.enter { core, _ in (core.bufferedBytes, false) } }
 
     private func move(
@@ -171,10 +173,10 @@ public final class Consumer: Sendable {
 
     // MARK: Questions
 
-    /// The partitions of a topic.
+    /// Returns the partitions of a topic.
     ///
-    /// - Throws: `broker` with `unknownTopicOrPartition`; `timedOut` after
-    ///   `default.api.timeout.ms`, when no broker answers.
+    /// - Throws: `broker` with `unknownTopicOrPartition`; `timedOut` if no broker responds within
+    ///   `default.api.timeout.ms`.
     public func partitions(of topic: String) async throws(ClientError) -> [TopicPartition] {
         let found = await withCheckedContinuation { continuation in
             let id = endings.add(.partitions(continuation))
@@ -185,15 +187,15 @@ public final class Consumer: Sendable {
         return try found.get().map { TopicPartition(topic: topic, partition: $0) }
     }
 
-    /// The first offset of each partition.
+    /// Returns the first offset of each partition.
     public func beginningOffsets(
         _ partitions: [TopicPartition]
     ) async throws(ClientError) -> [TopicPartition: Offset] {
         try await ends(partitions, -2)
     }
 
-    /// The offset after the last record of each partition; with `read_committed`, after the last
-    /// one that can be read.
+    /// Returns the offset after the last record of each partition or, with `read_committed`, the
+    /// last stable offset.
     public func endOffsets(
         _ partitions: [TopicPartition]
     ) async throws(ClientError) -> [TopicPartition: Offset] {
@@ -207,10 +209,11 @@ public final class Consumer: Sendable {
         return try await offsets(for: wanted).compactMapValues(\.offset)
     }
 
-    /// The first record of each partition that is as young as the timestamp, in ms since the
-    /// epoch, or younger.
+    /// Looks up the first record of each partition whose timestamp is at least the given one, in ms
+    /// since the epoch.
     ///
-    /// - Throws: `timedOut` after `default.api.timeout.ms`, `broker` for a refusal.
+    /// - Throws: `timedOut` after `default.api.timeout.ms`; `broker` if the broker returns an
+    ///   error.
     public func offsets(
         for timestamps: [TopicPartition: Int64]
     ) async throws(ClientError) -> [TopicPartition: FoundOffset] {
@@ -223,45 +226,47 @@ public final class Consumer: Sendable {
 
     // MARK: Telemetry
 
-    /// What the client has measured so far, under the names of Kafka's clients. From the first call
-    /// on, averages and maxima are kept too. Numbers are up to a second old.
+    /// Returns the client's metrics, named as in Kafka's clients. Averages and maxima are tracked
+    /// from the first call on. Values may be up to a second old.
     public func metrics() -> [ClientMetric] {
         loop.enter { core, now in (core.metrics(now: now), true) }
     }
 
-    /// The id that the cluster knows this client by in its metrics (KIP-714).
+    /// Returns the client instance id that identifies this client's metrics in the cluster
+    /// (KIP-714).
     ///
-    /// - Throws: `invalidState` while `enable.metrics.push` is off, `unsupportedRequest` by brokers
-    ///   that want no metrics, `timedOut`.
+    /// - Throws: `invalidState` if `enable.metrics.push` is off; `unsupportedRequest` if the
+    ///   brokers do not collect client metrics; `timedOut`.
     public func clientInstanceID(timeout: Duration) async throws(ClientError) -> KafkaUUID {
         try await loop.clientInstanceID(timeout: timeout)
     }
 
     // MARK: Reading
 
-    /// The records of all assigned partitions, one by one. Ends when the consumer is closed or the
-    /// task is cancelled; a later iteration goes on where this one was.
+    /// The records of all assigned partitions, one by one. The sequence ends when the consumer is
+    /// closed or the task is cancelled. A later iteration resumes where this one stopped.
     public var records: ConsumerRecords { ConsumerRecords(reader: reader) }
 
     /// The records in the batches in which they were written.
     public var batches: ConsumerBatches { ConsumerBatches(reader: reader) }
 
-    /// The next batch, or `nil` when none has come within `timeout`, or the consumer is closed.
+    /// Returns the next batch, or `nil` if none arrives within `timeout` or the consumer is closed.
     ///
-    /// - Throws: what stops reading: `offsetOutOfRange`, `logTruncated`, `corruptRecords`,
-    ///   `broker`.
+    /// - Throws: an error that prevents consuming: `offsetOutOfRange`, `logTruncated`,
+    ///   `corruptRecords` or `broker`.
     nonisolated(nonsending)
         public func poll(timeout: Duration) async throws(ClientError) -> ConsumerBatch?
     {
         try await reader.next(within: timeout)
     }
 
-    /// Has the `poll` that waits give `nil` at once; where none does, the next one that would.
+    /// Makes a waiting `poll` return `nil` immediately. If none is waiting, it applies to the next
+    /// `poll` that would wait.
     package func interrupt() { endings.interrupt() }
 
-    /// Gives up all partitions of a group, which the rebalance handler is told, commits, if that is
-    /// automatic, leaves the group, has brokers forget what was fetched, and ends the connections.
-    /// Whoever reads comes to the end.
+    /// Closes the consumer. It revokes the group's partitions (notifying the rebalance handler),
+    /// commits if auto-commit is enabled, leaves the group, and closes the fetch sessions and
+    /// connections. Any iteration over the records ends.
     public func close() async {
         reader.close()
         endings.close()

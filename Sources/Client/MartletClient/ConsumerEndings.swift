@@ -2,7 +2,7 @@ import ClientCore
 import KafkaWire
 import Synchronization
 
-/// Who waits for what the consumer's core tells.
+/// Holds the tasks that await the outputs of `ConsumerCore`, and resumes them.
 final class ConsumerEndings: Sendable {
     enum Waiter: Sendable {
         case offsets(CheckedContinuation<Result<[TopicPartition: FoundOffset], ClientError>, Never>)
@@ -15,24 +15,25 @@ final class ConsumerEndings: Sendable {
     struct State {
         var waiters: [UInt64: Waiter] = [:]
         var next: UInt64 = 1
-        /// The reader that waits, `true` to go on.
+        /// The waiting reader. It is resumed with `true` if there may be records to read.
         var reader: CheckedContinuation<Bool, Never>?
-        /// When its wait is over.
+        /// When the reader's wait times out.
         var deadline: ClientInstant?
-        /// When the timer rings that all waits share: most end long before their deadlines.
+        /// When the timer fires. All waits share one timer, because most end long before their
+        /// deadlines.
         var alarm: ClientInstant?
-        /// Something came while no reader waited.
+        /// Whether data arrived while no reader was waiting.
         var isReadable = false
-        /// The next wait is to end at once.
+        /// Whether the next wait must end immediately.
         var isInterrupted = false
         var isClosed = false
-        /// Who waits for the consumer to have left its group, and whether it has.
+        /// The task that waits for the consumer to leave its group; `hasLeft` records that it has.
         var leaving: CheckedContinuation<Void, Never>?
         var hasLeft = false
         var handler: (@Sendable (RebalanceEvent) async -> Void)?
         var finish: (@Sendable (UInt64) -> Void)?
         var before: (@Sendable () -> Void)?
-        /// Events that the handler has not had, while it runs.
+        /// Rebalance events that are queued while the handler is running.
         var events: [(RebalanceEvent, UInt64?)] = []
         var isHandling = false
     }
@@ -78,8 +79,8 @@ final class ConsumerEndings: Sendable {
         }
     }
 
-    /// Waits until there may be something to read; `false` when the time is over, the task is
-    /// cancelled, the wait is interrupted or the consumer is closed.
+    /// Waits until there may be records to read. Returns `false` on timeout, cancellation or
+    /// interruption, or if the consumer is closed.
     nonisolated(nonsending)
         func waitReadable(
             _ loop: ClientLoop<ConsumerCore>, until deadline: ClientInstant?
@@ -94,7 +95,8 @@ final class ConsumerEndings: Sendable {
         }
     }
 
-    /// Begins a wait, or ends it at once; tells for when a timer has to be set.
+    /// Starts a wait, or completes it immediately. Returns the time for which a timer must be set,
+    /// if any.
     private func begin(
         _ continuation: CheckedContinuation<Bool, Never>, until deadline: ClientInstant?
     ) -> ClientInstant? {
@@ -119,7 +121,8 @@ final class ConsumerEndings: Sendable {
         return alarm
     }
 
-    /// Ends the wait that is over then, or sets the timer again for one that is not.
+    /// Sets the timer. When it fires, it ends an expired wait, or is set again for a later
+    /// deadline.
     private func set(_ alarm: ClientInstant, _ loop: ClientLoop<ConsumerCore>) {
         loop.at(alarm) { [weak loop] in
             var (late, next): (CheckedContinuation<Bool, Never>?, ClientInstant?)
@@ -135,7 +138,7 @@ final class ConsumerEndings: Sendable {
         }
     }
 
-    /// - Parameter isReadable: whether the reader is told to read, or to give up.
+    /// - Parameter isReadable: `true` makes the reader read; `false` makes it stop waiting.
     private func wakeReader(_ isReadable: Bool) {
         let reader = state.withLock { state -> CheckedContinuation<Bool, Never>? in
             defer { state.reader = nil }
@@ -145,7 +148,7 @@ final class ConsumerEndings: Sendable {
         reader?.resume(returning: isReadable)
     }
 
-    /// Ends the wait that there is, or else the next one.
+    /// Ends the current wait or, if there is none, the next one.
     func interrupt() {
         let reader = state.withLock { state in
             state.isInterrupted = state.reader == nil
@@ -154,7 +157,7 @@ final class ConsumerEndings: Sendable {
         reader?.resume(returning: false)
     }
 
-    /// There will be nothing more to read.
+    /// Ends the current wait and all later ones, because the consumer is closed.
     func close() {
         state.withLock { $0.isClosed = true }
         wakeReader(false)

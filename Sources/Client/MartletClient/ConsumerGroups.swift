@@ -1,14 +1,14 @@
 public import ClientCore
 public import KafkaWire
 
-/// A consumer as a member of a group.
+/// Consumer group membership and offset commits.
 extension Consumer {
-    /// Reads the topics together with the other members of the group: each partition goes to one of
-    /// them.
+    /// Subscribes to topics as a member of the group. Each partition is assigned to one member.
     ///
-    /// - Parameter onRebalance: told of partitions that come and go, one event at a time. What is
-    ///   revoked is given up once the handler has returned, so it can commit first.
-    /// - Throws: `invalidState` without a `group.id`.
+    /// - Parameter onRebalance: called when partitions are assigned or revoked, one event at a
+    ///   time. Revoked partitions are released only after the handler returns, so it can commit
+    ///   their offsets first.
+    /// - Throws: `invalidState` if `group.id` is not set.
     public func subscribe(
         to topics: [String],
         onRebalance: (@Sendable (RebalanceEvent) async -> Void)? = nil
@@ -16,10 +16,11 @@ extension Consumer {
         try subscribe(.topics(topics), onRebalance)
     }
 
-    /// Reads all topics whose whole name the predicate takes, those to come too.
+    /// Subscribes to all topics whose full name satisfies the predicate, including topics created
+    /// later.
     ///
-    /// - Parameter pattern: the same as an RE2J expression, for the protocol `consumer`, where the
-    ///   coordinator does the matching.
+    /// - Parameter pattern: the equivalent RE2J expression. It is used with the `consumer`
+    ///   protocol, where the coordinator does the matching.
     public func subscribe(
         pattern: String, matching predicate: @escaping @Sendable (String) -> Bool,
         onRebalance: (@Sendable (RebalanceEvent) async -> Void)? = nil
@@ -36,10 +37,11 @@ extension Consumer {
         }
     }
 
-    /// Commits the positions of all assigned partitions, or other offsets, and waits for it.
+    /// Commits `offsets`, or by default the positions of all assigned partitions, and waits for the
+    /// result.
     ///
-    /// - Throws: `broker` when the group has moved on without us; `timedOut`; `invalidState`
-    ///   without a `group.id`.
+    /// - Throws: `broker` if the group has rebalanced without this member; `timedOut`;
+    ///   `invalidState` if `group.id` is not set.
     public func commit(
         _ offsets: [TopicPartition: CommittedOffset]? = nil
     ) async throws(ClientError) {
@@ -57,9 +59,9 @@ extension Consumer {
         if let error { throw error }
     }
 
-    /// What the group has committed; partitions without are left out.
+    /// Returns the group's committed offsets. Partitions without one are omitted.
     ///
-    /// - Throws: as `commit`.
+    /// - Throws: the same errors as `commit`.
     public func committed(
         _ partitions: [TopicPartition]
     ) async throws(ClientError) -> [TopicPartition: CommittedOffset] {
@@ -76,13 +78,14 @@ extension Consumer {
         return try found.get()
     }
 
-    /// The consumer as a member of its group, for a transaction that commits its offsets; `nil`
-    /// without a `group.id`.
+    /// The consumer's group membership, for committing its offsets in a transaction; `nil` if
+    /// `group.id` is not set.
     public var groupMetadata: ConsumerGroupMetadata? {
         loop.enter { core, _ in (core.groupMetadata, false) }
     }
 
-    /// For each assigned partition where reading goes on: past what the reader is done with.
+    /// The position of each assigned partition: the offset after the last record that the
+    /// application has processed.
     public var positions: [TopicPartition: CommittedOffset] {
         reader.noteProgress()
         return loop.enter { core, _ in (core.positions, false) }

@@ -2,34 +2,35 @@ import ClientCore
 import KafkaWire
 import Synchronization
 
-/// The one reader of a consumer: takes chunks out of the core, decodes them on the reader's own
-/// task, and tells the core how far the reader is.
+/// A consumer's single reader. It takes fetched chunks from the core, decodes them on the reading
+/// task, and reports its progress to the core.
 final class ConsumerReader: @unchecked Sendable {
-    // Sendable: what is marked so is touched by the task that reads, which `isReading` makes the
-    // only one.
+    // Sendable: the properties marked below are accessed only by the reading task, and `isReading`
+    // ensures that there is only one.
     private let loop: ClientLoop<ConsumerCore>
     private let endings: ConsumerEndings
     private let settings: ConsumerSettings
     private let isReading = Atomic(false)
-    // By the task that reads only.
+    // Accessed only by the reading task.
     private var chunk: (whole: FetchedChunk, reader: ChunkReader)?
-    /// Records of the batch at hand, and how many of them the reader has been given.
+    /// The records of the current batch; `given` counts those already returned.
     private var records: ConsumerBatch.Records?
     private var given = 0
     private var serial: UInt64 = 0
     private var seenChanges = 0
     private let hooks: ConsumerHooks?
 
-    /// The batch that the reader has, the `serial`th.
+    /// The current batch and its serial number.
     private struct Progress {
         var batch: ConsumerBatch?
         var serial: UInt64 = 0
     }
     private let progress = Mutex(Progress())
-    /// The batch's serial, and below it in 32 bits the first record that the reader may not be done
-    /// with: told apart from `progress`, since it changes with each record.
+    /// The batch's serial number in the high 32 bits, and the index of the first record that may be
+    /// unprocessed in the low 32 bits. It is separate from `progress` because it changes with every
+    /// record.
     private let place = Atomic<UInt64>(0)
-    /// Counts what may make the batch at hand one that the reader is not to have any more.
+    /// Counts the seeks and assignment changes that may invalidate the current batch.
     private let changes = Atomic(0)
     private let isClosed = Atomic(false)
 
@@ -45,7 +46,7 @@ final class ConsumerReader: @unchecked Sendable {
 
     // MARK: Reading
 
-    /// The next record; `nil` at the end.
+    /// Returns the next record, or `nil` when reading has ended.
     nonisolated(nonsending) func nextRecord() async throws(ClientError) -> ConsumerRecord? {
         begin()
         defer { isReading.store(false, ordering: .releasing) }
@@ -62,8 +63,8 @@ final class ConsumerReader: @unchecked Sendable {
         }
     }
 
-    /// The next batch with records, or the rest of one whose records were given one by one; `nil`
-    /// at the end, and when `timeout` is over.
+    /// Returns the next non-empty batch, or the rest of a batch that `nextRecord` has started.
+    /// Returns `nil` when reading has ended or `timeout` expires.
     nonisolated(nonsending)
         func next(within timeout: Duration?) async throws(ClientError) -> ConsumerBatch?
     {
@@ -87,7 +88,7 @@ final class ConsumerReader: @unchecked Sendable {
         precondition(!wasReading, "two tasks read from one consumer at the same time")
     }
 
-    /// Leaves the rest of a batch whose partition has been sought elsewhere or given up.
+    /// Drops the rest of the current batch after a seek or revocation of its partition.
     private func dropIfChanged() {
         let now = changes.load(ordering: .acquiring)
         guard now != seenChanges else { return }
@@ -99,7 +100,8 @@ final class ConsumerReader: @unchecked Sendable {
         if !isCurrent { (records, given) = (nil, 0) }
     }
 
-    /// Gets the next batch that has records; `false` at the end, and when the time is over.
+    /// Advances to the next non-empty batch. Returns `false` when reading has ended or `deadline`
+    /// passes.
     nonisolated(nonsending)
         private func advance(until deadline: ClientInstant?) async throws(ClientError) -> Bool
     {
@@ -171,7 +173,7 @@ final class ConsumerReader: @unchecked Sendable {
 
     // MARK: Progress
 
-    /// The reader is done with the batch that it has.
+    /// Marks the current batch as processed.
     private func finishBatch() {
         (records, given) = (nil, 0)
         let batch = progress.withLock { progress in
@@ -190,23 +192,23 @@ final class ConsumerReader: @unchecked Sendable {
         }
     }
 
-    /// Tells the core how far into a batch the reader is.
+    /// Reports the reader's position within the current batch to the core.
     func noteProgress() {
         let progress = progress.withLock { $0 }
         guard let batch = progress.batch else { return }
-        // That of another batch says nothing of this one, which has just begun.
+        // If `place` still refers to the previous batch, this one has only just started.
         let place = place.load(ordering: .acquiring)
         let index = place >> 32 == progress.serial ? Int(place & 0xFFFF_FFFF) : 0
         let isEmpty = batch.records.isEmpty
         tell(batch, isEmpty ? batch.nextOffset : batch.records[index].offset)
     }
 
-    /// Nothing more is given.
+    /// Reports the final position and stops returning records.
     func close() {
         noteProgress()
         isClosed.store(true, ordering: .releasing)
     }
 
-    /// A partition has been sought elsewhere or given up: what is at hand may be of no use.
+    /// Records a seek or revocation, which may invalidate the current batch.
     func noteChange() { changes.add(1, ordering: .acquiringAndReleasing) }
 }

@@ -1,9 +1,9 @@
 import ClientCore
 
-/// Rebalances and the end of a membership.
+/// Delivers rebalance events, and waits for the consumer to leave its group.
 extension ConsumerEndings {
     /// - Parameters:
-    ///   - finish: tells the core that a revocation has been handled.
+    ///   - finish: notifies the core that a revocation has been handled.
     ///   - before: called before an event is handled.
     func handleRevocations(
         finish: @escaping @Sendable (UInt64) -> Void, before: @escaping @Sendable () -> Void
@@ -18,7 +18,7 @@ extension ConsumerEndings {
         state.withLock { $0.handler = handler }
     }
 
-    /// Gives events to the handler one after the other, on a task of its own while there are any.
+    /// Delivers events to the handler in order, on a task that runs while any are queued.
     func handle(_ event: RebalanceEvent, _ ticket: UInt64?) {
         let start = state.withLock { state -> Bool in
             state.events.append((event, ticket))
@@ -67,7 +67,7 @@ extension ConsumerEndings {
         waiter?.resume()
     }
 
-    /// Calls `leave` and waits until the core has left, or the time is over.
+    /// Calls `leave`, then waits until the core has left the group or `limit` expires.
     func waitLeft(
         _ loop: ClientLoop<ConsumerCore>, atMost limit: Duration, _ leave: () -> Void
     ) async {

@@ -1,4 +1,4 @@
-// Who imports MartletClient has the types that its calls take and give.
+// Re-export the types that appear in MartletClient's API.
 @_exported public import ClientCore
 @_exported public import enum KafkaProtocol.KafkaError
 @_exported public import enum KafkaRecords.CompressionType

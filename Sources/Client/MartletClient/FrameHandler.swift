@@ -2,18 +2,19 @@ import ClientCore
 import NIOCore
 import NIOTLS
 
-/// Cuts what a broker sends into frames. It grows only as bytes arrive, never by what a length
-/// claims, and ends a connection whose frames are longer than the limit.
+/// Splits a broker's byte stream into frames. The buffer grows as bytes arrive instead of trusting
+/// the length prefix, and a frame above the limit closes the connection.
 final class FrameHandler: ChannelInboundHandler {
     typealias InboundIn = ByteBuffer
     typealias OutboundOut = ByteBuffer
 
     enum Event {
-        /// Frames without their lengths, in order; at least one.
+        /// One or more frames, in order and without their length prefixes.
         case frames([[UInt8]])
-        /// Both sides have agreed on keys; not said without TLS.
+        /// The TLS handshake has completed. Never emitted on a plaintext connection.
         case encrypted
-        /// The connection has ended; one of the two is said once, and last.
+        /// The connection has closed. Exactly one of `closed` and `distrusted` is emitted, as the
+        /// last event.
         case closed(String)
         case distrusted(SecurityFailure)
     }
@@ -22,15 +23,15 @@ final class FrameHandler: ChannelInboundHandler {
     private let tell: (Event) -> Void
     private var prefix: [UInt8] = []
     private var frame: [UInt8] = []
-    /// Bytes that the frame lacks; `nil` between frames.
+    /// The number of bytes still needed to complete the frame; `nil` between frames.
     private var missing: Int?
     private var frames: [[UInt8]] = []
     private var reason = "the broker closed the connection"
     private var failure: SecurityFailure?
-    /// Room that a frame gets before any of it has come.
+    /// The maximum capacity reserved for a frame before its bytes arrive.
     private static let reservedBytes = 1 << 20
 
-    /// - Parameter limit: the largest frame in bytes.
+    /// - Parameter limit: the maximum frame size in bytes.
     init(limit: Int, _ tell: @escaping (Event) -> Void) {
         self.limit = limit
         self.tell = tell
@@ -60,14 +61,15 @@ final class FrameHandler: ChannelInboundHandler {
         }
     }
 
-    /// Once the length is there; `false` for one that is out of range.
+    /// Starts a frame once its length prefix is complete. Returns `false` if the length is out of
+    /// range.
     private func beginFrame() -> Bool {
         guard prefix.count == 4 else { return true }
         let length = Int(prefix.reduce(Int32(0)) { $0 << 8 | Int32($1) })
         prefix.removeAll(keepingCapacity: true)
         guard length > 0, length <= limit else {
             reason = "a frame of \(length) bytes, the limit is \(limit)"
-            // An alert of TLS, version 3: 21, 3, and so on.
+            // A TLS alert record starts with content type 21 and major version 3.
             if length >> 16 == 0x1503 { failure = .tls("the broker answers in TLS: encrypt") }
             return false
         }
@@ -76,7 +78,7 @@ final class FrameHandler: ChannelInboundHandler {
         return true
     }
 
-    /// Doubles the room, but never past the frame's end.
+    /// Doubles the capacity if needed, up to the size of the frame.
     private func makeRoom(for count: Int, of missing: Int) {
         guard frame.count + count > frame.capacity else { return }
         let wanted = max(frame.count + count, 2 * frame.capacity)

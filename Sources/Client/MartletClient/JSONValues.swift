@@ -2,9 +2,9 @@ public import ClientCore
 public import Foundation
 
 extension ProducerRecord {
-    /// A record whose value is `value` as JSON.
+    /// Creates a record whose value is `value` encoded as JSON.
     ///
-    /// - Throws: what the encoder throws.
+    /// - Throws: any error of the encoder.
     public init(
         topic: String, key: String? = nil, json value: some Encodable,
         encoder: JSONEncoder = JSONEncoder()
@@ -15,9 +15,9 @@ extension ProducerRecord {
 }
 
 extension ConsumerRecord {
-    /// The value, read as JSON; `nil` for a tombstone.
+    /// Decodes the value as JSON. Returns `nil` for a tombstone.
     ///
-    /// - Throws: what the decoder throws.
+    /// - Throws: any error of the decoder.
     public func json<Value: Decodable>(
         as type: Value.Type = Value.self, decoder: JSONDecoder = JSONDecoder()
     ) throws -> Value? {

@@ -13,19 +13,19 @@ public import Tracing
 ///     print("written at offset \(place.offset)")
 ///     try await producer.close()
 ///
-/// Idempotent unless the settings say otherwise: no record is written twice, and the records of a
-/// partition keep the order of the calls, whatever is retried. All methods may be called from any
-/// task or thread; records go into the producer under a lock, without a task or an actor between.
+/// The producer is idempotent by default: retries neither duplicate records nor reorder the records
+/// of a partition. All methods may be called from any task or thread. Records are buffered under a
+/// lock, with no intermediate task or actor.
 public final class Producer: Sendable {
     let loop: ClientLoop<ProducerCore>
     let endings: ProducerEndings
     private let log: Logger
-    /// Interceptors and spans; `nil` for none.
+    /// The interceptors and tracing; `nil` if there are none.
     private let hooks: ProducerHooks?
 
-    /// A producer with Kafka's defaults, changed by `configure`.
+    /// Creates a producer with Kafka's default settings, as modified by `configure`.
     ///
-    /// - Throws: `invalidSetting`. Brokers that cannot be reached are told by the first `send`.
+    /// - Throws: `invalidSetting`. Unreachable brokers are reported by the first `send`.
     public convenience init(
         bootstrap: String, logger: Logger = Logger(label: "martlet.producer"),
         configure: (inout ProducerSettings) -> Void = { _ in }
@@ -37,10 +37,10 @@ public final class Producer: Sendable {
     }
 
     /// - Parameters:
-    ///   - metrics: where metrics go; what the process has been given by default.
-    ///   - tracer: who makes spans of sends; what the process has been given by default.
-    ///   - interceptors: see each record before it is sent, in this order, and its end.
-    ///   - group: where the sockets live; the process's own event loops by default.
+    ///   - metrics: the metrics backend; by default the process-wide one.
+    ///   - tracer: creates a span for each send; by default the process-wide tracer.
+    ///   - interceptors: called in this order before each record is sent, and with its result.
+    ///   - group: the event loops that run the connections; by default the shared singleton group.
     /// - Throws: `invalidSetting`.
     public init(
         _ settings: ProducerSettings, logger: Logger = Logger(label: "martlet.producer"),
@@ -76,10 +76,10 @@ public final class Producer: Sendable {
 
     // MARK: Sending
 
-    /// Sends a record and waits until it is written, as `acks` says.
+    /// Sends a record and waits until it is acknowledged according to `acks`.
     ///
-    /// - Throws: `timedOut` when `delivery.timeout.ms` or `max.block.ms` is over, `recordTooLarge`,
-    ///   `broker` for a refusal, `closed`.
+    /// - Throws: `timedOut` if `delivery.timeout.ms` or `max.block.ms` expires; `recordTooLarge`;
+    ///   `broker` if the broker rejects the record; `closed`.
     nonisolated(nonsending)
         public func send(_ record: ProducerRecord) async throws(ClientError) -> RecordMetadata
     {
@@ -115,7 +115,7 @@ public final class Producer: Sendable {
         }
     }
 
-    /// Sends text and waits until it is written.
+    /// Sends a string value and waits until it is acknowledged.
     nonisolated(nonsending)
         public func send(
             _ value: String, key: String? = nil, to topic: String
@@ -124,18 +124,20 @@ public final class Producer: Sendable {
         try await send(ProducerRecord(topic: topic, key: key, value: value))
     }
 
-    /// Hands over a record without waiting for its end, but for room when `buffer.memory` is full.
+    /// Buffers a record without waiting for its acknowledgement. Waits for space if `buffer.memory`
+    /// is full.
     ///
-    /// A failure is thrown by the next `flush` or `close`, and given to `whenDone`.
-    /// - Parameter whenDone: called once, on an event loop: it must not block.
-    /// - Throws: as `send`, for what goes wrong before the record has been taken.
+    /// A delivery failure is passed to `whenDone` or, without a callback, thrown by the next
+    /// `flush` or `close`.
+    /// - Parameter whenDone: called once with the result, on an event loop. It must not block.
+    /// - Throws: the same errors as `send`, for failures before the record is buffered.
     nonisolated(nonsending)
         public func enqueue(
             _ record: ProducerRecord,
             whenDone: (@Sendable (Result<RecordMetadata, ClientError>) -> Void)? = nil
         ) async throws(ClientError)
     {
-        // Without hooks nothing is copied to be changed.
+        // Without hooks, avoid making a mutable copy of the record.
         guard let hooks else { return try await enqueueAsItIs(record, whenDone) }
         var record = record
         let end = hooks.begin(&record)
@@ -162,7 +164,8 @@ public final class Producer: Sendable {
 
     private typealias Ending = @Sendable (Result<RecordMetadata, ClientError>) -> Void
 
-    /// Has interceptors and tracer see a record's end before the one who sent it does.
+    /// Returns a callback that passes a record's result to the interceptors and the tracer before
+    /// `whenDone`.
     private func note(
         _ end: @escaping ProducerHooks.End, before whenDone: Ending?
     ) -> Ending {
@@ -176,10 +179,11 @@ public final class Producer: Sendable {
         }
     }
 
-    /// Hands over a record if that can be done at once, for code that is not asynchronous. `false`
-    /// while `buffer.memory` is full and before anything is known of the topic: `enqueue` waits.
+    /// Buffers a record if that is possible without waiting, for use in synchronous code. Returns
+    /// `false` if `buffer.memory` is full or the topic's metadata is not known yet; `enqueue` waits
+    /// in those cases.
     ///
-    /// - Throws: as `enqueue`.
+    /// - Throws: the same errors as `enqueue`.
     public func tryEnqueue(
         _ record: ProducerRecord,
         whenDone: (@Sendable (Result<RecordMetadata, ClientError>) -> Void)? = nil
@@ -246,29 +250,30 @@ public final class Producer: Sendable {
 
     // MARK: Telemetry
 
-    /// What the client has measured so far, under the names of Kafka's clients. From the first call
-    /// on, averages and maxima are kept too. Numbers are up to a second old.
+    /// Returns the client's metrics, named as in Kafka's clients. Averages and maxima are tracked
+    /// from the first call on. Values may be up to a second old.
     public func metrics() -> [ClientMetric] {
         loop.enter { core, now in (core.metrics(now: now), true) }
     }
 
-    /// The id that the cluster knows this client by in its metrics (KIP-714).
+    /// Returns the client instance id that identifies this client's metrics in the cluster
+    /// (KIP-714).
     ///
-    /// - Throws: `invalidState` while `enable.metrics.push` is off, `unsupportedRequest` by brokers
-    ///   that want no metrics, `timedOut`.
+    /// - Throws: `invalidState` if `enable.metrics.push` is off; `unsupportedRequest` if the
+    ///   brokers do not collect client metrics; `timedOut`.
     public func clientInstanceID(timeout: Duration) async throws(ClientError) -> KafkaUUID {
         try await loop.clientInstanceID(timeout: timeout)
     }
 
     // MARK: Ends
 
-    /// Why this producer is of no more use, as when the cluster does not let it write; `nil` while
-    /// it is. Another one may do better.
+    /// The fatal error that made this producer unusable, such as an authorization failure; `nil`
+    /// while it is usable. A new producer may succeed.
     public var failure: ClientError? { loop.enter { core, _ in (core.failure, false) } }
 
-    /// Waits until all records handed over so far have ended, without lingering.
+    /// Sends all buffered records without lingering, and waits until each has succeeded or failed.
     ///
-    /// - Throws: the first error of an `enqueue`d record since the last `flush`.
+    /// - Throws: the first error, since the last `flush`, of a record enqueued without `whenDone`.
     public func flush() async throws(ClientError) {
         await withCheckedContinuation { continuation in
             let id = endings.add(.flush(continuation))
@@ -280,10 +285,10 @@ public final class Producer: Sendable {
         if let error = endings.takeFailure() { throw error }
     }
 
-    /// Sends what waits, then closes the connections. A transaction that is open is aborted. The
-    /// producer is of no more use.
+    /// Flushes the buffered records, then closes the connections. An open transaction is aborted.
+    /// The producer cannot be used afterwards.
     ///
-    /// - Throws: as `flush`.
+    /// - Throws: the same errors as `flush`.
     public func close() async throws(ClientError) {
         do throws(ClientError) {
             if isInTransaction { try await abortTransaction() }
@@ -295,11 +300,12 @@ public final class Producer: Sendable {
         await abandon()
     }
 
-    /// Closes the connections at once: what has not ended fails as `closed`, and may have been
-    /// written or not.
+    /// Closes the connections immediately. Incomplete sends fail with `closed`; their records may
+    /// or may not have been written.
     public func abandon() async { await loop.stop { core, now in core.shutDown(now: now) } }
 
-    /// The topic's number of partitions; waits up to `max.block.ms` for a topic that is not known.
+    /// Returns the topic's number of partitions. Waits up to `max.block.ms` for the metadata of an
+    /// unknown topic.
     public func partitionCount(of topic: String) async throws(ClientError) -> Int {
         while true {
             let known = loop.enter { core, _ in (core.partitionCount(of: topic), false) }

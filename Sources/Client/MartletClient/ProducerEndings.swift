@@ -1,7 +1,8 @@
 import ClientCore
 import Synchronization
 
-/// Who waits for what the producer's core tells, besides those who wait for records.
+/// Holds the tasks that await the outputs of `ProducerCore`, except for per-record callbacks, and
+/// resumes them.
 final class ProducerEndings: Sendable {
     enum Waiter: Sendable {
         case resumption(CheckedContinuation<ClientError?, Never>)
@@ -27,7 +28,7 @@ final class ProducerEndings: Sendable {
         state.withLock { $0.waiters.removeValue(forKey: id) }
     }
 
-    /// The first failure of a record that nobody waited for, since the last call.
+    /// Returns and clears the first failure of a record that had no callback.
     func takeFailure() -> ClientError? {
         state.withLock { state in
             defer { state.failure = nil }
@@ -35,7 +36,7 @@ final class ProducerEndings: Sendable {
         }
     }
 
-    /// Has the next `flush` throw this error, unless there is an earlier one.
+    /// Makes the next `flush` throw `error`, unless an earlier error is pending.
     func noteFailure(_ error: ClientError) {
         state.withLock { $0.failure = $0.failure ?? error }
     }

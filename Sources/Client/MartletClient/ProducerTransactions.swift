@@ -1,20 +1,20 @@
 public import ClientCore
 public import KafkaWire
 
-/// What can be done in an open transaction; of no use after its end.
+/// The operations of an open transaction. It must not be used after the transaction ends.
 public struct Transaction: Sendable {
     let producer: Producer
 
-    /// Sends a record as a part of the transaction, and waits until it is written.
+    /// Sends a record in the transaction and waits until it is acknowledged.
     ///
-    /// - Throws: as `Producer.send`. The transaction can then only be aborted.
+    /// - Throws: the same errors as `Producer.send`. The transaction must then be aborted.
     nonisolated(nonsending)
         public func send(_ record: ProducerRecord) async throws(ClientError) -> RecordMetadata
     {
         try await producer.send(record)
     }
 
-    /// Sends a record as a part of the transaction, without waiting for its end. If it fails, so
+    /// Sends a record in the transaction without waiting for its acknowledgement. If it fails, so
     /// does the commit.
     nonisolated(nonsending)
         public func enqueue(_ record: ProducerRecord) async throws(ClientError)
@@ -22,10 +22,11 @@ public struct Transaction: Sendable {
         try await producer.enqueue(record)
     }
 
-    /// Commits offsets of a group if and when the transaction is committed (KIP-447).
+    /// Adds a group's offsets to the transaction, so that they are committed only if it commits
+    /// (KIP-447).
     ///
-    /// - Throws: `broker` when the member is not in the group any more; `timedOut` after
-    ///   `max.block.ms`. The transaction can then only be aborted.
+    /// - Throws: `broker` if the member is no longer in the group; `timedOut` after `max.block.ms`.
+    ///   The transaction must then be aborted.
     public func sendOffsets(
         _ offsets: [TopicPartition: CommittedOffset], of group: ConsumerGroupMetadata
     ) async throws(ClientError) {
@@ -34,10 +35,11 @@ public struct Transaction: Sendable {
         }
     }
 
-    /// Commits, with the transaction, that the consumer's group is done with these batches.
+    /// Adds the offsets after these batches to the transaction, for the consumer's group.
     ///
-    /// - Throws: `invalidState` for a consumer without a `group.id`, else as for offsets.
-    // Without batches the other one is meant: `sendOffsets(of: consumer)`.
+    /// - Throws: `invalidState` if the consumer has no `group.id`; otherwise the same errors as
+    ///   `sendOffsets(_:of:)`.
+    // A call without batches must resolve to `sendOffsets(of:)`.
     @_disfavoredOverload
     public func sendOffsets(
         after batches: ConsumerBatch..., of consumer: Consumer
@@ -53,9 +55,9 @@ public struct Transaction: Sendable {
         try await sendOffsets(offsets, of: group)
     }
 
-    /// Commits, with the transaction, all that the reader of the consumer is done with.
+    /// Adds the consumer's current positions to the transaction.
     ///
-    /// - Throws: as with batches.
+    /// - Throws: the same errors as `sendOffsets(after:of:)`.
     public func sendOffsets(of consumer: Consumer) async throws(ClientError) {
         guard let group = consumer.groupMetadata else {
             throw .invalidState("committing needs a group.id")
@@ -64,8 +66,8 @@ public struct Transaction: Sendable {
     }
 }
 
-/// Transactions of a producer with a `transactional.id` (KIP-98): readers with `read_committed`
-/// see all of a transaction's records and offsets, or none.
+/// Transactions for a producer with a `transactional.id` (KIP-98). Consumers with `read_committed`
+/// see either all of a transaction's records and offsets or none.
 extension Producer {
     /// Runs `body` in a transaction: commits when it returns, aborts when it throws.
     ///
@@ -73,10 +75,10 @@ extension Producer {
     ///         for bird in birds { try await transaction.enqueue(bird) }
     ///     }
     ///
-    /// When the commit's answer does not come within `max.block.ms`, `timedOut` is thrown though
-    /// the transaction may yet be committed. A producer that another one with the same id has
-    /// fenced throws `fenced` for ever.
-    /// - Throws: what `body` throws; `ClientError` for what the commit comes to.
+    /// If the commit gets no response within `max.block.ms`, this throws `timedOut`, although the
+    /// transaction may still be committed. Once another producer with the same id has fenced this
+    /// one, it always throws `fenced`.
+    /// - Throws: any error of `body`; `ClientError` if the commit fails.
     nonisolated(nonsending)
         public func withTransaction<Result>(
             _ body: nonisolated(nonsending) (Transaction) async throws -> Result
@@ -88,27 +90,28 @@ extension Producer {
             try await commitTransaction()
             return result
         } catch {
-            // What made it fail says more than what becomes of the abort.
+            // The original error is more informative than a failure of the abort.
             if isInTransaction { try? await abortTransaction() }
             throw error
         }
     }
 
-    /// Fences earlier producers with the same transactional id, and ends what they left open. The
-    /// first transaction does so too.
+    /// Fences earlier producers with the same transactional id, and completes any transaction that
+    /// they left open. The first transaction does this implicitly.
     ///
-    /// - Throws: `timedOut` after `max.block.ms`; `broker` for a refusal; `invalidState` without a
-    ///   `transactional.id`.
+    /// - Throws: `timedOut` after `max.block.ms`; `broker` if the coordinator rejects the request;
+    ///   `invalidState` if `transactional.id` is not set.
     public func initTransactions() async throws(ClientError) {
         try await transactionCall { core, waiter, now in
             core.prepareTransactions(waiter: waiter, now: now)
         }
     }
 
-    /// Opens a transaction, to be ended by `commitTransaction` or `abortTransaction`; see
-    /// `withTransaction`.
+    /// Begins a transaction, which must be ended with `commitTransaction` or `abortTransaction`.
+    /// See also `withTransaction`.
     ///
-    /// - Throws: as `initTransactions`; `invalidState` while another is open.
+    /// - Throws: the same errors as `initTransactions`; `invalidState` if a transaction is already
+    ///   open.
     public func beginTransaction() async throws(ClientError) -> Transaction {
         try await transactionCall { core, waiter, now in
             core.beginTransaction(waiter: waiter, now: now)
@@ -116,25 +119,26 @@ extension Producer {
         return Transaction(producer: self)
     }
 
-    /// Waits for all records and offsets of the transaction, and commits it.
+    /// Waits for all records and offsets of the transaction, then commits it.
     ///
-    /// - Throws: what made the transaction fail, which is then to be aborted; `timedOut` when it is
-    ///   not known after `max.block.ms` whether it is committed; `fenced`.
+    /// - Throws: the error that failed the transaction, which must then be aborted; `timedOut` if
+    ///   the outcome is still unknown after `max.block.ms`; `fenced`.
     public func commitTransaction() async throws(ClientError) {
         try await transactionCall { core, waiter, now in
             core.endTransaction(commits: true, waiter: waiter, now: now)
         }
     }
 
-    /// Aborts the transaction: nobody who reads committed records will see its own. Records that
-    /// have not been sent fail as `transactionAborted`.
+    /// Aborts the transaction, so that `read_committed` consumers never see its records. Unsent
+    /// records fail with `transactionAborted`.
     ///
-    /// - Throws: as `commitTransaction`.
+    /// - Throws: the same errors as `commitTransaction`.
     public func abortTransaction() async throws(ClientError) {
         try await transactionCall { core, waiter, now in
             core.endTransaction(commits: false, waiter: waiter, now: now)
         }
-        // Whoever aborts knows that what was handed over has failed.
+        // After an abort the caller expects enqueued records to have failed, so `flush` must not
+        // throw for them.
         _ = endings.takeFailure()
     }
 

@@ -14,18 +14,18 @@ import Synchronization
 ///     for topic in try await admin.listTopics() { print(topic.name) }
 ///     await admin.close()
 ///
-/// Requests go to the broker, coordinator or controller that is meant to have them, and again
-/// while what is wrong may pass, until `default.api.timeout.ms` is over. A call about many things
-/// gives a result for each; it throws only what concerns them all. All methods may be called from
-/// any task or thread, at the same time.
+/// Each request is routed to the appropriate broker, coordinator or controller, and retriable
+/// errors are retried until `default.api.timeout.ms` expires. A call on several items returns a
+/// result for each, and throws only errors that affect them all. All methods may be called
+/// concurrently from any task or thread.
 public final class Admin: Sendable {
     let settings: AdminSettings
     private let loop: ClientLoop<AdminCore>
     private let endings: AdminEndings
 
-    /// An admin client with Kafka's defaults, changed by `configure`.
+    /// Creates an admin client with Kafka's default settings, as modified by `configure`.
     ///
-    /// - Throws: `invalidSetting`. Brokers that cannot be reached are told by the first call.
+    /// - Throws: `invalidSetting`. Unreachable brokers are reported by the first call.
     public convenience init(
         bootstrap: String, logger: Logger = Logger(label: "martlet.admin"),
         configure: (inout AdminSettings) -> Void = { _ in }
@@ -37,8 +37,8 @@ public final class Admin: Sendable {
     }
 
     /// - Parameters:
-    ///   - metrics: where metrics go; what the process has been given by default.
-    ///   - group: where the sockets live; the process's own event loops by default.
+    ///   - metrics: the metrics backend; by default the process-wide one.
+    ///   - group: the event loops that run the connections; by default the shared singleton group.
     /// - Throws: `invalidSetting`.
     public init(
         _ settings: AdminSettings, logger: Logger = Logger(label: "martlet.admin"),
@@ -59,33 +59,34 @@ public final class Admin: Sendable {
         }
     }
 
-    /// Ends the connections; calls that have not ended fail as `closed`.
+    /// Closes the connections. Pending calls fail with `closed`.
     public func close() async { await loop.stop { core, now in core.shutDown(now: now) } }
 
     // MARK: Telemetry
 
-    /// What the client has measured so far, under the names of Kafka's clients. From the first call
-    /// on, averages and maxima are kept too. Numbers are up to a second old.
+    /// Returns the client's metrics, named as in Kafka's clients. Averages and maxima are tracked
+    /// from the first call on. Values may be up to a second old.
     public func metrics() -> [ClientMetric] {
         loop.enter { core, now in (core.metrics(now: now), true) }
     }
 
-    /// The id that the cluster knows this client by in its metrics (KIP-714).
+    /// Returns the client instance id that identifies this client's metrics in the cluster
+    /// (KIP-714).
     ///
-    /// - Throws: `invalidState` while `enable.metrics.push` is off, `unsupportedRequest` by brokers
-    ///   that want no metrics, `timedOut`.
+    /// - Throws: `invalidState` if `enable.metrics.push` is off; `unsupportedRequest` if the
+    ///   brokers do not collect client metrics; `timedOut`.
     public func clientInstanceID(timeout: Duration) async throws(ClientError) -> KafkaUUID {
         try await loop.clientInstanceID(timeout: timeout)
     }
 
     var timeoutMs: Int32 { settings.network.requestTimeout.wholeMilliseconds }
 
-    /// Sends a request as it is, for what has no call of its own: errors that the answer tells are
-    /// the caller's to see.
+    /// Sends a raw request, for APIs that have no dedicated method. The caller must check the error
+    /// codes in the response.
     ///
     /// - Parameters:
-    ///   - versions: those to use, of which the highest that the broker serves is taken.
-    ///   - wait: what the broker itself may take, beyond `request.timeout.ms`.
+    ///   - versions: the acceptable versions. The highest one that the broker supports is used.
+    ///   - wait: how long the broker may delay its response, in addition to `request.timeout.ms`.
     /// - Throws: `unsupportedRequest`, `timedOut`, `disconnected`, `malformedResponse`.
     public func send<R: KafkaRequest>(
         _ request: R, to target: AdminTarget, versions: ClosedRange<Int16> = 0...Int16.max,
@@ -94,7 +95,7 @@ public final class Admin: Sendable {
         try await exchange(target, versions: versions, wait: wait, { _ in request }) { $0 }
     }
 
-    /// Sends a request until it is answered; see `AdminCore.call`.
+    /// Sends a request, with retries, and returns the result of `read`. See `AdminCore.call`.
     func exchange<R: KafkaRequest, Value: Sendable>(
         _ target: AdminTarget, versions: ClosedRange<Int16> = 0...Int16.max,
         wait: Duration = .zero, _ build: @escaping @Sendable (Int16) -> R,
@@ -116,7 +117,7 @@ public final class Admin: Sendable {
         return value
     }
 
-    /// The same, for an answer that needs no more than its version.
+    /// Like `exchange`, but passes only the response and its version to `read`.
     func call<R: KafkaRequest, Value: Sendable>(
         _ target: AdminTarget, atLeast least: Int16 = 0, atMost limit: Int16 = .max,
         _ build: @escaping @Sendable (Int16) -> R,
@@ -127,7 +128,7 @@ public final class Admin: Sendable {
         }
     }
 
-    /// The same, for an answer that says all there is to say.
+    /// Like `exchange`, for a request and response that do not depend on the version.
     func call<R: KafkaRequest, Value: Sendable>(
         _ target: AdminTarget, _ request: R,
         read: @escaping @Sendable (R.Response) throws(ClientError) -> Value
@@ -137,7 +138,7 @@ public final class Admin: Sendable {
         }
     }
 
-    /// Calls about each of `keys` at the same time.
+    /// Makes one call for each of `keys` concurrently.
     func each<Key: Hashable & Sendable, Value: Sendable>(
         _ keys: [Key], _ call: @escaping @Sendable (Key) async throws(ClientError) -> Value
     ) async -> [Key: Result<Value, ClientError>] {
@@ -156,7 +157,7 @@ public final class Admin: Sendable {
     }
 }
 
-/// Who waits for which call.
+/// Holds the continuations of the pending admin calls.
 private final class AdminEndings: Sendable {
     typealias Waiter = CheckedContinuation<Result<any Sendable, ClientError>, Never>
     private let state = Mutex<(waiters: [UInt64: Waiter], next: UInt64)>(([:], 1))
@@ -174,7 +175,7 @@ private final class AdminEndings: Sendable {
     }
 }
 
-/// The result for one of many.
+/// Converts the error code of one item in a response to a `Result`.
 func outcome<Value>(
     _ code: Int16, _ message: String?, _ value: @autoclosure () -> Value
 ) -> Result<Value, ClientError> {
@@ -188,7 +189,7 @@ extension ClientError {
 }
 
 extension Dictionary {
-    /// The result for one key: of a call about it alone.
+    /// Returns the value for `key`, or throws its error. A missing key is a malformed response.
     func one<Success>(_ key: Key) throws(ClientError) -> Success
     where Value == Result<Success, ClientError> {
         guard let result = self[key] else {

@@ -8,33 +8,33 @@ public struct ClusterDescription: Sendable, Hashable {
         public var id: BrokerID
         public var address: BrokerAddress
         public var rack: String?
-        /// Registered, and not in service.
+        /// Whether the broker is registered but fenced.
         public var isFenced: Bool
     }
     public var clusterID: String
-    /// A broker that takes requests for the controller; `nil` when there is none.
+    /// A broker that accepts requests for the controller; `nil` if there is none.
     public var controller: BrokerID?
-    /// By id.
+    /// The nodes, sorted by id.
     public var nodes: [Node]
 }
 
-/// Features that the cluster has agreed on, and what the broker could do (KIP-584).
+/// The cluster's finalized feature levels, and the ranges that the broker supports (KIP-584).
 public struct FeatureMetadata: Sendable, Hashable {
     public var finalized: [String: Int16]
     public var supported: [String: ClosedRange<Int16>]
-    /// Grows with each change; -1 when unknown.
+    /// The epoch of the finalized features, which increases with each change; -1 if unknown.
     public var epoch: Int64
 }
 
-/// How a feature is to change.
+/// A change to a feature's level.
 public struct FeatureUpdate: Sendable, Hashable {
     public enum Kind: Int8, Sendable {
         case upgrade = 1
         case safeDowngrade = 2
-        /// What a lower level does not know is lost.
+        /// A downgrade that loses the metadata that the lower level cannot represent.
         case unsafeDowngrade = 3
     }
-    /// 0 takes the feature away.
+    /// The new level; 0 disables the feature.
     public var level: Int16
     public var kind: Kind
 
@@ -59,12 +59,13 @@ public struct QuorumDescription: Sendable, Hashable {
     public var highWatermark: Offset
     public var voters: [Replica]
     public var observers: [Replica]
-    /// Where controllers listen, by their ids and the names of listeners.
+    /// The controllers' addresses, by node id and listener name.
     public var endpoints: [BrokerID: [String: BrokerAddress]]
 }
 
 extension Admin {
-    /// The cluster's id, its brokers and its controller; of a client that asks controllers, those.
+    /// Returns the cluster's id, brokers and controller. A client that is bootstrapped from
+    /// controllers gets the controllers instead of the brokers.
     public func describeCluster(
         includingFenced: Bool = false
     ) async throws(ClientError) -> ClusterDescription {
@@ -83,13 +84,13 @@ extension Admin {
                 return ClusterDescription(answer)
             }
         } catch {
-            // Brokers before 2.8 tell it together with topics.
+            // Brokers before 2.8 lack DescribeCluster, so fall back to Metadata.
             guard case .unsupportedRequest = error, !asksControllers else { throw error }
         }
         return ClusterDescription(try await metadata([]))
     }
 
-    /// Removes the registration of a broker that has been stopped for good.
+    /// Unregisters a broker that has been shut down permanently.
     public func unregisterBroker(_ id: BrokerID) async throws(ClientError) {
         try await call(.controller, UnregisterBrokerRequest(brokerID: id.rawValue)) {
             answer throws(ClientError) in
@@ -99,7 +100,7 @@ extension Admin {
 
     // MARK: Features
 
-    /// The versions of requests that a node serves, by API key.
+    /// Returns the request versions that a node supports, by API key.
     public func apiVersions(
         of node: BrokerID
     ) async throws(ClientError) -> [Int16: ClosedRange<Int16>] {
@@ -131,7 +132,7 @@ extension Admin {
         }
     }
 
-    /// The cluster's features, as a node tells them: any of them unless one is named.
+    /// Returns the cluster's features as reported by `node`, or by any node if it is `nil`.
     public func describeFeatures(
         at node: BrokerID? = nil
     ) async throws(ClientError) -> FeatureMetadata {
@@ -148,9 +149,9 @@ extension Admin {
         }
     }
 
-    /// Changes features together: all or none.
+    /// Updates features atomically.
     ///
-    /// - Throws: `broker` with the reason for which they cannot be changed.
+    /// - Throws: `broker` with the reason why the update was rejected.
     public func updateFeatures(
         _ updates: [String: FeatureUpdate], validateOnly: Bool = false
     ) async throws(ClientError) {
@@ -183,7 +184,7 @@ extension Admin {
 
     // MARK: The metadata quorum
 
-    /// The voters and observers of the metadata quorum.
+    /// Describes the voters and observers of the metadata quorum.
     public func describeQuorum() async throws(ClientError) -> QuorumDescription {
         let request = DescribeQuorumRequest(
             topics: [.init(topicName: "__cluster_metadata", partitions: [.init(partitionIndex: 0)])]

@@ -3,7 +3,7 @@ import KafkaProtocol
 import KafkaText
 public import KafkaWire
 
-/// What configs belong to.
+/// A resource that has configs, such as a topic or a broker.
 public struct ConfigResource: Sendable, Hashable, Comparable {
     public enum Kind: Int8, Sendable {
         case topic = 2
@@ -13,7 +13,7 @@ public struct ConfigResource: Sendable, Hashable, Comparable {
         case group = 32
     }
     public var kind: Kind
-    /// Empty for the default of all brokers.
+    /// The resource's name; empty for the cluster-wide broker defaults.
     @ComparedByBytes public var name: String
 
     public init(_ kind: Kind, _ name: String) {
@@ -28,7 +28,7 @@ public struct ConfigResource: Sendable, Hashable, Comparable {
         (a.kind.rawValue, UTF8Key(a.name)) < (b.kind.rawValue, UTF8Key(b.name))
     }
 
-    /// Configs of a broker itself are known to that broker only.
+    /// The node to send requests to. Only a broker itself knows its own configs.
     fileprivate var target: AdminTarget {
         guard kind == .broker || kind == .brokerLogger, let id = Int32(name) else { return .any }
         return .broker(BrokerID(id))
@@ -37,7 +37,7 @@ public struct ConfigResource: Sendable, Hashable, Comparable {
 
 /// One config of a resource.
 public struct ConfigEntry: Sendable, Hashable {
-    /// Where a value comes from.
+    /// The source of a config value.
     public enum Source: Int8, Sendable {
         case unknown = 0
         case topic = 1
@@ -50,12 +50,12 @@ public struct ConfigEntry: Sendable, Hashable {
         case group = 8
     }
     public var name: String
-    /// `nil` for one that is sensitive, or has no value.
+    /// `nil` if the config is sensitive or has no value.
     public var value: String?
     public var source: Source
     public var isReadOnly: Bool
     public var isSensitive: Bool
-    /// Where else a value could come from, the one in force first.
+    /// The config's values from all sources, in order of precedence.
     public var synonyms: [Synonym]
     public var documentation: String?
 
@@ -66,14 +66,14 @@ public struct ConfigEntry: Sendable, Hashable {
     }
 }
 
-/// A change of one config (KIP-339).
+/// A change to one config (KIP-339).
 public enum ConfigChange: Sendable, Hashable {
     case set(String)
-    /// Back to the default.
+    /// Reverts the config to its default.
     case delete
     /// Adds elements to a list.
     case append(String)
-    /// Takes elements out of a list.
+    /// Removes elements from a list.
     case subtract(String)
 
     fileprivate var operation: (code: Int8, value: String?) {
@@ -87,9 +87,9 @@ public enum ConfigChange: Sendable, Hashable {
 }
 
 extension Admin {
-    /// The configs of resources.
+    /// Describes the configs of resources.
     ///
-    /// - Parameter names: those that are asked for; `nil` for all.
+    /// - Parameter names: the configs to describe; `nil` for all.
     public func describeConfigs(
         _ resources: [ConfigResource], names: [String]? = nil, includingSynonyms: Bool = false,
         includingDocumentation: Bool = false
@@ -135,14 +135,14 @@ extension Admin {
             }, documentation: config.documentation)
     }
 
-    /// Changes configs one by one; those that are not named stay (KIP-339).
+    /// Alters configs incrementally, leaving the other configs unchanged (KIP-339).
     public func alterConfigs(
         _ changes: [ConfigResource: [String: ConfigChange]], validateOnly: Bool = false
     ) async throws(ClientError) -> [ConfigResource: Result<Void, ClientError>] {
         let asksControllers = settings.network.asksControllers
         return try await atTargets(
             changes.keys.sorted(),
-            // The active controller changes configs of brokers that are away too.
+            // The active controller can also alter the configs of offline brokers.
             by: { asksControllers && $0.kind != .brokerLogger ? .controller : $0.target }
         ) { target, resources throws(ClientError) in
             let request = Self.request(changes, resources, validateOnly)
@@ -178,7 +178,7 @@ extension Admin {
         return request
     }
 
-    /// Resources that have configs of their own (KIP-1142); `nil` for all kinds.
+    /// Lists the resources that have configs (KIP-1142). A `nil` for `kinds` includes all kinds.
     public func listConfigResources(
         _ kinds: [ConfigResource.Kind]? = nil
     ) async throws(ClientError) -> [ConfigResource] {
@@ -193,7 +193,7 @@ extension Admin {
             try ClientError.check(code: answer.errorCode)
             var resources: [ConfigResource] = []
             for found in answer.configResources {
-                // Before version 1 there are those of client metrics only.
+                // Version 0 returns only client metrics resources.
                 let kind: ConfigResource.Kind? =
                     version >= 1 ? .init(rawValue: found.resourceType) : .clientMetrics
                 if let kind { resources.append(.init(kind, found.resourceName)) }

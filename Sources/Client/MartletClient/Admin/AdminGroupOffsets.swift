@@ -3,10 +3,10 @@ import KafkaProtocol
 public import KafkaWire
 
 extension Admin {
-    /// What a group has committed.
+    /// Returns a group's committed offsets.
     ///
-    /// - Parameter partitions: those that are asked about; `nil` for all that it has. Partitions
-    ///   without an offset are left out.
+    /// - Parameter partitions: the partitions to query; `nil` for all of the group's. Partitions
+    ///   without an offset are omitted.
     public func listGroupOffsets(
         _ group: String, _ partitions: [TopicPartition]? = nil
     ) async throws(ClientError) -> [TopicPartition: CommittedOffset] {
@@ -61,7 +61,7 @@ extension Admin {
                 Offset(offset), leaderEpoch: LeaderEpoch(epoch), metadata: metadata ?? "")
     }
 
-    /// Commits offsets in the name of a group without members.
+    /// Commits offsets on behalf of an empty group.
     public func alterGroupOffsets(
         _ group: String, _ offsets: [TopicPartition: CommittedOffset]
     ) async throws(ClientError) -> [TopicPartition: Result<Void, ClientError>] {
@@ -94,7 +94,7 @@ extension Admin {
         }
     }
 
-    /// Has a group forget offsets of topics that no member subscribes to.
+    /// Deletes a group's committed offsets for topics that no member subscribes to.
     public func deleteGroupOffsets(
         _ group: String, _ partitions: [TopicPartition]
     ) async throws(ClientError) -> [TopicPartition: Result<Void, ClientError>] {
@@ -113,7 +113,7 @@ extension Admin {
 }
 
 extension ClientError {
-    /// Whether the coordinator has moved or is not ready, so that the request is to be sent again.
+    /// Whether the coordinator has moved or is not ready, so the request must be retried.
     fileprivate var meansLaterAtCoordinator: Bool {
         switch kafkaError {
         case .notCoordinator, .coordinatorNotAvailable, .coordinatorLoadInProgress: true

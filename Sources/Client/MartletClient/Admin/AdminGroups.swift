@@ -3,12 +3,12 @@ import KafkaProtocol
 import KafkaText
 public import KafkaWire
 
-/// A group in a list.
+/// A group as returned by `listGroups`.
 public struct GroupListing: Sendable, Hashable {
     @ComparedByBytes public var id: String
-    /// `consumer` and the like; empty for a group that has only committed offsets.
+    /// The protocol type, such as `consumer`; empty for a group that only has committed offsets.
     @ComparedByBytes public var protocolType: String
-    /// As Kafka names it: `Stable`, `Empty` and so on; empty for brokers before 2.6.
+    /// Kafka's name for the state, such as `Stable` or `Empty`; empty for brokers before 2.6.
     public var state: String
     /// `Classic`, `Consumer`, `Share` or `Streams`; empty for brokers before 3.8.
     public var type: String
@@ -25,12 +25,13 @@ public struct GroupDescription: Sendable, Hashable {
         /// `nil` in a classic group.
         public var epoch: Int32?
         public var subscribedTopics: [String]
-        /// RE2J (KIP-848).
+        /// The subscribed RE2J pattern (KIP-848).
         public var subscribedPattern: String?
         public var assignment: [TopicPartition]
-        /// What it is to have once all others have let go of it; `nil` in a classic group.
+        /// The target assignment, which the member gets once the others have revoked those
+        /// partitions; `nil` in a classic group.
         public var target: [TopicPartition]?
-        /// Whether it speaks the classic protocol; `nil` where the broker does not say.
+        /// Whether the member uses the classic protocol; `nil` if the broker does not report it.
         public var isClassic: Bool?
     }
     @ComparedByBytes public var id: String
@@ -40,20 +41,20 @@ public struct GroupDescription: Sendable, Hashable {
     public var coordinator: BrokerID
     /// The group's epoch; `nil` in a classic group.
     public var epoch: Int32?
-    /// Of the target assignment; `nil` in a classic group.
+    /// The epoch of the target assignment; `nil` in a classic group.
     public var targetEpoch: Int32?
     public var assignor: String
-    /// `consumer` and the like.
+    /// The protocol type, such as `consumer`.
     @ComparedByBytes public var protocolType: String
     public var members: [Member]
 }
 
 extension Admin {
-    /// The groups of all coordinators, by id.
+    /// Lists the groups of all coordinators, sorted by id.
     ///
     /// - Parameters:
-    ///   - states: only in these states; any without.
-    ///   - types: only of these types (KIP-848); any without.
+    ///   - states: the states to include; empty for all.
+    ///   - types: the group types to include (KIP-848); empty for all.
     public func listGroups(
         states: [String] = [], types: [String] = []
     ) async throws(ClientError) -> [GroupListing] {
@@ -81,7 +82,7 @@ extension Admin {
         return all.sorted { UTF8Key($0.id) < UTF8Key($1.id) }
     }
 
-    /// Groups of the consumer protocol and classic ones, with their members.
+    /// Describes consumer-protocol and classic groups, with their members.
     ///
     /// Canonically equivalent ids share one entry. To separate them, use
     /// ``describeGroups(exactIDs:)``.
@@ -98,7 +99,8 @@ extension Admin {
         await each(id: ids) { id throws(ClientError) in
             var reason: ClientError
             do throws(ClientError) { return try await self.describeConsumerGroup(id) } catch {
-                // A classic group, or a broker that has no others.
+                // Fall back to DescribeGroups if the group is classic or the broker supports only
+                // classic groups.
                 switch error {
                 case .broker(.groupIDNotFound, _), .broker(.unsupportedVersion, _),
                     .unsupportedRequest:
@@ -107,7 +109,7 @@ extension Admin {
                 }
             }
             do throws(ClientError) { return try await self.describeClassicGroup(id) } catch {
-                // The first answer says more of a group that neither request knows.
+                // If neither request finds the group, the first error is more informative.
                 if reason.kafkaError == nil || error.kafkaError != .groupIDNotFound {
                     reason = error
                 }
@@ -206,7 +208,7 @@ extension Admin {
         }
     }
 
-    /// Puts static members out of a classic group (KIP-345), by `group.instance.id`.
+    /// Removes static members from a classic group by `group.instance.id` (KIP-345).
     public func removeMembers(
         instanceIDs: [String], of group: String
     ) async throws(ClientError) -> [String: Result<Void, ClientError>] {
@@ -215,7 +217,7 @@ extension Admin {
         }
     }
 
-    /// Puts members out of a classic group, by their ids.
+    /// Removes members from a classic group by member id.
     public func removeMembers(
         ids: [String], of group: String
     ) async throws(ClientError) -> [String: Result<Void, ClientError>] {

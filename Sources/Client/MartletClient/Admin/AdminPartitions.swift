@@ -2,22 +2,22 @@ public import ClientCore
 import KafkaProtocol
 public import KafkaWire
 
-/// Which offset of a partition is asked for.
+/// Selects the offset of a partition that `listOffsets` returns.
 public enum OffsetSpec: Sendable, Hashable {
     case earliest
     case latest
-    /// Of the record with the largest timestamp (KIP-734).
+    /// The offset of the record with the largest timestamp (KIP-734).
     case maxTimestamp
-    /// The first that the leader has on its own disk (KIP-405).
+    /// The first offset on the leader's local disk (KIP-405).
     case earliestLocal
-    /// The last that is in remote storage (KIP-1005).
+    /// The last offset in remote storage (KIP-1005).
     case latestTiered
-    /// The first of which the tiered copy is still to come (KIP-1023).
+    /// The first offset that has not been uploaded to remote storage yet (KIP-1023).
     case earliestPendingUpload
-    /// Of the first record as young as this, in ms since the epoch.
+    /// The offset of the first record whose timestamp is at least this one, in ms since the epoch.
     case timestamp(Int64)
 
-    /// The first version of ListOffsets that knows it.
+    /// The lowest ListOffsets version that supports this spec.
     fileprivate var leastVersion: Int16 {
         switch self {
         case .earliest, .latest, .timestamp: 0
@@ -41,21 +41,21 @@ public enum OffsetSpec: Sendable, Hashable {
     }
 }
 
-/// A producer that a partition knows.
+/// The state of a producer in a partition.
 public struct ActiveProducer: Sendable, Hashable {
     public var producerID: ProducerID
     public var epoch: Int16
     public var lastSequence: Int32
     /// Milliseconds since the epoch.
     public var lastTimestamp: Int64
-    /// -1 when no transaction has ended.
+    /// -1 if no transaction has completed.
     public var coordinatorEpoch: Int32
-    /// `nil` when no transaction is open.
+    /// The first offset of the open transaction; `nil` if there is none.
     public var transactionStart: Offset?
 }
 
 extension Admin {
-    /// Offsets of partitions, from their leaders.
+    /// Looks up offsets at the partitions' leaders.
     public func listOffsets(
         _ specs: [TopicPartition: OffsetSpec], isolation: IsolationLevel = .readUncommitted
     ) async throws(ClientError) -> [TopicPartition: Result<FoundOffset, ClientError>] {
@@ -102,8 +102,8 @@ extension Admin {
 
     /// Deletes the records before the given offsets.
     ///
-    /// - Parameter offsets: `nil` stands for all that there are.
-    /// - Returns: the first offset that each partition then has.
+    /// - Parameter offsets: a `nil` offset deletes all records of the partition.
+    /// - Returns: the new log start offset of each partition.
     public func deleteRecords(
         before offsets: [TopicPartition: Offset?]
     ) async throws(ClientError) -> [TopicPartition: Result<Offset, ClientError>] {
@@ -134,7 +134,8 @@ extension Admin {
         }
     }
 
-    /// The producers that the leaders of partitions know, or the replicas at `broker` (KIP-664).
+    /// Describes the active producers of partitions, as seen by their leaders or by the replicas on
+    /// `broker` (KIP-664).
     public func describeProducers(
         _ partitions: [TopicPartition], at broker: BrokerID? = nil
     ) async throws(ClientError) -> [TopicPartition: Result<[ActiveProducer], ClientError>] {
@@ -160,8 +161,8 @@ extension Admin {
         }
     }
 
-    /// Ends the open transaction of a producer in one partition, on its leader, as an abort: the
-    /// repair of a transaction that hangs (KIP-664).
+    /// Aborts a producer's open transaction in one partition, on its leader. Use it to clear a
+    /// hanging transaction (KIP-664).
     public func abortTransaction(
         in partition: TopicPartition, producer: ProducerID, epoch: Int16, coordinatorEpoch: Int32
     ) async throws(ClientError) {
@@ -181,7 +182,8 @@ extension Admin {
         try results.one(partition)
     }
 
-    /// Asks the leader of each partition; those whose leader has moved again where it is then.
+    /// Sends a request to the leader of each partition, and retries the partitions whose leader has
+    /// moved.
     func atLeaders<Value: Sendable>(
         of partitions: [TopicPartition],
         _ ask:
@@ -217,7 +219,7 @@ extension Admin {
         return results
     }
 
-    /// The partitions by leader, and why there is none.
+    /// Groups the partitions by leader, and returns an error for each partition without one.
     private func leaders(
         of partitions: Set<TopicPartition>
     ) async throws(ClientError) -> (
@@ -268,7 +270,7 @@ extension KafkaError {
     }
 }
 
-/// Takes the results of partitions out of an answer that has them by topic.
+/// Flattens the per-topic results of a response into a dictionary by partition.
 func byPartition<Topic, Part, Value>(
     _ topics: [Topic], _ name: (Topic) -> String, _ parts: (Topic) -> [Part],
     _ index: (Part) -> Int32, _ value: (Part) -> Value

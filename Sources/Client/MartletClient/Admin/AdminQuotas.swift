@@ -1,25 +1,25 @@
 public import ClientCore
 import KafkaProtocol
 
-/// Whom a quota is for: the name of each type of entity (`user`, `client-id`, `ip`), `nil` for the
-/// default of that type.
+/// The entity that a quota applies to. It maps each entity type (`user`, `client-id`, `ip`) to a
+/// name, or to `nil` for that type's default.
 public typealias ClientQuotaEntity = [String: String?]
 
-/// A condition on one type of entity.
+/// A filter on one entity type.
 public enum ClientQuotaMatch: Sendable, Hashable {
     case name(String)
-    /// The default of the type.
+    /// Matches the type's default entity.
     case `default`
-    /// Any that has the type, the default too.
+    /// Matches any entity of the type, including the default.
     case any
 }
 
 extension Admin {
-    /// Quotas by entity (KIP-546).
+    /// Describes client quotas by entity (KIP-546).
     ///
     /// - Parameters:
-    ///   - matches: by type of entity.
-    ///   - isStrict: whether entities with further types are left out.
+    ///   - matches: the filter for each entity type.
+    ///   - isStrict: whether to exclude entities that have additional types.
     /// - Returns: The quotas. Entities with canonically equivalent names share one entry;
     ///   ``listClientQuotas(_:isStrict:)`` separates them.
     public func describeClientQuotas(
@@ -54,7 +54,7 @@ extension Admin {
         }
     }
 
-    /// Changes quotas; `nil` takes one away.
+    /// Alters client quotas. A `nil` value removes the quota.
     public func alterClientQuotas(
         _ changes: [ClientQuotaEntity: [String: Double?]], validateOnly: Bool = false
     ) async throws(ClientError) -> [ClientQuotaEntity: Result<Void, ClientError>] {

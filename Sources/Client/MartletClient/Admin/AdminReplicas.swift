@@ -2,45 +2,46 @@ public import ClientCore
 import KafkaProtocol
 public import KafkaWire
 
-/// A directory of a broker and what is in it.
+/// A broker's log directory and the replicas in it.
 public struct LogDirDescription: Sendable, Hashable {
     public struct Replica: Sendable, Hashable {
-        /// Bytes.
+        /// The replica's size in bytes.
         public var size: Int64
-        /// Records that it lags behind the partition, or behind the replica that it will replace.
+        /// The number of records by which the replica lags behind the partition or, for a future
+        /// replica, behind the one that it will replace.
         public var offsetLag: Int64
-        /// Whether it is a copy that is to replace the present one.
+        /// Whether this is a future replica, which will replace the current one.
         public var isFuture: Bool
     }
-    /// Why the directory cannot be used.
+    /// The error that makes the directory unusable, if any.
     public var error: KafkaError?
     public var replicas: [TopicPartition: Replica]
-    /// Bytes; `nil` for brokers before 3.3.
+    /// The size of the volume in bytes; `nil` for brokers before 3.3.
     public var totalBytes: Int64?
     public var usableBytes: Int64?
-    /// Takes no new replicas (KIP-1066).
+    /// Whether the directory is cordoned, and so accepts no new replicas (KIP-1066).
     public var isCordoned: Bool
 }
 
-/// A partition on its way to other brokers.
+/// A partition reassignment in progress.
 public struct OngoingReassignment: Sendable, Hashable {
     public var replicas: [BrokerID]
     public var adding: [BrokerID]
     public var removing: [BrokerID]
 }
 
-/// How leaders are elected.
+/// The type of a leader election.
 public enum ElectionKind: Int8, Sendable, CaseIterable {
-    /// The first replica, if it is in sync.
+    /// Elects the preferred (first) replica, if it is in the ISR.
     case preferred = 0
-    /// Any replica that lives, where none is in sync: records may be lost.
+    /// Elects any live replica if no in-sync replica is available. Records may be lost.
     case unclean = 1
 }
 
 extension Admin {
-    /// The directories of brokers, by path.
+    /// Describes the log directories of brokers, by path.
     ///
-    /// - Parameter partitions: the replicas that are asked for; `nil` for all.
+    /// - Parameter partitions: the replicas to describe; `nil` for all.
     public func describeLogDirs(
         of brokers: [BrokerID], _ partitions: [TopicPartition]? = nil
     ) async throws(ClientError) -> [BrokerID: Result<[String: LogDirDescription], ClientError>] {
@@ -70,7 +71,7 @@ extension Admin {
             isCordoned: result.isCordoned)
     }
 
-    /// Moves replicas of one broker to other directories of it, given by path.
+    /// Moves replicas to other log directories of the same broker, given by path.
     public func alterReplicaLogDirs(
         _ moves: [TopicPartition: String], on broker: BrokerID
     ) async throws(ClientError) -> [TopicPartition: Result<Void, ClientError>] {
@@ -90,11 +91,11 @@ extension Admin {
 
     // MARK: Reassignments
 
-    /// Begins to move partitions to other brokers, or, with `nil`, ends a move under way
+    /// Starts partition reassignments. A `nil` target cancels the reassignment in progress
     /// (KIP-455).
     ///
-    /// - Parameter allowsFactorChange: whether a partition may get more or fewer replicas than it
-    ///   has (KIP-860).
+    /// - Parameter allowsFactorChange: whether a partition's replication factor may change
+    ///   (KIP-860).
     public func alterPartitionReassignments(
         _ targets: [TopicPartition: [BrokerID]?], allowsFactorChange: Bool = true
     ) async throws(ClientError) -> [TopicPartition: Result<Void, ClientError>] {
@@ -117,7 +118,7 @@ extension Admin {
         }
     }
 
-    /// Moves that are under way; of all partitions without a list.
+    /// Lists the reassignments in progress for `partitions`, or for all partitions if it is `nil`.
     public func listPartitionReassignments(
         _ partitions: [TopicPartition]? = nil
     ) async throws(ClientError) -> [TopicPartition: OngoingReassignment] {
@@ -135,10 +136,10 @@ extension Admin {
         }
     }
 
-    /// Elects leaders of partitions; of all of them without a list.
+    /// Elects leaders for `partitions`, or for all partitions if it is `nil`.
     ///
-    /// - Returns: a result for each partition that was asked about, or needed an election;
-    ///   `electionNotNeeded` for one whose leader is the right one.
+    /// - Returns: a result for each partition that was requested or needed an election;
+    ///   `electionNotNeeded` if it already has the right leader.
     public func electLeaders(
         _ kind: ElectionKind, _ partitions: [TopicPartition]? = nil
     ) async throws(ClientError) -> [TopicPartition: Result<Void, ClientError>] {

@@ -3,19 +3,19 @@ import KafkaProtocol
 public import KafkaSecurity
 import KafkaText
 
-/// A mechanism of RFC 5802.
+/// A SCRAM mechanism (RFC 5802).
 public enum ScramMechanism: Int8, Sendable {
     case sha256 = 1
     case sha512 = 2
 }
 
-/// A credential to be kept by the cluster (KIP-554).
+/// A SCRAM credential to store in the cluster (KIP-554).
 public struct ScramCredential: Sendable, Hashable {
     public var mechanism: ScramMechanism
-    /// 4096 to 16384.
+    /// The iteration count, from 4096 to 16384.
     public var iterations: Int32
     public var salt: [UInt8]
-    /// `Hi(password, salt, iterations)` of RFC 5802: the password itself stays with the caller.
+    /// `Hi(password, salt, iterations)` from RFC 5802. The password itself is never sent.
     public var saltedPassword: [UInt8]
 
     public init(
@@ -27,7 +27,7 @@ public struct ScramCredential: Sendable, Hashable {
         self.saltedPassword = saltedPassword
     }
 
-    /// A credential of a password, with a salt of its own.
+    /// Derives a credential from a password, with a random salt.
     public init(_ mechanism: ScramMechanism, password: Secret, iterations: Int32 = 4096) {
         var random = SystemRandomNumberGenerator()
         let salt = (0..<20).map { _ in UInt8.random(in: 0...255, using: &random) }
@@ -39,8 +39,8 @@ public struct ScramCredential: Sendable, Hashable {
     }
 }
 
-/// An entry of an access control list, or, with `nil` for anything, a filter of them. Codes are
-/// those of Kafka's `ResourceType`, `PatternType`, `AclOperation` and `AclPermissionType`.
+/// An ACL, or an ACL filter in which `nil` matches anything. Raw values are the codes of Kafka's
+/// `ResourceType`, `PatternType`, `AclOperation` and `AclPermissionType`.
 public struct AccessRule: Sendable, Hashable {
     public enum Resource: Int8, Sendable {
         case topic = 2
@@ -51,7 +51,7 @@ public struct AccessRule: Sendable, Hashable {
         case user = 7
     }
     public enum Pattern: Int8, Sendable {
-        /// In a filter: literal, prefixed and wildcard entries that apply to the name.
+        /// In a filter, matches the literal, prefixed and wildcard ACLs that apply to the name.
         case match = 2
         case literal = 3
         case prefixed = 4
@@ -89,7 +89,7 @@ public struct AccessRule: Sendable, Hashable {
         self.permission = permission
     }
 
-    /// What filters say for "any".
+    /// The wire code for "any" in a filter.
     fileprivate static let any: Int8 = 1
     fileprivate var codes: (resource: Int8, pattern: Int8, operation: Int8, permission: Int8) {
         (
@@ -102,7 +102,8 @@ public struct AccessRule: Sendable, Hashable {
 extension Admin {
     // MARK: SCRAM
 
-    /// Mechanisms and iterations of users' credentials; of all users without a list.
+    /// Returns the mechanisms and iteration counts of the credentials of `users`, or of all users
+    /// if it is `nil`.
     ///
     /// Canonically equivalent names share one entry; ``describeScramCredentials(exactUsers:)``
     /// separates them.
@@ -135,7 +136,7 @@ extension Admin {
         }
     }
 
-    /// Sets and deletes credentials of users.
+    /// Sets and deletes users' SCRAM credentials.
     public func alterScramCredentials(
         set: [String: [ScramCredential]] = [:], delete: [String: [ScramMechanism]] = [:]
     ) async throws(ClientError) -> [String: Result<Void, ClientError>] {
@@ -161,7 +162,7 @@ extension Admin {
 
     // MARK: Access control lists
 
-    /// The entries that the filter takes.
+    /// Returns the ACLs that match the filter.
     public func describeACLs(_ filter: AccessRule) async throws(ClientError) -> [AccessRule] {
         let codes = filter.codes
         let request = DescribeAclsRequest(
@@ -182,7 +183,7 @@ extension Admin {
         }
     }
 
-    /// Adds entries; the results are in their order.
+    /// Creates ACLs. The results are in the order of `rules`.
     public func createACLs(
         _ rules: [AccessRule]
     ) async throws(ClientError) -> [Result<Void, ClientError>] {
@@ -201,8 +202,7 @@ extension Admin {
         }
     }
 
-    /// Deletes the entries that the filters take; the results, in the order of the filters, name
-    /// them.
+    /// Deletes the ACLs that match the filters. Returns the deleted ACLs for each filter, in order.
     public func deleteACLs(
         _ filters: [AccessRule]
     ) async throws(ClientError) -> [Result<[AccessRule], ClientError>] {

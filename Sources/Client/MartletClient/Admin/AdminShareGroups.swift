@@ -22,17 +22,17 @@ public struct ShareGroupDescription: Sendable, Hashable {
     public var members: [Member]
 }
 
-/// Where a share group is in a partition.
+/// A share group's progress in a partition.
 public struct ShareGroupOffset: Sendable, Hashable {
-    /// All before it has been dealt with.
+    /// The share-partition start offset. All earlier records have been processed.
     public var start: Offset
     public var leaderEpoch: LeaderEpoch
-    /// Records that are left; `nil` when unknown.
+    /// The number of records still to be processed; `nil` if unknown.
     public var lag: Int64?
 }
 
 extension Admin {
-    /// Share groups with their members.
+    /// Describes share groups and their members.
     ///
     /// Canonically equivalent ids share one entry. To separate them, use
     /// ``describeShareGroups(exactIDs:)``.
@@ -71,10 +71,10 @@ extension Admin {
         }
     }
 
-    /// Where a share group is.
+    /// Returns a share group's offsets.
     ///
-    /// - Parameter partitions: those that are asked about; `nil` for all that it has. Partitions
-    ///   without an offset are left out.
+    /// - Parameter partitions: the partitions to query; `nil` for all of the group's. Partitions
+    ///   without an offset are omitted.
     public func listShareGroupOffsets(
         _ group: String, _ partitions: [TopicPartition]? = nil
     ) async throws(ClientError) -> [TopicPartition: ShareGroupOffset] {
@@ -101,7 +101,7 @@ extension Admin {
         }
     }
 
-    /// Has a share group without members go on at these offsets.
+    /// Sets the start offsets of an empty share group.
     public func alterShareGroupOffsets(
         _ group: String, _ offsets: [TopicPartition: Offset]
     ) async throws(ClientError) -> [TopicPartition: Result<Void, ClientError>] {
@@ -124,7 +124,7 @@ extension Admin {
         }
     }
 
-    /// Has a share group without members forget where it is in these topics.
+    /// Deletes an empty share group's offsets for these topics.
     public func deleteShareGroupOffsets(
         _ group: String, topics: [String]
     ) async throws(ClientError) -> [String: Result<Void, ClientError>] {

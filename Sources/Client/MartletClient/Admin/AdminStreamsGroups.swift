@@ -3,10 +3,10 @@ import KafkaProtocol
 import KafkaText
 public import KafkaWire
 
-/// A group of Kafka Streams and its members (KIP-1071). Its offsets are those of any group:
-/// `listGroupOffsets`, `alterGroupOffsets`, `deleteGroupOffsets`, `deleteGroups`.
+/// A streams group and its members (KIP-1071). Its offsets are managed like those of any group,
+/// with `listGroupOffsets`, `alterGroupOffsets`, `deleteGroupOffsets` and `deleteGroups`.
 public struct StreamsGroupDescription: Sendable, Hashable {
-    /// A part of the topology that works on its own.
+    /// An independently executed part of the topology.
     public struct Subtopology: Sendable, Hashable {
         @ComparedByBytes public var id: String
         public var sourceTopics: [String]
@@ -37,29 +37,30 @@ public struct StreamsGroupDescription: Sendable, Hashable {
         public var host: String
         @ComparedByBytes public var processID: String
         public var topologyEpoch: Int32
-        /// Where its interactive queries are served.
+        /// The endpoint that serves the member's interactive queries.
         public var endpoint: BrokerAddress?
         public var tags: [String: String]
-        /// Where restored and caught-up tasks are, and where their changelogs end.
+        /// The changelog offsets of restored and caught-up tasks; `taskEndOffsets` has the
+        /// changelogs' end offsets.
         public var taskOffsets: [Task: Offset]
         public var taskEndOffsets: [Task: Offset]
         public var assignment: Assignment
         public var target: Assignment
-        /// Whether it speaks the classic protocol.
+        /// Whether the member uses the classic protocol.
         public var isClassic: Bool
     }
     @ComparedByBytes public var id: String
     public var state: String
     public var epoch: Int32
     public var assignmentEpoch: Int32
-    /// `nil` before the first member has told it.
+    /// `nil` until the first member has sent the topology.
     public var topologyEpoch: Int32?
     public var subtopologies: [Subtopology]
     public var members: [Member]
 }
 
 extension Admin {
-    /// Groups of Kafka Streams with their topologies and members.
+    /// Describes streams groups, with their topologies and members.
     ///
     /// Canonically equivalent ids share one entry. To separate them, use
     /// ``describeStreamsGroups(exactIDs:)``.

@@ -3,41 +3,41 @@ import KafkaProtocol
 public import KafkaSecurity
 import KafkaText
 
-/// A token by which somebody may authenticate as another (KIP-48).
+/// A token that lets its holder authenticate as its owner (KIP-48).
 public struct DelegationToken: Sendable, Hashable {
     public var id: String
-    /// As whom it authenticates, as `User:alice`.
+    /// The principal that the token authenticates as, such as `User:alice`.
     @ComparedByBytes public var owner: String
-    /// Who asked for it; `nil` for brokers before 3.3.
+    /// The principal that requested the token; `nil` for brokers before 3.3.
     @ComparedByBytes public var requester: String?
     /// Milliseconds since the epoch.
     public var issued: Int64
     public var expires: Int64
-    /// However often it is renewed.
+    /// The latest expiry time, regardless of renewals.
     public var expiresAtLatest: Int64
-    /// Who may renew it, besides its owner.
+    /// The principals that may renew the token, besides its owner.
     @ComparedByBytes public var renewers: [String]
-    /// What proves it: the password of the token's id under SCRAM, as base64.
+    /// The token's secret. In base64, it is the SCRAM password for the token's id.
     public var hmac: TokenSecret
 }
 
-/// A token's secret, which descriptions leave out.
+/// A token's secret. It is redacted from descriptions.
 public struct TokenSecret: Sendable, Hashable, CustomStringConvertible, CustomReflectable {
     public var bytes: [UInt8]
     public init(_ bytes: [UInt8]) { self.bytes = bytes }
 
-    /// As SCRAM takes it for a password.
+    /// The secret encoded as a SCRAM password.
     public var password: Secret { Secret(Base64.encode(bytes)) }
     public var description: String { "hidden" }
     public var customMirror: Mirror { Mirror(self, children: []) }
 }
 
 extension Admin {
-    /// Makes a token for this client's user, or for `owner` where that is allowed.
+    /// Creates a token for this client's user or, if authorized, for `owner`.
     ///
     /// - Parameters:
-    ///   - renewers: who may renew it too, as `User:bob`.
-    ///   - lifetime: at most so long, however often it is renewed; as the brokers have it without.
+    ///   - renewers: other principals that may renew it, such as `User:bob`.
+    ///   - lifetime: the maximum lifetime, regardless of renewals; `nil` for the broker's default.
     public func createDelegationToken(
         owner: String? = nil, renewers: [String] = [], lifetime: Duration? = nil
     ) async throws(ClientError) -> DelegationToken {
@@ -73,9 +73,9 @@ extension Admin {
         }
     }
 
-    /// Lets a token live on; when it expires then, in milliseconds since the epoch.
+    /// Renews a token. Returns the new expiry time in milliseconds since the epoch.
     ///
-    /// - Parameter period: from now; as the brokers have it without.
+    /// - Parameter period: the validity from now; `nil` for the broker's default.
     public func renewDelegationToken(
         _ hmac: TokenSecret, for period: Duration? = nil
     ) async throws(ClientError) -> Int64 {
@@ -87,9 +87,9 @@ extension Admin {
         }
     }
 
-    /// Has a token end; when it does, in milliseconds since the epoch.
+    /// Expires a token. Returns the expiry time in milliseconds since the epoch.
     ///
-    /// - Parameter period: from now; at once without.
+    /// - Parameter period: the delay from now; `nil` expires the token immediately.
     public func expireDelegationToken(
         _ hmac: TokenSecret, after period: Duration? = nil
     ) async throws(ClientError) -> Int64 {
@@ -101,9 +101,10 @@ extension Admin {
         }
     }
 
-    /// The tokens that this client's user may see.
+    /// Returns the tokens that this client's user is authorized to describe.
     ///
-    /// - Parameter owners: only theirs, as `User:alice`; those of all without.
+    /// - Parameter owners: restricts the result to these owners, such as `User:alice`; `nil` for
+    ///   all owners.
     public func describeDelegationTokens(
         owners: [String]? = nil
     ) async throws(ClientError) -> [DelegationToken] {

@@ -3,10 +3,10 @@ import KafkaProtocol
 public import KafkaWire
 
 extension Admin {
-    /// As `describeTopics`, with the replicas that may lead without loss (KIP-966); brokers before
-    /// 3.8 do not tell those.
+    /// Like `describeTopics`, but includes the eligible leader replicas (KIP-966), which brokers
+    /// before 3.8 do not report.
     ///
-    /// - Parameter limit: the most partitions in one answer; there are as many as it takes.
+    /// - Parameter limit: the maximum number of partitions per response. All pages are fetched.
     public func describeTopicDetails(
         _ names: [String], partitionsPerAnswer limit: Int32 = 2000
     ) async throws(ClientError) -> [String: Result<TopicDescription, ClientError>] {
@@ -53,7 +53,7 @@ extension Admin {
         topics[name] = .success(description)
     }
 
-    /// The topic with this id (brokers from 3.1 on).
+    /// Describes the topic with this id. Requires brokers 3.1 or later.
     ///
     /// - Throws: `broker` with `unknownTopicID`.
     public func describeTopic(id: KafkaUUID) async throws(ClientError) -> TopicDescription {

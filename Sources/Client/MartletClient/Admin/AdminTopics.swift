@@ -2,13 +2,14 @@ public import ClientCore
 import KafkaProtocol
 public import KafkaWire
 
-/// A topic to be made.
+/// A topic to create.
 public struct NewTopic: Sendable {
     public var name: String
-    /// `nil` for the broker's default, as for replicas.
+    /// `nil` uses the broker's default, as it does for `replicationFactor`.
     public var partitions: Int32?
     public var replicationFactor: Int16?
-    /// The replicas of each partition, the leader first, in the place of the two counts.
+    /// The replicas of each partition, leader first. If not empty, it overrides `partitions` and
+    /// `replicationFactor`.
     public var assignments: [Int32: [BrokerID]]
     public var configs: [String: String]
 
@@ -24,15 +25,15 @@ public struct NewTopic: Sendable {
     }
 }
 
-/// A topic as it was made.
+/// The metadata of a newly created topic.
 public struct CreatedTopic: Sendable, Hashable {
-    /// Zero for brokers before 2.8; so are the counts -1 before 2.4.
+    /// Zero for brokers before 2.8. Brokers before 2.4 also report both counts as -1.
     public var id: KafkaUUID
     public var partitions: Int32
     public var replicationFactor: Int16
 }
 
-/// A topic in a list.
+/// A topic as returned by `listTopics`.
 public struct TopicListing: Sendable, Hashable {
     public var name: String
     public var id: KafkaUUID
@@ -43,29 +44,30 @@ public struct TopicListing: Sendable, Hashable {
 public struct TopicDescription: Sendable, Hashable {
     public struct Partition: Sendable, Hashable {
         public var partition: Int32
-        /// `nil` while there is none.
+        /// `nil` if the partition has no leader.
         public var leader: BrokerID?
         public var leaderEpoch: LeaderEpoch
         public var replicas: [BrokerID]
         public var inSyncReplicas: [BrokerID]
         public var offlineReplicas: [BrokerID]
-        /// Who may lead without loss once nobody is in sync (KIP-966); `nil` where that was not
-        /// asked for, or the broker does not say.
+        /// The replicas that can become leader without data loss when the ISR is empty (KIP-966);
+        /// `nil` if they were not requested or the broker does not report them.
         public var eligibleLeaders: [BrokerID]?
-        /// The last that were eligible, where nobody is any more; `nil` as above.
+        /// The last known eligible replicas, when none is eligible any more; `nil` as for
+        /// `eligibleLeaders`.
         public var lastKnownEligibleLeaders: [BrokerID]?
     }
     public var name: String
     public var id: KafkaUUID
     public var isInternal: Bool
-    /// In order.
+    /// The partitions, sorted by index.
     public var partitions: [Partition]
 }
 
 extension Admin {
-    /// Makes a topic.
+    /// Creates a topic.
     ///
-    /// - Throws: `broker` with `topicAlreadyExists` and the like; `timedOut`.
+    /// - Throws: `broker` with an error such as `topicAlreadyExists`; `timedOut`.
     @discardableResult
     public func createTopic(
         _ name: String, partitions: Int32? = nil, replicationFactor: Int16? = nil,
@@ -76,7 +78,7 @@ extension Admin {
         return try await createTopics([topic]).one(name)
     }
 
-    /// Makes topics, or says what would become of it.
+    /// Creates topics or, with `validateOnly`, only validates the request.
     public func createTopics(
         _ topics: [NewTopic], validateOnly: Bool = false
     ) async throws(ClientError) -> [String: Result<CreatedTopic, ClientError>] {
@@ -109,7 +111,7 @@ extension Admin {
         }
     }
 
-    /// Throws when the broker was not the controller, which is then looked for.
+    /// Throws if a code is `NOT_CONTROLLER`, so that the controller is looked up again.
     static func checkController(_ codes: [Int16]) throws(ClientError) {
         if codes.contains(KafkaError.notController.code) {
             throw .broker(.notController, message: nil)
@@ -140,17 +142,17 @@ extension Admin {
 
     /// Deletes a topic with all its records.
     ///
-    /// - Throws: `broker` with `unknownTopicOrPartition` and the like; `timedOut`.
+    /// - Throws: `broker` with an error such as `unknownTopicOrPartition`; `timedOut`.
     public func deleteTopic(_ name: String) async throws(ClientError) {
         try await deleteTopics([name]).one(name)
     }
 
-    /// Gives topics more partitions.
+    /// Adds partitions to topics.
     ///
     /// - Parameters:
-    ///   - counts: by topic, how many there are to be in all.
-    ///   - assignments: the replicas of each partition that is new, the leader first; without any,
-    ///     the cluster chooses.
+    ///   - counts: the new total number of partitions, by topic.
+    ///   - assignments: the replicas of each new partition, leader first. If omitted, the cluster
+    ///     chooses them.
     public func createPartitions(
         _ counts: [String: Int32], assignments: [String: [[BrokerID]]] = [:],
         validateOnly: Bool = false
@@ -172,7 +174,7 @@ extension Admin {
         }
     }
 
-    /// All topics, by name.
+    /// Lists all topics, sorted by name.
     public func listTopics(
         includingInternal: Bool = false
     ) async throws(ClientError) -> [TopicListing] {
@@ -182,7 +184,7 @@ extension Admin {
         }.sorted { $0.name < $1.name }
     }
 
-    /// Topics with their partitions, leaders and replicas.
+    /// Describes topics, with their partitions, leaders and replicas.
     ///
     /// - Parameter names: `nil` for all topics.
     public func describeTopics(

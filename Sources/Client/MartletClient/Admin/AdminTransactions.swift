@@ -3,12 +3,12 @@ import KafkaProtocol
 import KafkaText
 public import KafkaWire
 
-/// A transactional id in a list.
+/// A transactional id as returned by `listTransactions`.
 public struct TransactionListing: Sendable, Hashable {
     @ComparedByBytes public var transactionalID: String
     public var coordinator: BrokerID
     public var producerID: ProducerID
-    /// As Kafka names it: `Ongoing`, `CompleteCommit` and so on.
+    /// Kafka's name for the state, such as `Ongoing` or `CompleteCommit`.
     public var state: String
 }
 
@@ -20,18 +20,18 @@ public struct TransactionDescription: Sendable, Hashable {
     public var producerEpoch: Int16
     /// `transaction.timeout.ms`
     public var timeout: Duration
-    /// Milliseconds since the epoch; `nil` when none is open.
+    /// When the open transaction started, in milliseconds since the epoch; `nil` if none is open.
     public var startTime: Int64?
     public var partitions: [TopicPartition]
 }
 
 extension Admin {
-    /// The transactional ids of all coordinators (KIP-664).
+    /// Lists the transactional ids of all coordinators (KIP-664).
     ///
     /// - Parameters:
-    ///   - states: only in these states; any without.
-    ///   - producers: only of these producers; of any without.
-    ///   - olderThan: only transactions that have been open for so long.
+    ///   - states: the states to include; empty for all.
+    ///   - producers: the producer ids to include; empty for all.
+    ///   - olderThan: includes only transactions that have been open for longer than this.
     public func listTransactions(
         states: [String] = [], producers: [ProducerID] = [], olderThan: Duration? = nil,
         matching pattern: String? = nil
@@ -65,7 +65,7 @@ extension Admin {
         return all.sorted { UTF8Key($0.transactionalID) < UTF8Key($1.transactionalID) }
     }
 
-    /// What their coordinators know of transactional ids (KIP-664).
+    /// Describes the state of transactional ids at their coordinators (KIP-664).
     ///
     /// Canonically equivalent ids share one entry. To separate them, use
     /// ``describeTransactions(exactIDs:)``.
@@ -100,7 +100,7 @@ extension Admin {
         }
     }
 
-    /// Fences the producers with these transactional ids; what they left open is aborted.
+    /// Fences the producers with these transactional ids, and aborts their open transactions.
     ///
     /// Canonically equivalent ids share one entry. To separate them, use
     /// ``fenceProducers(exactIDs:)``.
@@ -124,7 +124,7 @@ extension Admin {
         }
     }
 
-    /// The broker that coordinates a group or a transactional id.
+    /// Returns the coordinator of a group or a transactional id.
     ///
     /// - Throws: `invalidState` for a target that has no coordinator.
     public func coordinator(of target: AdminTarget) async throws(ClientError) -> BrokerID {

@@ -3,11 +3,11 @@ import KafkaProtocol
 public import KafkaWire
 
 extension Admin {
-    /// Makes a controller a voter of the metadata quorum (KIP-853).
+    /// Adds a controller as a voter of the metadata quorum (KIP-853).
     ///
     /// - Parameters:
-    ///   - directory: that of its metadata log, from its `meta.properties`.
-    ///   - endpoints: where it listens, by the names of listeners.
+    ///   - directory: the directory id of its metadata log, from its `meta.properties`.
+    ///   - endpoints: its addresses, by listener name.
     public func addRaftVoter(
         _ id: BrokerID, directory: KafkaUUID, endpoints: [String: BrokerAddress],
         clusterID: String? = nil
@@ -21,7 +21,7 @@ extension Admin {
         try await once(request) { ($0.errorCode, $0.errorMessage) }
     }
 
-    /// Takes a voter out of the metadata quorum.
+    /// Removes a voter from the metadata quorum.
     public func removeRaftVoter(
         _ id: BrokerID, directory: KafkaUUID, clusterID: String? = nil
     ) async throws(ClientError) {
@@ -30,8 +30,8 @@ extension Admin {
         try await once(request) { ($0.errorCode, $0.errorMessage) }
     }
 
-    /// Asks the active controller for what it would refuse to do twice: what it has answered, if
-    /// only that it took too long, is not asked for again.
+    /// Sends a non-idempotent request to the active controller. Once that has responded, even with
+    /// a timeout error, the request is not retried.
     private func once<R: KafkaRequest>(
         _ request: R, _ told: @escaping @Sendable (R.Response) -> (code: Int16, text: String?)
     ) async throws(ClientError) {
@@ -46,7 +46,7 @@ extension Admin {
         try result.get()
     }
 
-    /// Removes the registration of a controller that has been stopped for good.
+    /// Unregisters a controller that has been shut down permanently.
     public func unregisterController(_ id: BrokerID) async throws(ClientError) {
         try await call(.controller, UnregisterControllerRequest(controllerID: id.rawValue)) {
             answer throws(ClientError) in

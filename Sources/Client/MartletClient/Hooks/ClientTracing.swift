@@ -4,15 +4,15 @@ import KafkaText
 import KafkaWire
 public import Tracing
 
-/// Spans around what a client does, where the process has a tracer (swift-distributed-tracing).
-/// Names and attributes are OpenTelemetry's for messaging and Kafka; the context of a trace goes
-/// from sender to reader in the records' headers (`traceparent`).
+/// Creates spans for client operations if the process has a tracer (swift-distributed-tracing).
+/// Span names and attributes follow OpenTelemetry's conventions for messaging and Kafka. The trace
+/// context propagates from producer to consumer in record headers (`traceparent`).
 struct ClientTracing: Sendable {
     private let tracer: any Tracer
     private let clientID: String
     private let groupID: String?
 
-    /// The most records whose senders one span names.
+    /// The maximum number of records whose producer spans one span links to.
     private static let linkLimit = 128
 
     /// `nil` when there is no tracer.
@@ -25,7 +25,7 @@ struct ClientTracing: Sendable {
 
     // MARK: Sending
 
-    /// Begins the span of a record and puts its context into the headers.
+    /// Starts a record's send span and injects its context into the headers.
     func beginSend(_ record: inout ProducerRecord) -> any Tracing.Span {
         let span = tracer.startSpan("send \(record.topic)", ofKind: .producer)
         tracer.inject(span.context, into: &record.headers, using: HeaderCarrier())
@@ -55,8 +55,8 @@ struct ClientTracing: Sendable {
 
     // MARK: Reading
 
-    /// What `poll` waited for has come: a span from the beginning of the wait, which names the
-    /// senders of the records.
+    /// Records a span for a completed `poll`, from the start of the wait, with links to the
+    /// records' producer spans.
     func endPoll(_ batch: ConsumerBatch, since began: some TracerInstant) {
         let span = tracer.startSpan("poll \(batch.partition.topic)", ofKind: .client, at: began)
         for record in batch.records.prefix(Self.linkLimit) {
@@ -99,9 +99,10 @@ struct ClientTracing: Sendable {
 }
 
 extension ConsumerRecord {
-    /// The context of the trace that the record was sent in; `nil` when its headers have none.
+    /// Returns the trace context that the record was sent in, or `nil` if its headers have none.
     ///
-    /// - Parameter instrument: what reads the headers; that of the process by default.
+    /// - Parameter instrument: extracts the context from the headers; by default the process-wide
+    ///   instrument.
     public func traceContext(
         _ instrument: any Instrument = InstrumentationSystem.instrument
     ) -> ServiceContext? {
@@ -112,14 +113,15 @@ extension ConsumerRecord {
         return context.isEmpty ? nil : context
     }
 
-    /// Runs `body`, which does what is to be done with the record, in a span that goes on with the
-    /// trace that the record was sent in.
+    /// Runs `body`, which processes the record, in a span that continues the trace that the record
+    /// was sent in.
     ///
     ///     for try await record in consumer.records {
     ///         try await record.withProcessSpan { span in try await count(record) }
     ///     }
     ///
-    /// - Parameter tracer: that of the process by default; without one, `body` is all there is.
+    /// - Parameter tracer: by default the process-wide tracer. Without a tracer, this only runs
+    ///   `body`.
     nonisolated(nonsending)
         public func withProcessSpan<Success>(
             tracer: any Tracer = InstrumentationSystem.tracer,
@@ -146,7 +148,7 @@ extension ConsumerRecord {
     }
 }
 
-/// A trace's context as headers of a record.
+/// Injects a trace context into record headers, and extracts it from them.
 private struct HeaderCarrier: Injector, Extractor {
     func inject(_ value: String, forKey key: String, into headers: inout [RecordHeader]) {
         headers.removeAll { $0.key.hasSameBytes(as: key) }

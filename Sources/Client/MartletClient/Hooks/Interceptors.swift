@@ -2,12 +2,12 @@ public import ClientCore
 public import KafkaWire
 import Tracing
 
-/// Sees the records of a producer before they are sent, and what becomes of them (KIP-42).
+/// Intercepts a producer's records before they are sent, and observes their results (KIP-42).
 public protocol ProducerInterceptor: Sendable {
-    /// Called on the task that sends, before the partition is chosen; what it returns is sent.
+    /// Called on the sending task, before the partition is chosen. The returned record is sent.
     func willSend(_ record: ProducerRecord) -> ProducerRecord
-    /// Called once for each record, with the result: on an event loop, or on the task that sends.
-    /// It must not block.
+    /// Called once for each record with its result, on an event loop or on the sending task. It
+    /// must not block.
     func didSend(_ record: ProducerRecord, _ result: Result<RecordMetadata, ClientError>)
 }
 
@@ -16,13 +16,13 @@ extension ProducerInterceptor {
     public func didSend(_ record: ProducerRecord, _ result: Result<RecordMetadata, ClientError>) {}
 }
 
-/// Sees the records of a consumer before they are read, and the offsets that are committed
+/// Observes a consumer's records before the application receives them, and its offset commits
 /// (KIP-42).
 public protocol ConsumerInterceptor: Sendable {
-    /// Called on the task that reads, with each batch before the reader has its first record.
+    /// Called on the reading task with each batch, before its first record is returned.
     func willRead(_ batch: ConsumerBatch)
-    /// Called on an event loop, once the group has committed, however that came about. It must not
-    /// block.
+    /// Called on an event loop after each successful commit, whether manual or automatic. It must
+    /// not block.
     func didCommit(_ offsets: [TopicPartition: CommittedOffset])
 }
 
@@ -31,12 +31,12 @@ extension ConsumerInterceptor {
     public func didCommit(_ offsets: [TopicPartition: CommittedOffset]) {}
 }
 
-/// What happens around the sending of a record: interceptors in their order, then a span.
+/// The hooks around sending a record: the interceptors in order, then a tracing span.
 struct ProducerHooks: Sendable {
     private let interceptors: [any ProducerInterceptor]
     private let tracing: ClientTracing?
 
-    /// `nil` when nothing is to happen: then a record costs nothing more.
+    /// Returns `nil` if there are no hooks, so that sending has no overhead.
     init?(_ interceptors: [any ProducerInterceptor], _ tracing: ClientTracing?) {
         if interceptors.isEmpty, tracing == nil { return nil }
         self.interceptors = interceptors
@@ -45,7 +45,8 @@ struct ProducerHooks: Sendable {
 
     typealias End = @Sendable (Result<RecordMetadata, ClientError>) -> Void
 
-    /// Makes the record what is to be sent; what it returns must be called with the end.
+    /// Applies the interceptors and tracing headers to `record`. The returned closure must be
+    /// called with the result of the send.
     func begin(_ record: inout ProducerRecord) -> End {
         for interceptor in interceptors { record = interceptor.willSend(record) }
         let span = tracing?.beginSend(&record)
@@ -58,7 +59,7 @@ struct ProducerHooks: Sendable {
     }
 }
 
-/// What happens around the reading of a batch.
+/// The hooks around reading a batch.
 struct ConsumerHooks: Sendable {
     private let interceptors: [any ConsumerInterceptor]
     private let tracing: ClientTracing?
@@ -69,12 +70,12 @@ struct ConsumerHooks: Sendable {
         self.tracing = tracing
     }
 
-    /// When the reader began to wait, if that matters.
+    /// Returns the start time of the poll, or `nil` if tracing is off.
     func beginPoll() -> DefaultTracerClock.Timestamp? {
         tracing == nil ? nil : DefaultTracerClock.now
     }
 
-    /// The reader is about to have the batch.
+    /// Runs the hooks just before `batch` is returned to the application.
     func endPoll(_ batch: ConsumerBatch, since began: DefaultTracerClock.Timestamp?) {
         if let tracing, let began { tracing.endPoll(batch, since: began) }
         for interceptor in interceptors { interceptor.willRead(batch) }

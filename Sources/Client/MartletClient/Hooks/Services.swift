@@ -1,14 +1,14 @@
 public import ServiceLifecycle
 
-/// Clients as parts of a service (swift-service-lifecycle): each runs until the service shuts down
-/// or its task is cancelled, and then ends as `close` does.
+/// Conformances to `Service` (swift-service-lifecycle). Each client runs until graceful shutdown or
+/// task cancellation, and then calls `close`.
 ///
 ///     let group = ServiceGroup(services: [producer, consumer, birds], logger: logger)
 ///     try await group.run()
 extension Producer: Service {
-    /// Waits for the end of the service, then sends what waits and closes the connections.
+    /// Waits for shutdown, then flushes the buffered records and closes the connections.
     ///
-    /// - Throws: `ClientError`, as `close`.
+    /// - Throws: the same errors as `close`.
     public func run() async throws {
         await waitForEnd()
         try await close()
@@ -16,8 +16,8 @@ extension Producer: Service {
 }
 
 extension Consumer: Service {
-    /// Waits for the end of the service, then commits, if that is automatic, leaves the group and
-    /// ends the connections. Whoever reads comes to the end.
+    /// Waits for shutdown, then commits if auto-commit is enabled, leaves the group and closes the
+    /// connections. Any iteration over the records ends.
     public func run() async throws {
         await waitForEnd()
         await close()
@@ -25,7 +25,7 @@ extension Consumer: Service {
 }
 
 extension Admin: Service {
-    /// Waits for the end of the service, then ends the connections.
+    /// Waits for shutdown, then closes the connections.
     public func run() async throws {
         await waitForEnd()
         await close()
@@ -33,6 +33,6 @@ extension Admin: Service {
 }
 
 private func waitForEnd() async {
-    // A cancelled task ends as one that shuts down: with the client closed.
+    // Treat cancellation like graceful shutdown, so that the client is closed in both cases.
     try? await gracefulShutdown()
 }

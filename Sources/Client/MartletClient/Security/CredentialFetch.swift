@@ -2,11 +2,11 @@ import ClientCore
 import KafkaSecurity
 
 extension SaslSettings {
-    /// Has the client ask for a token before each authentication.
+    /// Returns OAUTHBEARER settings that call `token` before each authentication.
     ///
     ///     settings.network.sasl = .oauthBearer { try await identity.token() }
     ///
-    /// What it throws ends the attempt to connect, and is told as `noCredentials`.
+    /// An error from `token` fails the connection attempt, and is reported as `noCredentials`.
     public static func oauthBearer(
         _ token: @escaping @Sendable () async throws -> OAuthToken
     ) -> SaslSettings {
@@ -20,8 +20,8 @@ extension SaslSettings {
             })
     }
 
-    /// Makes what one authentication begins with; `answer` is called once, at once or later, on
-    /// whatever thread.
+    /// Obtains the credentials for one authentication. `answer` is called once, immediately or
+    /// later, on any thread.
     func fetchCredentials(
         _ answer: @escaping @Sendable (Result<SaslCredentials, ClientError>) -> Void
     ) {
@@ -36,7 +36,7 @@ extension SaslSettings {
         }
     }
 
-    /// 192 bits that nobody can guess, as letters and digits.
+    /// Returns a nonce of 192 random bits, encoded as letters and digits.
     private static func newNonce() -> String {
         var source = SystemRandomNumberGenerator()
         return (0..<3).map { _ in

@@ -3,18 +3,18 @@ import KafkaTLS
 import NIOCore
 package import NIOSSL
 
-/// Puts TLS on a client's connections.
+/// Adds TLS to a client's connections.
 struct TLSConnector {
     private let context: NIOSSLContext
 
-    /// Reads the files that the settings name.
+    /// Loads the key and certificate files named in `settings`.
     ///
-    /// - Throws: `invalidSetting` for keys and certificates that cannot be read.
+    /// - Throws: `invalidSetting` if a key or certificate cannot be read.
     init(_ settings: TLSSettings) throws(ClientError) {
         context = try settings.makeContext()
     }
 
-    /// What must come first on a connection to `host`.
+    /// Returns the TLS handler for a connection to `host`. It must be first in the pipeline.
     func handler(for host: String) throws -> NIOSSLClientHandler {
         try NIOSSLClientHandler(
             context: context, serverHostname: NIOSSLClientHandler.name(toAsk: host))
@@ -112,8 +112,7 @@ extension TLSSettings.PEM {
 }
 
 extension SecurityFailure {
-    /// What an error of a connection's TLS says of trust; `nil` for other errors, such as a
-    /// connection that breaks.
+    /// Classifies a TLS error. Returns `nil` for other errors, such as a dropped connection.
     init?(_ error: any Error) {
         if let error = error as? NIOSSLExtraError {
             guard error == .failedToValidateHostname else { return nil }
