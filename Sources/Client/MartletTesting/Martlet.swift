@@ -5,28 +5,28 @@ import Logging
 import MartletServer
 import Synchronization
 
-/// A broker in the test's own process, on a free port, over a directory of its own: a whole node,
-/// with its log on disk, that clients of any kind reach at `bootstrap`.
+/// An in-process broker for tests, on a free port and with its own data directory. It is a complete
+/// node with its log on disk, and any Kafka client can connect to it at `bootstrap`.
 ///
 ///     let martlet = try await Martlet.run()
 ///     let producer = try Producer(bootstrap: martlet.bootstrap)
 ///
-/// `stop` ends it and takes the directory away; so does the end of the last reference, on whatever
-/// thread that is.
+/// `stop` shuts the broker down and deletes its temporary directory. Releasing the last reference
+/// does the same, on the thread that releases it.
 public final class Martlet: Sendable {
-    /// What can be other than by default.
+    /// The settings of a test broker.
     public struct Options: Sendable {
-        /// `num.partitions`: of topics that are made by their first use.
+        /// `num.partitions`: the number of partitions of auto-created topics.
         public var defaultPartitions: Int32 = 1
         /// `broker.id`
         public var nodeID: Int32 = 1
-        /// Where the data goes; a temporary directory without. One that is given stays.
+        /// The data directory; `nil` for a temporary one. A directory given here is not deleted.
         public var directory: String?
 
         public init() {}
     }
 
-    /// The broker of the test that runs now, for tests with the trait `.martlet`.
+    /// The broker of the current test, for tests with the `.martlet` trait.
     @TaskLocal public static var current: Martlet?
 
     private let server: Server
@@ -34,9 +34,9 @@ public final class Martlet: Sendable {
     private let isTemporary: Bool
     private let isStopped = Atomic(false)
 
-    /// Starts a broker; it serves when this returns.
+    /// Starts a broker, and returns once it is ready to serve.
     ///
-    /// - Throws: what keeps a node from starting, such as a directory that cannot be written.
+    /// - Throws: any error that prevents the node from starting, such as an unwritable directory.
     public static func run(
         _ configure: (inout Options) -> Void = { _ in }
     ) async throws -> Martlet {
@@ -67,7 +67,8 @@ public final class Martlet: Sendable {
     /// `host:port`, for `bootstrap.servers`.
     public var bootstrap: String { "127.0.0.1:\(server.listeners[0].port)" }
 
-    /// Stops it in good order and deletes a temporary directory. Does nothing the second time.
+    /// Shuts the broker down cleanly and deletes its directory if that is temporary. Later calls do
+    /// nothing.
     public func stop() async throws { try await Self.onThread { try self.stopNow() } }
 
     private func stopNow() throws {
@@ -78,8 +79,8 @@ public final class Martlet: Sendable {
 
     deinit { try? stopNow() }
 
-    /// Starting and stopping block. The threads of tasks and of Dispatch, of which there are few,
-    /// must not: what is waited for may need one of them.
+    /// Runs `body` on a new thread. Starting and stopping block, and must not occupy one of the few
+    /// Swift concurrency or Dispatch threads, which the awaited work may need.
     private static func onThread<Value: Sendable>(
         _ body: @escaping @Sendable () throws -> Value
     ) async throws -> Value {

@@ -7,8 +7,8 @@ public import Testing
 ///         …
 ///     }
 ///
-/// On a suite it holds for each of the suite's tests. It is started before the test, and each case
-/// of a test with arguments, and stopped after it.
+/// On a suite, the trait applies to each test. A broker is started before each test, or each case
+/// of a parameterized test, and stopped afterwards.
 public struct MartletTrait: TestTrait, SuiteTrait, TestScoping {
     let configure: @Sendable (inout Martlet.Options) -> Void
 
@@ -18,7 +18,7 @@ public struct MartletTrait: TestTrait, SuiteTrait, TestScoping {
         for test: Test, testCase: Test.Case?,
         performing function: @Sendable () async throws -> Void
     ) async throws {
-        // A suite is entered too, and has no use for a broker of its own.
+        // This is also called for the suite itself, which needs no broker.
         guard testCase != nil else { return try await function() }
         let martlet = try await Martlet.run(configure)
         do {
@@ -32,10 +32,10 @@ public struct MartletTrait: TestTrait, SuiteTrait, TestScoping {
 }
 
 extension Trait where Self == MartletTrait {
-    /// A broker for the test.
+    /// Starts a broker for the test.
     public static var martlet: Self { .martlet { _ in } }
 
-    /// A broker for the test, with options.
+    /// Starts a broker for the test, with custom options.
     public static func martlet(
         _ configure: @escaping @Sendable (inout Martlet.Options) -> Void
     ) -> Self {
