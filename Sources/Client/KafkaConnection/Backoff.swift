@@ -1,20 +1,20 @@
 package import KafkaWire
 
-/// How long to wait before another attempt: twice as long after each failure in a row, spread by a
-/// fifth each way so that many do not come back at once (KIP-144, KIP-580).
+/// Exponential backoff. The delay doubles with each consecutive failure, with ±20% jitter so that
+/// clients do not all retry at once (KIP-144, KIP-580).
 package struct Backoff {
     private let first: Int64
     private let longest: Int64
 
     /// - Parameters:
-    ///   - first: the pause after one failure, in the unit in which pauses are wanted.
-    ///   - longest: what pauses grow to, before they are spread.
+    ///   - first: the delay after one failure, in the caller's unit of time.
+    ///   - longest: the maximum delay before jitter.
     package init(first: Int64, longest: Int64) {
         self.first = first
         self.longest = longest
     }
 
-    /// What to wait after so many failures in a row, at least 1.
+    /// Returns the delay after `failures` consecutive failures, which count as at least 1.
     package func pause(after failures: Int, using random: inout SplitMix64) -> Int64 {
         let factor = Int64(1) << Int64(min(max(failures - 1, 0), 20))
         let plain = min(first.saturatingProduct(factor), longest)

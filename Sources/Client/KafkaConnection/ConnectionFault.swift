@@ -1,13 +1,13 @@
 package import KafkaProtocol
 package import KafkaSecurity
 
-/// Why a connection cannot be used.
+/// An error that makes a connection unusable.
 package enum ConnectionFault: Error, Equatable {
-    /// An answer that cannot be read.
+    /// A response cannot be decoded.
     case malformed(APIKey, String)
-    /// The other side knows the API in no version that this one speaks.
+    /// The peer supports no version of the API that this side supports.
     case notServed(APIKey)
-    /// The answer to what the connection asked for itself is an error.
+    /// One of the connection's own setup requests failed with an error code.
     case refused(APIKey, code: Int16, message: String?)
     case mechanismRefused(SaslMechanism, offered: [String])
     case login(SaslError)

@@ -2,45 +2,45 @@ package import KafkaProtocol
 package import KafkaSecurity
 package import KafkaWire
 
-/// One connection that this side has opened, while it is there: clients, brokers and controllers
-/// agree on versions, log in, and match answers to requests by it.
+/// The protocol state of one open outgoing connection. Clients, brokers and controllers use it to
+/// negotiate versions, authenticate, and match responses to requests.
 ///
-/// What it asks for itself, in order: ApiVersions → SaslHandshake and SaslAuthenticate, where the
-/// owner logs in (KIP-43, KIP-152). A login that ends with time is renewed by another one, before
-/// which what is in flight is answered (KIP-368). Answers come in the order of the requests.
+/// Its setup requests are ApiVersions, then SaslHandshake and SaslAuthenticate if the owner uses
+/// SASL (KIP-43, KIP-152). An expiring session is re-authenticated after the in-flight requests
+/// have completed (KIP-368). Responses arrive in request order.
 ///
-/// Sans I/O and without a clock: the owner sends what `write` gives, hands over each answer, and
-/// ends the connection when a deadline has passed or anything throws.
+/// It has no I/O and no clock. The owner sends the frames from `write`, passes in each response,
+/// and closes the connection if a deadline passes or a method throws.
 package struct OutgoingConnection<Purpose> {
-    /// A request that waits for its answer.
+    /// A request that is awaiting its response.
     package struct InFlight {
         package let correlationID: Int32
         package let apiKey: APIKey
         package let version: Int16
-        /// When it was sent, and when its answer is late (monotonic ns).
+        /// When the request was sent; `deadline` is when it times out (both monotonic ns).
         package let sent: Int64
         package let deadline: Int64
-        /// What the owner wants with it; `nil` for what the connection asks for itself.
+        /// The owner's tag for the request; `nil` for a setup request.
         package let purpose: Purpose?
     }
 
-    /// What the connection has to ask for itself before its owner may go on.
+    /// A setup request that must complete before the owner may send its own requests.
     package struct Question {
         package let message: any KafkaMessage
         package let apiKey: APIKey
         package let version: Int16
     }
 
-    /// What follows an answer to such a question.
+    /// The next step after the response to a setup request.
     package enum Step {
         case ask(Question)
-        /// The versions are known: requests may go, or `logIn` comes first.
+        /// The versions are negotiated. The owner may send requests, after `logIn` if it uses SASL.
         case negotiated(ApiVersionsResponse)
         case loggedIn
     }
 
     private enum Login {
-        /// The server is asked whether it takes the mechanism.
+        /// The SaslHandshake request, which proposes the mechanism, is in flight.
         case agreeing(SaslClient)
         case proving(SaslClient)
     }
@@ -50,21 +50,22 @@ package struct OutgoingConnection<Purpose> {
     private var login: Login?
     private var nextCorrelationID: Int32 = 0
     package private(set) var inFlight: [InFlight] = []
-    /// When the login has to be renewed (monotonic ns); `nil` for never.
+    /// When to re-authenticate (monotonic ns); `nil` for never.
     package private(set) var renewal: Int64?
 
-    /// - Parameter clientID: `client.id`, which requests carry.
+    /// - Parameter clientID: the `client.id` for request headers.
     package init(clientID: String) { self.clientID = clientID }
 
     // MARK: Versions
 
-    /// The highest version of an API that both sides know, of those in `range`.
+    /// Returns the highest version of an API within `range` that both sides support.
     package func version(of key: APIKey, in range: ClosedRange<Int16>) -> Int16? {
         guard let known = versions[key.rawValue], known.overlaps(range) else { return nil }
         return min(known.upperBound, range.upperBound)
     }
 
-    /// What is asked first. Brokers from 2.4 on know version 3; later ones tell a client no more.
+    /// The first request, ApiVersions v3. Brokers support it since 2.4, and later versions add
+    /// nothing that a client needs.
     package var opening: Question { question(aboutVersionsIn: 3) }
 
     private func question(aboutVersionsIn version: Int16) -> Question {
@@ -75,7 +76,8 @@ package struct OutgoingConnection<Purpose> {
     private mutating func takeVersions(
         _ body: [UInt8], _ version: Int16
     ) throws(ConnectionFault) -> Step {
-        // Whoever does not know the version answers in version 0, with the versions that it knows.
+        // A peer that does not support the version responds in version 0, with its supported
+        // versions.
         let refusal = [UInt8(0), UInt8(KafkaError.unsupportedVersion.rawValue)]
         let isRefusal = version > 0 && body.starts(with: refusal)
         let answer = try decode(ApiVersionsResponse.self, body, isRefusal ? 0 : version)
@@ -94,14 +96,15 @@ package struct OutgoingConnection<Purpose> {
 
     // MARK: Logging in
 
-    /// Begins to log in, for the first time or again.
+    /// Starts authentication or re-authentication, and returns its first request.
     package mutating func logIn(
         as credentials: SaslCredentials
     ) throws(ConnectionFault) -> Question {
         renewal = nil
         let client = SaslClient(credentials)
         login = .agreeing(client)
-        // In version 0, tokens go without the framing of SaslAuthenticate.
+        // Require version 1: after a version 0 handshake, tokens are not wrapped in
+        // SaslAuthenticate.
         return try question(
             SaslHandshakeRequest(mechanism: client.mechanism.rawValue), of: .saslHandshake, from: 1)
     }
@@ -145,7 +148,8 @@ package struct OutgoingConnection<Purpose> {
             }
             login = nil
             if answer.sessionLifetimeMs > 0 {
-                // Spread, as Kafka's clients do, so that not all come at once.
+                // Add jitter, as Kafka's clients do, so that connections do not all re-authenticate
+                // at once.
                 let percent = Int64.random(in: 85...95, using: &random)
                 let part = answer.sessionLifetimeMs.saturatingProduct(percent) / 100
                 renewal = now.saturatingSum(part.saturatingProduct(1_000_000))
@@ -165,11 +169,11 @@ package struct OutgoingConnection<Purpose> {
 
     // MARK: Requests and answers
 
-    /// The frame of a request, length and all.
+    /// Encodes a request frame, including its length prefix.
     ///
     /// - Parameters:
-    ///   - purpose: what the owner wants with the answer; `nil` for a `Question`.
-    ///   - deadline: when the answer is late; `nil` for a request that has none (acks=0).
+    ///   - purpose: the owner's tag for the response; `nil` for a `Question`.
+    ///   - deadline: when the request times out; `nil` if it has no response (acks=0).
     package mutating func write<Message: KafkaMessage>(
         _ message: Message, of key: APIKey, version: Int16, for purpose: Purpose?, now: Int64,
         deadline: Int64?
@@ -194,12 +198,12 @@ package struct OutgoingConnection<Purpose> {
         return writer
     }
 
-    /// The request that is answered next, now that the answer is here.
+    /// Removes and returns the oldest in-flight request, whose response has arrived.
     package mutating func takeAnswered() -> InFlight { inFlight.removeFirst() }
 
-    /// Takes the answer to a `Question`.
+    /// Handles the response to a `Question`.
     ///
-    /// - Parameter body: what follows the header.
+    /// - Parameter body: the response without its header.
     package mutating func take(
         _ body: [UInt8], to question: InFlight, now: Int64, using random: inout SplitMix64
     ) throws(ConnectionFault) -> Step {
@@ -220,7 +224,7 @@ package struct OutgoingConnection<Purpose> {
 }
 
 extension ApiVersionsRequest {
-    /// What clients and nodes of Martlet ask others with.
+    /// The ApiVersions request that Martlet's clients and nodes send.
     package static var ofMartlet: ApiVersionsRequest {
         ApiVersionsRequest(clientSoftwareName: "martlet", clientSoftwareVersion: "4.4.0")
     }
