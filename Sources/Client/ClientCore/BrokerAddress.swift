@@ -1,8 +1,8 @@
 import KafkaText
 
-/// Where a broker listens.
+/// The host and port of a broker.
 public struct BrokerAddress: Hashable, Comparable, Sendable, CustomStringConvertible {
-    /// A name, an IPv4 address, or an IPv6 address without its brackets.
+    /// A host name, an IPv4 address, or an IPv6 address without its brackets.
     public var host: String
     /// 1 to 65535.
     public var port: UInt16
@@ -12,11 +12,11 @@ public struct BrokerAddress: Hashable, Comparable, Sendable, CustomStringConvert
         self.port = port
     }
 
-    /// Parses a comma-separated list of `host:port` or `[ipv6]:port`, at least one, each with an
-    /// optional `LISTENER://` before it.
+    /// Parses a non-empty, comma-separated list of `host:port` or `[ipv6]:port`, each with an
+    /// optional `LISTENER://` prefix.
     ///
-    /// - Parameter key: the setting that `text` is the value of.
-    /// - Throws: `invalidSetting` of that.
+    /// - Parameter key: the name of the setting, for error messages.
+    /// - Throws: `invalidSetting` for `key`.
     public static func list(
         _ text: String, of key: String = "bootstrap.servers"
     ) throws(ClientError) -> [BrokerAddress] {

@@ -1,44 +1,45 @@
 public import KafkaProtocol
 
-/// Why an operation of a client failed.
+/// The error of a client operation.
 ///
-/// The client retries by itself what can be retried, within its timeouts; an error that it throws
-/// is the last word on that operation. `isRetriable` then says whether the same call may succeed
-/// later, `isFatal` that this client instance is of no more use.
+/// The client retries retriable errors itself, within its timeouts, so a thrown error is final for
+/// that operation. `isRetriable` indicates that the same call may succeed later, and `isFatal` that
+/// this client instance is no longer usable.
 public enum ClientError: Error, Equatable, Sendable {
-    /// A broker's answer.
+    /// A broker responded with an error code.
     case broker(KafkaError, message: String?)
-    /// No connection to the broker, or it ended before the answer; the text says which and why.
+    /// The broker is unreachable, or the connection closed before the response. The string has the
+    /// details.
     case disconnected(String)
-    /// What the text names did not end within its time.
+    /// The operation named in the string timed out.
     case timedOut(String)
-    /// The broker has no version of this request that this client knows.
+    /// The broker supports no version of this request that the client supports.
     case unsupportedRequest(APIKey, broker: String)
-    /// An answer that makes no sense; the text names request and reason.
+    /// A response is invalid. The string names the request and the reason.
     case malformedResponse(String)
     /// A setting is missing, out of range or contradicts another.
     case invalidSetting(key: String, value: String, reason: String)
     /// A record is larger than the settings allow.
     case recordTooLarge(bytes: Int, limit: Int)
-    /// A record cannot be sent as it is: the text says why.
+    /// A record is invalid, for the reason in the string.
     case invalidRecord(String)
     /// The records of a batch could not be compressed or read.
     case corruptRecords(String)
     /// The record's transaction was aborted before it was sent.
     case transactionAborted
-    /// The client was closed before the operation ended.
+    /// The client was closed before the operation completed.
     case closed
     /// Another producer with the same transactional id has taken over (KIP-98), or another member
     /// with the same `group.instance.id` (KIP-345).
     case fenced(String)
-    /// The call does not fit the state that the client is in.
+    /// The call is not valid in the client's current state.
     case invalidState(String)
     /// An offset is out of range and `auto.offset.reset` is `none`, or there is no offset at all.
     case offsetOutOfRange(String)
-    /// A connection cannot be made, or used, as safely as the settings ask.
+    /// A connection cannot be established or used with the configured security.
     case security(SecurityFailure)
-    /// Records up to a known offset were lost: an unclean leader election cut the log short
-    /// (KIP-320).
+    /// The log was truncated below the consumer's position by an unclean leader election, so
+    /// records were lost (KIP-320).
     case logTruncated(String)
 
     /// Whether the same call may succeed later.
@@ -50,7 +51,7 @@ public enum ClientError: Error, Equatable, Sendable {
         }
     }
 
-    /// Whether this client can do no more.
+    /// Whether the client is no longer usable.
     public var isFatal: Bool {
         switch self {
         case .fenced, .closed: true
@@ -65,7 +66,7 @@ public enum ClientError: Error, Equatable, Sendable {
         }
     }
 
-    /// The broker's code, if it was a broker that refused.
+    /// The error code, if the error came from a broker.
     public var kafkaError: KafkaError? {
         if case .broker(let error, _) = self { error } else { nil }
     }

@@ -1,6 +1,7 @@
 import KafkaWire
 
-/// A moment on a monotonic clock that the shell reads; cores only compare and add.
+/// An instant on a monotonic clock. The I/O shell reads the clock; cores only compare and add
+/// instants.
 public struct ClientInstant: Comparable, Hashable, Sendable {
     /// Nanoseconds since some moment before the client started.
     public var nanoseconds: Int64
@@ -10,7 +11,7 @@ public struct ClientInstant: Comparable, Hashable, Sendable {
     public static func < (a: ClientInstant, b: ClientInstant) -> Bool {
         a.nanoseconds < b.nanoseconds
     }
-    /// The moment `duration` later; one too far away to count is the last that there is.
+    /// Returns the instant `duration` later, saturating on overflow.
     public static func + (a: ClientInstant, duration: Duration) -> ClientInstant {
         ClientInstant(nanoseconds: a.nanoseconds.saturatingSum(duration.wholeNanoseconds))
     }
@@ -26,13 +27,13 @@ extension Duration {
         return seconds.saturatingProduct(1_000_000_000)
             .saturatingSum(attoseconds / 1_000_000_000)
     }
-    /// The duration in whole milliseconds, as the protocol's fields of 32 bits take it.
+    /// The duration in whole milliseconds, clamped for the protocol's 32-bit fields.
     public var wholeMilliseconds: Int32 {
         Int32(clamping: wholeNanoseconds / 1_000_000)
     }
 }
 
-/// The earlier of two moments, of which either may be missing.
+/// Returns the earlier of two optional instants.
 package func earlier(_ a: ClientInstant?, _ b: ClientInstant?) -> ClientInstant? {
     guard let a else { return b }
     guard let b else { return a }

@@ -1,65 +1,65 @@
 public import KafkaProtocol
 public import KafkaWire
 
-/// What a client has done since its measures were last taken, and how full it is. Counted by
-/// request and batch, never by record, so that it costs next to nothing.
+/// A client's activity since its measures were last taken, and its current buffer usage. Counters
+/// are updated per request or batch, never per record, so their cost is negligible.
 public struct ClientMeasures: Sendable {
-    /// How long the answer to a request took to come.
+    /// The latency of one request.
     public struct Latency: Sendable, Equatable {
         public var api: APIKey
         public var duration: Duration
-        /// Whose answer; `nil` for a bootstrap server.
+        /// The broker that responded; `nil` for a bootstrap server.
         public var node: BrokerID?
     }
 
-    /// How long an answer asked for silence.
+    /// The throttle time of one response.
     public struct Throttle: Sendable, Equatable {
         public var api: APIKey
         public var duration: Duration
     }
 
-    // Since the measures were last taken.
+    // The counters from here on cover the time since the measures were last taken.
 
     public var requests = 0
     public var sentBytes = 0
     public var receivedBytes = 0
     public var connectionsMade = 0
     public var connectionsLost = 0
-    /// Authentications, certificates and the like that were refused.
+    /// Security failures, such as failed authentications and rejected certificates.
     public var refusals = 0
     public private(set) var latencies: [Latency] = []
-    /// Answers that said anything of quotas, or could have.
+    /// The throttle times of the responses that have such a field, including zero.
     public private(set) var throttles: [Throttle] = []
-    /// Records that were written, of a producer.
+    /// The records that a producer has written.
     public var recordsSent = 0
     public var recordsFailed = 0
     public var recordsRetried = 0
-    /// Bytes of batches as they were sent, and how long each had waited for that.
+    /// The size in bytes of each batch as sent, and how long it was queued.
     public private(set) var batches: [(bytes: Int, waited: Duration)] = []
-    /// Records that the reader of a consumer is done with.
+    /// The records that a consumer's application has processed.
     public var recordsConsumed = 0
     public var consumedBytes = 0
-    /// Bytes of answers to Fetch.
+    /// The size in bytes of each Fetch response.
     public private(set) var fetches: [Int] = []
-    /// How long rebalances took: in a classic group from joining to the assignment, with the
-    /// protocol `consumer` from an assignment that differs until all of it is taken up.
+    /// The duration of each rebalance. In a classic group, it runs from joining to the assignment;
+    /// with the `consumer` protocol, from a new target assignment until that is fully reconciled.
     public private(set) var rebalances: [Duration] = []
 
-    /// Which share of the time the reader of a consumer has waited for records.
+    /// The fraction of time that a consumer's reader spent waiting for records.
     public var idleRatio: Double?
 
-    // Now.
+    // The gauges from here on are current values.
 
     public var connections = 0
     public var requestsInFlight = 0
-    /// Bytes of records that wait to be sent or read, and how many there may be.
+    /// The bytes of records waiting to be sent or read; `bufferBytes` is their limit.
     public var bufferedBytes = 0
     public var bufferBytes = 0
     public var assignedPartitions = 0
-    /// Records that the reader has before it in the partition where it is furthest behind.
+    /// The consumer's largest lag in any partition, in records.
     public var greatestLag: Int64?
 
-    /// Of latencies and other samples the first so many are kept, each time.
+    /// The maximum number of samples of each kind per interval; later ones are dropped.
     public static let sampleLimit = 1_024
 
     init() {}
@@ -82,7 +82,7 @@ public struct ClientMeasures: Sendable {
 }
 
 extension Network {
-    /// What was counted since the last call, with the state of connections.
+    /// Returns and resets the counters, together with the current connection gauges.
     package mutating func takeMeasures() -> ClientMeasures {
         var taken = measures
         measures = ClientMeasures()

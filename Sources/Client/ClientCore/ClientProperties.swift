@@ -1,12 +1,12 @@
 import KafkaRecords
 import KafkaText
 
-/// Reads client properties under Kafka's names, each value once into its type, as Kafka's clients
-/// do: blanks around it do not count, and keys that mean nothing here are left alone.
+/// Parses client properties by their Kafka names into typed values. As in Kafka's clients,
+/// surrounding whitespace is trimmed and unknown keys are ignored.
 struct ClientProperties {
     let values: [String: String]
 
-    /// The value without the blanks around it.
+    /// The value without surrounding whitespace.
     subscript(key: String) -> String? { values[key]?.javaTrimmed }
 
     func refuse(_ key: String, _ reason: String) -> ClientError {
@@ -23,7 +23,8 @@ struct ClientProperties {
         return number
     }
 
-    /// - Parameter minimum: in milliseconds; below 0 where that means never.
+    /// - Parameter minimum: in milliseconds; negative for settings where a negative value means
+    ///   never.
     func duration(_ key: String, from minimum: Int64 = 0) throws(ClientError) -> Duration? {
         guard let text = self[key] else { return nil }
         guard let number = Int64(text), number >= minimum else {
@@ -53,9 +54,9 @@ struct ClientProperties {
 }
 
 extension NetworkSettings {
-    /// Takes what it knows from client properties under Kafka's names.
+    /// Applies the client properties that it recognizes, by their Kafka names.
     ///
-    /// - Throws: `invalidSetting` for a value that is out of range, or that this client has not.
+    /// - Throws: `invalidSetting` for a value that is out of range or unsupported.
     public mutating func apply(_ properties: [String: String]) throws(ClientError) {
         let given = ClientProperties(values: properties)
         if let text = properties["bootstrap.servers"] { bootstrap = try BrokerAddress.list(text) }
@@ -88,7 +89,7 @@ extension NetworkSettings {
         }
         if let first = try given.duration("reconnect.backoff.ms") {
             reconnectBackoff = first
-            // Alone it stands for all attempts.
+            // Without `reconnect.backoff.max.ms`, the backoff is constant.
             reconnectBackoffMax = first
         }
         if let longest = try given.duration("reconnect.backoff.max.ms") {
@@ -107,7 +108,7 @@ extension NetworkSettings {
 }
 
 extension ProducerSettings {
-    /// Takes what it knows from producer properties under Kafka's names.
+    /// Applies the producer properties that it recognizes, by their Kafka names.
     ///
     /// - Throws: `invalidSetting`.
     public mutating func apply(_ properties: [String: String]) throws(ClientError) {

@@ -1,11 +1,12 @@
 extension Duration {
-    /// A duration in ISO 8601 as Kafka's settings have it: `PnDTnHnMn.nS`, in any case, with a sign
-    /// before the whole or any part. `nil` for what is none, or is longer than can be counted.
+    /// Parses an ISO 8601 duration as in Kafka's settings: `PnDTnHnMn.nS`, case-insensitive, with
+    /// an optional sign before the whole or any part. Returns `nil` if it is malformed or
+    /// overflows.
     init?(iso8601 text: String) {
         var rest = Substring(text.uppercased())
         let isNegative = Self.takeSign(&rest)
         guard rest.popFirst() == "P", !rest.isEmpty else { return nil }
-        // What may follow, with its seconds.
+        // The units that may still follow, with their lengths in seconds.
         var units: [(letter: Character, seconds: Int64)] = [("D", 86_400)]
         var total = Duration.zero
         var isTime = false
@@ -34,7 +35,7 @@ extension Duration {
         return digits
     }
 
-    /// A number and its unit, which is taken out of `units` with those before it.
+    /// Parses a number and its unit, and removes that unit and all earlier ones from `units`.
     private static func takePart(
         _ rest: inout Substring, _ units: inout [(letter: Character, seconds: Int64)]
     ) -> Duration? {

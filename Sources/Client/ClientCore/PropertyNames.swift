@@ -1,8 +1,8 @@
 import KafkaText
 
-/// The names of client properties, to tell which of those given nobody knows.
+/// The known client property names, for detecting unknown ones.
 enum PropertyNames {
-    /// Of every client, in Kafka's alphabet.
+    /// The properties common to all clients, by their Kafka names.
     private static let all: Set<String> = [
         "bootstrap.servers", "client.id", "connections.max.idle.ms", "default.api.timeout.ms",
         "enable.metrics.push", "metadata.max.age.ms", "metadata.recovery.rebootstrap.trigger.ms",
@@ -33,21 +33,22 @@ enum PropertyNames {
         "session.timeout.ms",
     ]
     private static let admin: Set<String> = ["bootstrap.controllers"]
-    /// Kafka's, that tune what this client does not have: they may be given, and change nothing.
+    /// Kafka properties for features that this client lacks. They are accepted and have no effect.
     private static let idle: Set<String> = [
         "auto.include.jmx.reporter", "bootstrap.resolve.timeout.ms", "client.dns.lookup",
         "key.deserializer", "key.serializer", "max.poll.records", "metadata.cluster.check.enable",
         "metadata.max.idle.ms", "metrics.num.samples", "metrics.recording.level",
         "metrics.sample.window.ms", "value.deserializer", "value.serializer",
     ]
-    /// Kafka's, of which this client does what one value says, and has no other.
+    /// Kafka properties for which this client supports only the given value.
     private static let fixed = [
         "client.rack": "", "config.providers": "", "exclude.internal.topics": "true",
         "partitioner.adaptive.partitioning.enable": "true",
         "partitioner.availability.timeout.ms": "0", "partitioner.rack.aware": "false",
         "retries": "2147483647", "transaction.two.phase.commit.enable": "false",
     ]
-    /// Kafka's, by how they begin, that are something else here, or nothing at all.
+    /// The prefixes of Kafka properties that are unsupported or configured differently here, each
+    /// with a hint.
     private static let elsewhere = [
         ("interceptor.classes", "give interceptors to the client's init"),
         ("metric.reporters", "give a swift-metrics factory to the client's init"),
@@ -65,7 +66,7 @@ enum PropertyNames {
         ("ssl.trustmanager.algorithm", "there is no Java runtime"),
     ]
 
-    /// - Throws: `invalidSetting` for the first property that a client of this kind cannot have.
+    /// - Throws: `invalidSetting` for the first property that this kind of client does not support.
     static func check(
         _ properties: [String: String], of kind: ClientKind
     ) throws(ClientError) {
@@ -100,7 +101,7 @@ enum PropertyNames {
         return "this client has no such setting" + hint
     }
 
-    /// How many letters have to be changed, put in or left out to get from one to the other.
+    /// Returns the Levenshtein distance between two strings.
     private static func distance(_ a: String, _ b: String) -> Int {
         let (a, b) = (Array(a.utf8), Array(b.utf8))
         var row = Array(0...b.count)
@@ -118,10 +119,9 @@ enum PropertyNames {
 }
 
 extension ProducerSettings {
-    /// Settings by their names in Kafka.
+    /// Creates settings from properties with Kafka's names.
     ///
-    /// - Throws: `invalidSetting`, for names that this client does not know too; `apply` leaves
-    ///   those alone.
+    /// - Throws: `invalidSetting`, including for unknown names, which `apply` ignores.
     public init(properties: [String: String]) throws(ClientError) {
         try PropertyNames.check(properties, of: .producer)
         self.init(network: NetworkSettings(bootstrap: []))
@@ -131,10 +131,9 @@ extension ProducerSettings {
 }
 
 extension ConsumerSettings {
-    /// Settings by their names in Kafka.
+    /// Creates settings from properties with Kafka's names.
     ///
-    /// - Throws: `invalidSetting`, for names that this client does not know too; `apply` leaves
-    ///   those alone.
+    /// - Throws: `invalidSetting`, including for unknown names, which `apply` ignores.
     public init(properties: [String: String]) throws(ClientError) {
         try PropertyNames.check(properties, of: .consumer)
         self.init(network: NetworkSettings(bootstrap: []))
@@ -144,10 +143,9 @@ extension ConsumerSettings {
 }
 
 extension AdminSettings {
-    /// Settings by their names in Kafka.
+    /// Creates settings from properties with Kafka's names.
     ///
-    /// - Throws: `invalidSetting`, for names that this client does not know too; `apply` leaves
-    ///   those alone.
+    /// - Throws: `invalidSetting`, including for unknown names, which `apply` ignores.
     public init(properties: [String: String]) throws(ClientError) {
         try PropertyNames.check(properties, of: .admin)
         self.init(network: NetworkSettings(bootstrap: []))

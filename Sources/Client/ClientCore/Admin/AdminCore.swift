@@ -2,9 +2,9 @@ public import KafkaProtocol
 import KafkaText
 public import KafkaWire
 
-/// Whom a request of an admin client is for.
+/// The destination of an admin request.
 public enum AdminTarget: Sendable, Hashable {
-    /// Any broker; of controllers, the active one where there is one.
+    /// Any broker. When bootstrapped from controllers, the active controller if there is one.
     case any
     /// The broker that Metadata names as the controller, or the active controller itself.
     case controller
@@ -26,24 +26,23 @@ public enum AdminTarget: Sendable, Hashable {
     }
 }
 
-/// How an admin client works; names and defaults are Kafka's.
+/// The settings of an admin client, with Kafka's names and defaults.
 public struct AdminSettings: Sendable {
     public var network: NetworkSettings
-    /// `default.api.timeout.ms`: for one call with all its retries. 1 minute until it is set, or
-    /// `network.requestTimeout` where that is longer.
+    /// `default.api.timeout.ms`: the timeout of one call, including retries. It defaults to 1
+    /// minute or `network.requestTimeout`, whichever is longer.
     public var apiTimeout: Duration {
         get { givenAPITimeout ?? max(.seconds(60), network.requestTimeout) }
         set { givenAPITimeout = newValue }
     }
     private var givenAPITimeout: Duration?
-    /// Whether a call ends as `disconnected` once the broker that it is for, or none that is known,
-    /// can be connected to, and does not wait for one to come: for tools, before which somebody
-    /// waits.
+    /// Whether a call fails with `disconnected`, instead of waiting, once its target broker or
+    /// every known broker is unreachable. Intended for interactive tools.
     public var endsUnreachable = false
 
     public init(network: NetworkSettings) { self.network = network }
 
-    /// Takes what it knows from client properties under Kafka's names.
+    /// Applies the admin client properties that it recognizes, by their Kafka names.
     ///
     /// - Throws: `invalidSetting`.
     public mutating func apply(_ properties: [String: String]) throws(ClientError) {
@@ -61,22 +60,22 @@ public struct AdminSettings: Sendable {
     }
 }
 
-/// An answer, and whose it is.
+/// A response and the broker that sent it.
 public struct AdminAnswer<Response: Sendable>: Sendable {
     public var response: Response
-    /// The version of request and answer.
+    /// The API version of the request and the response.
     public var version: Int16
-    /// Who answered; `nil` where that is a bootstrap server of which the number is not known.
+    /// The broker that responded; `nil` for a bootstrap server whose id is unknown.
     public var broker: BrokerID?
-    /// The bytes of which the response names ranges as records.
+    /// The response frame, which the response's record ranges refer to.
     public var frame: [UInt8]
 }
 
-/// An admin client without its sockets, threads and clock: calls go in, requests to the right
-/// brokers come out, again where that may help, and the end of each call, which comes once.
+/// The state machine of an admin client, without sockets, threads or a clock. It routes each call's
+/// request to the right broker, retries retriable errors, and completes each call exactly once.
 public struct AdminCore: ClientMachine {
     public enum Output: Sendable {
-        /// What the call's `read` gave, or why there is nothing.
+        /// A call has completed, with the result of its `read` or an error.
         case ended(UInt64, Result<any Sendable, ClientError>)
     }
 
@@ -85,7 +84,7 @@ public struct AdminCore: ClientMachine {
         case coordinator(UInt64)
     }
 
-    /// A call that has not ended.
+    /// A call in progress.
     struct Pending {
         let target: AdminTarget
         let key: APIKey
@@ -95,7 +94,8 @@ public struct AdminCore: ClientMachine {
             @Sendable (inout Network<Tag>, Completion<Tag>, ClientInstant) throws(ClientError)
                 -> any Sendable
         let deadline: ClientInstant
-        /// Refusals and attempts to connect that failed, of those that the client had seen before.
+        /// The network's counts of security failures and failed connection attempts when the call
+        /// started.
         let refusals: Int
         let failedConnections: Int
         var coordinator: CoordinatorLookup?
@@ -103,13 +103,13 @@ public struct AdminCore: ClientMachine {
         var failures = 0
         var isInFlight = false
         var lastError: ClientError?
-        /// The version of the metadata that did not have the broker.
+        /// The metadata version in which the target broker was first missing.
         var missedIn: Int?
     }
 
     public let settings: AdminSettings
     var network: Network<Tag>
-    /// By waiter.
+    /// The calls in progress, by waiter id.
     private var pending: [UInt64: Pending] = [:]
     private var outputs: [Output] = []
     private var isClosed = false
@@ -133,15 +133,16 @@ public struct AdminCore: ClientMachine {
         network.handle(event, now: now)
     }
 
-    /// Begins a call.
+    /// Starts a call.
     ///
     /// - Parameters:
-    ///   - versions: those to use.
-    ///   - wait: what the broker itself may take, beyond the time for a request.
-    ///   - waiter: by which `ended` tells its end; each once.
-    ///   - build: makes the request for the version that was agreed on.
-    ///   - read: makes the result of the answer; an error that it throws ends the call, or, if it
-    ///     may pass, sends the request again after a pause, until `default.api.timeout.ms` is over.
+    ///   - versions: the acceptable request versions.
+    ///   - wait: how long the broker may delay its response, in addition to the request timeout.
+    ///   - waiter: a unique id that identifies the call in the `ended` output.
+    ///   - build: builds the request for the negotiated version.
+    ///   - read: converts the response to the result. If it throws a retriable error, the request
+    ///     is retried with backoff until `default.api.timeout.ms` expires; any other error fails
+    ///     the call.
     public mutating func call<R: KafkaRequest, Value: Sendable>(
         _ target: AdminTarget, versions: ClosedRange<Int16>, wait: Duration = .zero,
         waiter: UInt64, now: ClientInstant, build: @escaping @Sendable (Int16) -> R,
@@ -208,11 +209,11 @@ public struct AdminCore: ClientMachine {
         call.send(&network, node, version, .call(id), now)
     }
 
-    /// The node to send to, once it is ready.
+    /// Returns the node to send the call to, or `nil` if it is not ready yet.
     private mutating func node(_ id: UInt64, _ now: ClientInstant) -> NodeKey? {
         switch pending[id]?.target {
         case nil: return nil
-        // Of controllers, all but one refuse most requests.
+        // Inactive controllers reject most requests.
         case .any where settings.network.asksControllers: return controller(now)
         case .any: return network.anyReady(now: now)
         case .controller: return controller(now)
@@ -232,7 +233,7 @@ public struct AdminCore: ClientMachine {
         return network.isReady(controller, now: now) ? controller : nil
     }
 
-    /// Why nobody who could take the call can be used.
+    /// Returns the security failure that makes every possible target of the call unusable, if any.
     private func refusal(of call: Pending) -> ClientError? {
         if case .broker(let id) = call.target, network.metadata.brokers[id] != nil {
             return network.refusal(of: .broker(id), after: call.refusals)
@@ -240,7 +241,7 @@ public struct AdminCore: ClientMachine {
         return network.refusal(after: call.refusals)
     }
 
-    /// Why nobody who could take the call can be connected to.
+    /// Returns the reason why every possible target of the call is unreachable, if that is so.
     private func trouble(of call: Pending) -> String? {
         if case .broker(let id) = call.target, network.metadata.brokers[id] != nil {
             return network.unreachable(.broker(id), after: call.failedConnections)
@@ -266,7 +267,7 @@ public struct AdminCore: ClientMachine {
             pending[id]?.missedIn = version
             network.refresh.request()
         }
-        // Something must be connected for the metadata to come.
+        // A connection is needed to refresh the metadata.
         _ = network.anyReady(now: now)
         return nil
     }
@@ -282,7 +283,7 @@ public struct AdminCore: ClientMachine {
         case .call(let id):
             guard let call = pending[id] else { return }
             pending[id]?.isInFlight = false
-            // A call whose time is over has timed out, also if its connection's is over by now.
+            // An expired call must fail as timed out, even if its connection has failed as well.
             if call.deadline <= now, case .failure = completion.result { return }
             do throws(ClientError) {
                 end(id, .success(try call.read(&network, completion, now)))
@@ -299,7 +300,7 @@ public struct AdminCore: ClientMachine {
         }
         if error.losesCoordinator { call.coordinator?.forget() }
         switch error.kafkaError {
-        // Of controllers, the one that is not active says that it does not lead the quorum.
+        // An inactive controller responds that it is not the quorum's leader.
         case .notController, .notLeaderOrFollower: network.refresh.request()
         default: break
         }
@@ -325,7 +326,7 @@ public struct AdminCore: ClientMachine {
         nextWake = wake
     }
 
-    /// Ends all calls as `closed`, and the connections.
+    /// Fails all calls with `closed` and closes the connections.
     public mutating func shutDown(now: ClientInstant) {
         for id in pending.keys.sorted() { end(id, .failure(.closed)) }
         isClosed = true
@@ -336,7 +337,7 @@ public struct AdminCore: ClientMachine {
 }
 
 extension [TopicPartition] {
-    /// The partitions of each topic, in order.
+    /// The partitions grouped by topic, in sorted order.
     public var grouped: [(topic: String, partitions: [Int32])] {
         byTopic.map { (topic: $0, partitions: $1) }
     }

@@ -1,9 +1,9 @@
 public import KafkaWire
 
-/// What the members of a classic consumer group tell each other, which the coordinator passes on
-/// without a look.
+/// Decodes the subscriptions and assignments of a classic consumer group, which are opaque to the
+/// coordinator.
 public enum ClassicMembers {
-    /// The topics of a subscription; none of one that cannot be read.
+    /// Returns the topics of a subscription; empty if it cannot be decoded.
     public static func topics(_ metadata: [UInt8]) -> [String] {
         do throws(WireError) {
             return try MemberSubscription(memberID: "", instanceID: nil, metadata, for: .range)
@@ -11,7 +11,7 @@ public enum ClassicMembers {
         } catch { return [] }
     }
 
-    /// The partitions of an assignment; none of one that cannot be read.
+    /// Returns the partitions of an assignment; empty if it cannot be decoded.
     public static func assignment(_ bytes: [UInt8]) -> [TopicPartition] {
         do throws(WireError) { return try MemberAssignment.decoded(bytes).sorted() } catch {
             return []

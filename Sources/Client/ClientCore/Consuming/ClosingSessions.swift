@@ -1,17 +1,17 @@
 import KafkaProtocol
 import KafkaWire
 
-/// The end of fetching: a broker has room for so many sessions, and keeps one that nobody closes
-/// for minutes (KIP-227).
+/// Closes the fetch sessions on shutdown. A broker has a limited number of session slots, and keeps
+/// an unclosed session for minutes (KIP-227).
 extension ConsumerCore {
-    /// The longest that closing them may take: as long as a broker waits for records by default,
-    /// which it does before it looks at the next request, and as long again.
+    /// The timeout for closing the sessions. It is twice the default fetch wait, because a broker
+    /// finishes a pending fetch before it processes the next request.
     private static let patience = Duration.seconds(1)
 
-    /// Fetches nothing more.
+    /// Stops fetching and starts the timeout for closing the sessions.
     mutating func endFetching(_ now: ClientInstant) { sessionsEnd = now + Self.patience }
 
-    /// Closes the session with each broker that is connected, once the last fetch is answered.
+    /// Closes the session with each connected broker, once its last fetch has completed.
     mutating func closeSessions(_ now: ClientInstant) {
         guard let sessionsEnd else { return }
         for broker in sessions.keys.sorted() {

@@ -1,16 +1,16 @@
 import KafkaWire
 
-/// What a consumer knows of one partition that it is assigned.
+/// A consumer's state for one assigned partition.
 ///
-/// States: `unknown` (no position) → `asking` (ListOffsets is under way) → `fetching`, and back to
-/// `unknown` when the offset is out of range; `fetching` → `validating` when the leader's epoch
-/// has changed, to see whether the position is still on the log (KIP-320). `failed` stays until a
+/// The states are `unknown` (no position) → `asking` (ListOffsets in flight) → `fetching`, and back
+/// to `unknown` if the offset is out of range. When the leader epoch changes, `fetching` →
+/// `validating` checks that the position is still in the log (KIP-320). `failed` lasts until a
 /// seek.
 final class ConsumedPartition {
     enum State {
-        /// Wants the offset that this search finds.
+        /// The position must be looked up with this search.
         case unknown(OffsetSearch)
-        /// Waits to hear what the group has committed.
+        /// The group's committed offset is being fetched.
         case awaitingCommitted
         case asking
         case fetching
@@ -20,31 +20,31 @@ final class ConsumedPartition {
 
     let id: TopicPartition
     var state: State
-    /// Grows with each seek: what was fetched before it does not count any more.
+    /// Increases with each seek, which invalidates data fetched earlier.
     var generation: UInt64
-    /// What will be fetched next.
+    /// The next offset to fetch.
     var fetchOffset = Offset.zero
     /// The epoch of the batch before `fetchOffset`; `.none` when unknown.
     var fetchEpoch = LeaderEpoch.none
-    /// What the reader will be given next.
+    /// The next offset to return to the application.
     var position: Offset?
     var positionEpoch = LeaderEpoch.none
-    /// The leader's epoch under which the position was found to be on the log.
+    /// The leader epoch in which the position was last validated.
     var validatedEpoch = LeaderEpoch.none
     var isPaused = false
-    /// It is being given up: nothing more of it is read.
+    /// Whether the partition is being revoked, so no more of its records are returned.
     var isRevoked = false
-    /// What the group has committed, as far as we know.
+    /// The last known committed offset.
     var committed: Offset?
-    /// Bytes that were fetched and not read.
+    /// The bytes fetched but not yet consumed.
     var bufferedBytes = 0
-    /// Nothing is asked before then.
+    /// The end of the retry backoff; no request is sent before it.
     var retryAt: ClientInstant?
     var failures = 0
     var highWatermark: Offset?
     var lastStableOffset: Offset?
     var logStartOffset: Offset?
-    /// Where the leader sent us (KIP-392), until it has to be asked again.
+    /// The preferred read replica (KIP-392), valid until `preferredUntil`.
     var preferredReplica: BrokerID?
     var preferredUntil: ClientInstant?
 
@@ -54,7 +54,7 @@ final class ConsumedPartition {
         state = .unknown(search)
     }
 
-    /// Begins at `offset`.
+    /// Sets the position to `offset` and starts fetching.
     func seek(to offset: Offset, epoch: LeaderEpoch = .none, generation: UInt64) {
         self.generation = generation
         fetchOffset = offset
@@ -69,7 +69,7 @@ final class ConsumedPartition {
         state = .fetching
     }
 
-    /// Forgets the position and looks for another.
+    /// Clears the position, so that it is looked up with `search`.
     func lookUp(_ search: OffsetSearch, generation: UInt64) {
         self.generation = generation
         position = nil
@@ -79,10 +79,10 @@ final class ConsumedPartition {
     }
 }
 
-/// What a position is looked up by.
+/// How a position is looked up.
 enum OffsetSearch {
     case earliest
     case latest
-    /// The first record that is at most so old (KIP-1106).
+    /// The first record no older than this duration (KIP-1106).
     case age(Duration)
 }

@@ -4,13 +4,13 @@ public import KafkaWire
 public struct ConsumerBatch: Sendable {
     public var partition: TopicPartition
     public internal(set) var records: Records
-    /// Where reading goes on after the batch.
+    /// The offset at which consumption continues after this batch.
     public var nextOffset: Offset
-    /// The epoch of the leader that took it; `.none` when unknown.
+    /// The epoch of the leader that appended the batch; `.none` if unknown.
     public var leaderEpoch: LeaderEpoch
     public var generation: UInt64
 
-    /// The records of a batch, each made when it is asked for.
+    /// The records of a batch, each created on access.
     public struct Records: RandomAccessCollection, Sendable {
         @usableFromInline var source: RecordSource
         @usableFromInline var places: [RecordPlace]
@@ -22,7 +22,7 @@ public struct ConsumerBatch: Sendable {
         }
     }
 
-    /// The batch without its first records.
+    /// Returns the batch without its first `count` records.
     public func dropFirst(_ count: Int) -> ConsumerBatch {
         var rest = self
         rest.records.places.removeFirst(count)

@@ -1,30 +1,30 @@
 import KafkaProtocol
 public import KafkaWire
 
-/// A consumer without its sockets, threads and clock: what to read and the time go in, requests
-/// and chunks of records come out.
+/// The state machine of a consumer, without sockets, threads or a clock. It takes the assignment
+/// and the time as input, and produces requests and chunks of records.
 ///
-/// Each partition is read in the order of its offsets, each record once per position. What was
-/// fetched and not read is bounded by `bufferBytes`: a reader that stalls stops the fetching. A
-/// position is one whose next record has not been given to the reader.
+/// Each partition is delivered in offset order, each record once unless the position is moved.
+/// Fetched but unconsumed data is limited to `bufferBytes`, so a stalled reader stops fetching. A
+/// position is the offset of the next record to deliver to the reader.
 public struct ConsumerCore: ClientMachine {
-    /// What a consumer tells its user.
+    /// The events that the core emits to its shell.
     public enum Output: Sendable {
-        /// A chunk or an error waits to be taken.
+        /// A chunk or an error is ready to be taken.
         case readable
-        /// The end of a `lookUp`.
+        /// The result of a `lookUp`.
         case offsets(UInt64, Result<[TopicPartition: FoundOffset], ClientError>)
-        /// The end of a wait for a topic's partitions.
+        /// The result of a `findPartitions`.
         case partitions(UInt64, Result<[Int32], ClientError>)
-        /// Partitions come or go. With a ticket, the consumer waits for `finishRebalance`.
+        /// The assignment changes. If there is a ticket, the consumer waits for `finishRebalance`.
         case rebalance(RebalanceEvent, ticket: UInt64?)
-        /// The end of a `commit`.
+        /// The result of a `commit`.
         case committed(UInt64, ClientError?)
-        /// The group has these offsets now, whoever asked for that.
+        /// These offsets were committed, manually or automatically.
         case hasCommitted([TopicPartition: CommittedOffset])
-        /// The end of a `fetchCommitted`.
+        /// The result of a `fetchCommitted`.
         case fetched(UInt64, Result<[TopicPartition: CommittedOffset], ClientError>)
-        /// After `leave`: nothing is left to say to the group, nor to brokers.
+        /// `leave` has completed: the consumer has left its group and closed its fetch sessions.
         case left
     }
 
@@ -38,7 +38,7 @@ public struct ConsumerCore: ClientMachine {
         case closeSession(BrokerID)
     }
 
-    /// A fetch that is under way.
+    /// A fetch in flight.
     struct FetchInFlight {
         var generations: [TopicPartition: UInt64]
         var bytes: Int
@@ -49,28 +49,28 @@ public struct ConsumerCore: ClientMachine {
         var waiter: UInt64
         var topic: String
         var deadline: ClientInstant
-        /// Those that the client had seen before.
+        /// The value of `Network.refusals` when the wait started.
         var refusals: Int
     }
 
     public let settings: ConsumerSettings
     var network: Network<Tag>
     var partitions: [TopicPartition: ConsumedPartition] = [:]
-    /// The assigned partitions; fetches begin with another each time.
+    /// The assigned partitions. Each fetch starts at a different one, for fairness.
     var order: [TopicPartition] = []
     var firstInOrder = 0
     var sessions: [BrokerID: ClientFetchSession] = [:]
     var fetches: [BrokerID: FetchInFlight] = [:]
-    /// Set once nothing more is fetched: until when brokers are told so.
+    /// The deadline for closing the fetch sessions; set once fetching has stopped.
     var sessionsEnd: ClientInstant?
-    /// Brokers that are being told.
+    /// The brokers whose fetch sessions are being closed.
     var closingSessions: Set<BrokerID> = []
-    /// The time of day at some moment, in ms since the epoch, as last told.
+    /// The last known wall-clock time, in ms since the epoch, and the instant when it was read.
     var timeOfDay: (timestamp: Int64, at: ClientInstant)?
     private var chunks: [FetchedChunk] = []
     var idleness = ReaderIdleness()
     private var errors: [ClientError] = []
-    /// Bytes of chunks that have not been read to their end.
+    /// The size in bytes of the chunks that have not been fully consumed.
     public private(set) var bufferedBytes = 0
     var questions: [UInt64: OffsetQuestion] = [:]
     var topicWaits: [TopicWait] = []
@@ -79,7 +79,7 @@ public struct ConsumerCore: ClientMachine {
     var nextGeneration: UInt64 = 1
     var outputs: [Output] = []
     var checkedMetadata = 0
-    /// Refusals that the reader has been told, or need not be.
+    /// The number of security failures that were already reported to the reader or need no report.
     var toldRefusals = 0
     var isClosed = false
     public internal(set) var nextWake: ClientInstant?
@@ -105,10 +105,10 @@ public struct ConsumerCore: ClientMachine {
 
     // MARK: What to read
 
-    /// Reads these partitions and no others; those that were read before go on where they are.
-    /// New ones begin where the group has committed, if there is a group, else at the reset.
+    /// Replaces the assignment. Previously assigned partitions keep their positions. New ones start
+    /// at the committed offset if there is a group, and otherwise according to `auto.offset.reset`.
     ///
-    /// - Throws: `invalidState` for a consumer that has subscribed.
+    /// - Throws: `invalidState` if the consumer has a subscription.
     public mutating func assign(
         _ wanted: [TopicPartition], now: ClientInstant
     ) throws(ClientError) {
@@ -136,8 +136,8 @@ public struct ConsumerCore: ClientMachine {
     /// The assigned partitions.
     public var assignment: [TopicPartition] { order }
 
-    /// Goes on reading at `offset`; what was fetched for another position is dropped.
-    /// - Throws: `invalidState` for a partition that is not assigned.
+    /// Sets the position to `offset`, and drops the data fetched for the old position.
+    /// - Throws: `invalidState` if the partition is not assigned.
     public mutating func seek(
         _ id: TopicPartition, to offset: Offset, epoch: LeaderEpoch = .none
     ) throws(ClientError) {
@@ -145,24 +145,24 @@ public struct ConsumerCore: ClientMachine {
         discard { $0.partition == id }
     }
 
-    /// Goes on reading at the first record (`true`) or after the last.
+    /// Seeks to the beginning (`true`) or the end of the partition.
     public mutating func seek(_ id: TopicPartition, toBeginning: Bool) throws(ClientError) {
         try assigned(id).lookUp(toBeginning ? .earliest : .latest, generation: takeGeneration())
         discard { $0.partition == id }
     }
 
-    /// Stops or goes on giving records of the partition; what was fetched is kept.
+    /// Pauses or resumes a partition. Data that is already fetched is kept.
     public mutating func setPaused(_ isPaused: Bool, _ id: TopicPartition) throws(ClientError) {
         try assigned(id).isPaused = isPaused
         if !isPaused, chunks.contains(where: { $0.partition == id }) { outputs.append(.readable) }
     }
 
-    /// The offset of the next record that the reader gets; `nil` while it is looked up.
+    /// Returns the offset of the next record to deliver; `nil` while it is being looked up.
     public func position(_ id: TopicPartition) throws(ClientError) -> Offset? {
         try assigned(id).position
     }
 
-    /// How many records of the partition there are after the position; `nil` when unknown.
+    /// Returns the number of records after the position; `nil` if unknown.
     public func lag(_ id: TopicPartition) -> Int64? {
         guard let partition = partitions[id], let position = partition.position else { return nil }
         let end =
@@ -185,7 +185,7 @@ public struct ConsumerCore: ClientMachine {
 
     // MARK: What the reader takes
 
-    /// The next chunk of a partition that is not paused.
+    /// Removes and returns the next chunk of a partition that is neither paused nor being revoked.
     public mutating func takeChunk() -> FetchedChunk? {
         let place = chunks.firstIndex { chunk in
             partitions[chunk.partition].map { !$0.isPaused && !$0.isRevoked } ?? false
@@ -193,12 +193,12 @@ public struct ConsumerCore: ClientMachine {
         return place.map { chunks.remove(at: $0) }
     }
 
-    /// The oldest error that the reader has not been told.
+    /// Removes and returns the oldest error not yet reported to the reader.
     public mutating func takeError() -> ClientError? {
         errors.isEmpty ? nil : errors.removeFirst()
     }
 
-    /// The chunk has been read to its end, or is not wanted: its bytes are free.
+    /// Releases the buffer space of a chunk that was fully consumed or dropped.
     public mutating func release(_ chunk: FetchedChunk) {
         bufferedBytes -= chunk.size
         network.measures.consumedBytes += chunk.size
@@ -207,18 +207,19 @@ public struct ConsumerCore: ClientMachine {
         }
     }
 
-    /// The reader has nothing to read, and waits from now on.
+    /// Records that the reader has started waiting for records.
     public mutating func readerWaits(_ now: ClientInstant) { idleness.beginWait(now) }
 
-    /// The reader waits no longer.
+    /// Records that the reader has stopped waiting.
     public mutating func readerGoesOn(_ now: ClientInstant) { idleness.endWait(now) }
 
-    /// Whether a batch or chunk is of the position that counts now.
+    /// Returns whether a batch or chunk of this generation is still valid for the partition.
     public func isCurrent(_ id: TopicPartition, generation: UInt64) -> Bool {
         partitions[id]?.generation == generation
     }
 
-    /// The reader is done with all records before `offset`, `count` of them since it last said so.
+    /// Records that the reader has processed all records before `offset`, `count` of them since the
+    /// last call.
     public mutating func consumed(
         _ id: TopicPartition, generation: UInt64, to offset: Offset, epoch: LeaderEpoch,
         count: Int = 0
@@ -229,7 +230,7 @@ public struct ConsumerCore: ClientMachine {
         partition.positionEpoch = epoch
     }
 
-    /// Tells once that nothing is left to say to the group and to brokers, after `leave`.
+    /// Emits `left` once, after `leave` has left the group and closed the fetch sessions.
     mutating func tellIfLeft() {
         guard sessionsEnd != nil, sessions.isEmpty, hasLeft, !hasToldLeft else { return }
         hasToldLeft = true
@@ -244,7 +245,7 @@ public struct ConsumerCore: ClientMachine {
     }
 
     mutating func tell(_ error: ClientError) {
-        // What goes on being wrong is told again only once it has been read.
+        // A recurring error is queued again only after the reader has taken it.
         guard !errors.contains(error) else { return }
         errors.append(error)
         outputs.append(.readable)
@@ -257,7 +258,8 @@ public struct ConsumerCore: ClientMachine {
 
     // MARK: Questions
 
-    /// Looks up offsets by timestamp in ms (-1 the end, -2 the beginning); `offsets` tells.
+    /// Looks up offsets by timestamp in ms (-1 for the end, -2 for the beginning). The result is an
+    /// `offsets` output.
     public mutating func lookUp(
         _ timestamps: [TopicPartition: Int64], waiter: UInt64, now: ClientInstant
     ) {
@@ -266,7 +268,7 @@ public struct ConsumerCore: ClientMachine {
         for id in timestamps.keys.sorted() { network.refresh.add(id.topic) }
     }
 
-    /// Has `partitions` told once the topic is known, or cannot be.
+    /// Looks up a topic's partitions. The result is a `partitions` output.
     public mutating func findPartitions(of topic: String, waiter: UInt64, now: ClientInstant) {
         network.refresh.add(topic)
         topicWaits.append(
@@ -275,7 +277,7 @@ public struct ConsumerCore: ClientMachine {
                 refusals: network.refusals))
     }
 
-    /// Ends it all: reads nothing more, questions end as `closed`.
+    /// Stops consuming, fails pending calls with `closed`, and closes the connections.
     public mutating func shutDown(now: ClientInstant) {
         isClosed = true
         for id in questions.keys.sorted() { outputs.append(.offsets(id, .failure(.closed))) }

@@ -10,7 +10,8 @@ extension ConsumerCore {
     public mutating func advance(now: ClientInstant) {
         guard !isClosed else { return }
         repeat {
-            // To ask for a topic that was deleted may create it anew.
+            // Drop unused topics first, because requesting a deleted topic's metadata may recreate
+            // it.
             if network.refresh.isDue(now) { followTopics() }
             network.advance(now: now)
             for completion in network.takeCompletions() { take(completion, now) }
@@ -37,7 +38,7 @@ extension ConsumerCore {
 
     // MARK: Requests
 
-    /// Sends a fetch to each broker that has something for us and no fetch under way.
+    /// Sends a fetch to each broker that has fetchable partitions and no fetch in flight.
     private mutating func fetch(_ now: ClientInstant) {
         firstInOrder = order.isEmpty ? 0 : (firstInOrder + 1) % order.count
         var wanted: [(broker: BrokerID, partitions: [TopicPartition])] = []
@@ -64,11 +65,11 @@ extension ConsumerCore {
         guard case .fetching = partition.state, !partition.isPaused, !partition.isRevoked,
             partition.retryAt.map({ $0 <= now }) ?? true
         else { return false }
-        // One chunk to read while the next is on its way.
+        // Prefetch the next chunk while one is being read.
         return partition.bufferedBytes <= settings.partitionMaxBytes
     }
 
-    /// The broker to fetch from: the leader, or the replica that the leader named.
+    /// Returns the broker to fetch from: the preferred read replica, or else the leader.
     private func source(of partition: ConsumedPartition, _ now: ClientInstant) -> BrokerID? {
         if let near = partition.preferredReplica, network.metadata.brokers[near] != nil,
             partition.preferredUntil.map({ $0 > now }) ?? false
@@ -82,7 +83,8 @@ extension ConsumerCore {
     private mutating func send(_ ids: [TopicPartition], to broker: BrokerID, _ now: ClientInstant) {
         let asked = fetches.values.reduce(0) { $0 + $1.bytes }
         let room = settings.bufferBytes - bufferedBytes - asked
-        // A first batch comes even when it is larger, so some room is all it takes to go on.
+        // The broker returns the first batch even if it exceeds the limit, so this much room
+        // guarantees progress.
         guard room >= min(settings.partitionMaxBytes, settings.bufferBytes) else { return }
         let ids = ids.sorted { $0.topic < $1.topic }
         let usesNames = ids.contains { network.metadata.topics[$0.topic]?.id ?? .zero == .zero }
@@ -148,7 +150,7 @@ extension ConsumerCore {
             let name =
                 completion.version >= 13 ? network.metadata.name(of: topic.topicID) : topic.topic
             guard let name else {
-                // The topic was deleted, or made anew, since: ask again by name.
+                // The topic was deleted or recreated in the meantime, so resolve it by name again.
                 sessions[broker]?.reset()
                 network.refresh.request()
                 continue
@@ -170,7 +172,7 @@ extension ConsumerCore {
         }
     }
 
-    /// Leaves these partitions alone for a little.
+    /// Backs off fetching these partitions.
     private mutating func delay(_ generations: [TopicPartition: UInt64], _ now: ClientInstant) {
         for id in generations.keys.sorted() {
             if let partition = partitions[id] { delay(partition, now) }
@@ -202,7 +204,7 @@ extension ConsumerCore {
         }
         guard case .inFrame(let range) = part.records, !range.isEmpty else { return }
         do throws(BatchError) {
-            // Bytes have no padding.
+            // Safe because `UInt8` has no padding.
             var batches = unsafe BatchIterator(frame.span.bytes.extracting(range))
             var next = partition.fetchOffset
             while let batch = try batches.next() {
@@ -236,7 +238,7 @@ extension ConsumerCore {
             if partition.preferredReplica != nil { return delay(partition, now) }
             return outOfRange(partition)
         }
-        // What a broker does not understand itself may pass as well.
+        // `UNKNOWN_SERVER_ERROR` may be transient too.
         guard error.isRetriable || error == .unknownServerError else {
             partition.state = .failed
             return tell(.broker(error, message: "fetching \(partition.id)"))

@@ -5,7 +5,7 @@ import KafkaWire
 extension ConsumerCore {
     // MARK: ListOffsets
 
-    /// Asks leaders for the offsets that positions and questions lack.
+    /// Sends ListOffsets requests to the leaders, for missing positions and pending offset lookups.
     mutating func askOffsets(_ now: ClientInstant) {
         var items: [OffsetRequest.Item] = []
         for id in order {
@@ -29,7 +29,8 @@ extension ConsumerCore {
         }
     }
 
-    /// What ListOffsets takes for the search; `nil` while the time of day is not known.
+    /// Returns the ListOffsets timestamp for the search; `nil` while the wall-clock time is
+    /// unknown.
     private func timestamp(of search: OffsetSearch, _ now: ClientInstant) -> Int64? {
         switch search {
         case .latest: return -1
@@ -121,7 +122,7 @@ extension ConsumerCore {
             guard let partition = partitions[item.partition], partition.generation == generation
             else { return }
             guard part.offset >= 0 else {
-                // No record is young enough: the first that comes will be.
+                // No record is recent enough yet, so retry until one is produced.
                 partition.state = .unknown(search)
                 return delay(partition, now)
             }
@@ -160,9 +161,7 @@ extension ConsumerCore {
         }
     }
 
-    /// Ends questions and waits that are answered or whose time is up.
-    /// Tells the reader of each attempt that was refused for want of trust, once no broker is left
-    /// to ask.
+    /// Reports each new security failure to the reader, once no usable broker is left.
     mutating func tellRefusal() {
         guard network.refusals > toldRefusals, let refusal = network.refusal else { return }
         toldRefusals = network.refusals
@@ -210,7 +209,7 @@ extension ConsumerCore {
 
     // MARK: Leader epochs (KIP-320)
 
-    /// After an election, has each position checked that the new leader has the log up to it.
+    /// After a leader election, validates that the new leader's log contains each position.
     mutating func checkEpochs(_ now: ClientInstant) {
         var byLeader: [BrokerID: [ConsumedPartition]] = [:]
         for id in order {
@@ -241,7 +240,7 @@ extension ConsumerCore {
         let key = NodeKey.broker(leader)
         guard network.isReady(key, now: now) else { return }
         guard let version = network.version(of: .offsetForLeaderEpoch, key) else {
-            // A broker that cannot say is believed.
+            // The broker does not support validation, so assume that the position is valid.
             for partition in partitions { validated(partition) }
             return
         }
@@ -251,7 +250,7 @@ extension ConsumerCore {
         for partition in partitions {
             generations[partition.id] = partition.generation
             let epoch = network.metadata.partition(partition.id)?.leaderEpoch ?? .none
-            // Not asked again before the answer, at the latest when the request has timed out.
+            // Do not send another request until this one completes or times out.
             partition.retryAt = now + settings.network.requestTimeout
             let part = OffsetForLeaderEpochRequest.OffsetForLeaderPartition(
                 partition: partition.id.partition, currentLeaderEpoch: epoch.rawValue,

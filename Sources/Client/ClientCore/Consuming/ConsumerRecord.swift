@@ -1,11 +1,11 @@
 public import KafkaRecords
 public import KafkaWire
 
-/// A record as a consumer gets it.
+/// A consumed record.
 ///
-/// Its bytes stay where they were fetched until they are asked for: `key`, `value` and `headers`
-/// make a copy each time, `withValue` and `withKey` none. A record keeps the whole answer that it
-/// came with in memory; whoever keeps records for long keeps a copy of what matters.
+/// Its bytes stay in the fetch buffer. `key`, `value` and `headers` copy them on each access, while
+/// `withValue` and `withKey` do not. A record keeps its whole fetch response in memory, so copy the
+/// fields you need if you retain them for long.
 public struct ConsumerRecord: Sendable {
     @usableFromInline let source: RecordSource
     @usableFromInline let place: RecordPlace
@@ -18,7 +18,8 @@ public struct ConsumerRecord: Sendable {
     @inlinable public var topic: String { source.partition.topic }
     @inlinable public var partition: Int32 { source.partition.partition }
     @inlinable public var offset: Offset { place.offset }
-    /// The epoch of the leader that took it; `nil` in logs of before Kafka 0.11.
+    /// The epoch of the leader that appended the record; `nil` for message formats before Kafka
+    /// 0.11.
     @inlinable public var leaderEpoch: Int32? { source.leaderEpoch }
     /// Milliseconds since the epoch, -1 for none.
     @inlinable public var timestamp: Int64 { place.timestamp }
@@ -34,18 +35,18 @@ public struct ConsumerRecord: Sendable {
         do throws(BatchError) {
             let range = Int(place.headersStart)..<Int(place.headersEnd)
             return try source.with(range) { span throws(BatchError) in
-                // Bytes have no padding.
+                // Safe because `UInt8` has no padding.
                 try RecordCursor.headers(unsafe span.bytes, count: Int(place.headerCount))
             }
         } catch { preconditionFailure("headers that were read before cannot be read: \(error)") }
     }
 
-    /// Bytes of the key; `nil` without one.
+    /// The key's size in bytes; `nil` for a null key.
     @inlinable public var keySize: Int? { place.keySize < 0 ? nil : Int(place.keySize) }
-    /// Bytes of the value; `nil` without one.
+    /// The value's size in bytes; `nil` for a null value.
     @inlinable public var valueSize: Int? { place.valueSize < 0 ? nil : Int(place.valueSize) }
 
-    /// Lends the key to `body`; `nil` without one.
+    /// Calls `body` with the key, without copying it. Returns `nil` for a null key.
     @inlinable public func withKey<Result, Failure: Error>(
         _ body: (Span<UInt8>) throws(Failure) -> Result
     ) throws(Failure) -> Result? {
@@ -53,7 +54,7 @@ public struct ConsumerRecord: Sendable {
         return try source.with(Int(place.keyStart)..<Int(place.keyStart) + size, body)
     }
 
-    /// Lends the value to `body`; `nil` without one.
+    /// Calls `body` with the value, without copying it. Returns `nil` for a null value.
     @inlinable public func withValue<Result, Failure: Error>(
         _ body: (Span<UInt8>) throws(Failure) -> Result
     ) throws(Failure) -> Result? {
@@ -76,7 +77,7 @@ extension ConsumerRecord: Hashable {
     }
 }
 
-/// What the records of a batch have in common, and the bytes that they lie in.
+/// The fields that the records of a batch share, and the buffer that contains them.
 @usableFromInline final class RecordSource: Sendable {
     @usableFromInline let partition: TopicPartition
     @usableFromInline let leaderEpoch: Int32?
@@ -101,7 +102,8 @@ extension ConsumerRecord: Hashable {
     }
 }
 
-/// Where the parts of a record lie in its source. A batch has fewer than 2 GiB.
+/// The positions of a record's fields in its source. They fit in 32 bits, because a batch is
+/// smaller than 2 GiB.
 @usableFromInline struct RecordPlace: Sendable {
     @usableFromInline var offset: Offset
     @usableFromInline var timestamp: Int64
@@ -120,7 +122,7 @@ extension ConsumerRecord: Hashable {
         self.timestamp = timestamp
     }
 
-    /// - Parameter base: where the records of the batch begin in the source.
+    /// - Parameter base: the position in the source where the batch's records start.
     init(_ fields: RecordFields, _ header: RecordBatchHeader, at base: Int) {
         self.init(offset: fields.offset(in: header), timestamp: fields.timestamp(in: header))
         if let key = fields.key {

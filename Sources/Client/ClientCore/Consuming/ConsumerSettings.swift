@@ -1,19 +1,19 @@
 /// Which records a consumer sees (`isolation.level`).
 public enum IsolationLevel: Int8, Sendable {
     case readUncommitted = 0
-    /// Records of transactions only once those are committed, in the order of the log.
+    /// Returns transactional records only after they are committed, in log order.
     case readCommitted = 1
 }
 
-/// Where a consumer begins when it has no offset, or one out of range (`auto.offset.reset`).
+/// Where a consumer starts if it has no offset or its offset is out of range (`auto.offset.reset`).
 public enum OffsetReset: Sendable, Equatable {
     case earliest
     case latest
-    /// Tells an error instead.
+    /// Reports an error instead of resetting.
     case none
 }
 
-/// How a consumer works; names, units and defaults are Kafka's.
+/// The settings of a consumer, with Kafka's names, units and defaults.
 public struct ConsumerSettings: Sendable {
     public var network: NetworkSettings
     /// The group that the consumer commits to, and may be a member of.
@@ -22,34 +22,34 @@ public struct ConsumerSettings: Sendable {
     public var isolation = IsolationLevel.readUncommitted
     /// `auto.offset.reset`
     public var offsetReset = OffsetReset.latest { didSet { offsetResetAge = nil } }
-    /// `auto.offset.reset` `by_duration:…` (KIP-1106): begins at the first record that is at most
-    /// so old, and, where there is none, waits for one. Goes before `offsetReset`, until that is
+    /// `auto.offset.reset=by_duration:…` (KIP-1106): starts at the first record no older than this,
+    /// and waits for one if there is none. It overrides `offsetReset`, and is cleared when that is
     /// set.
     public var offsetResetAge: Duration?
-    /// `fetch.min.bytes`: what a broker waits for before it answers.
+    /// `fetch.min.bytes`: the amount of data that a broker waits for before it responds.
     public var fetchMinBytes = 1
-    /// `fetch.max.wait.ms`: the longest that it waits.
+    /// `fetch.max.wait.ms`: the maximum time that a broker waits for `fetchMinBytes`.
     public var fetchMaxWait = Duration.milliseconds(500)
-    /// `fetch.max.bytes`: of one answer; a larger first batch still comes.
+    /// `fetch.max.bytes`: the maximum size of a response. A larger first batch is still returned.
     public var fetchMaxBytes = 50 << 20
-    /// `max.partition.fetch.bytes`: of one partition in one answer.
+    /// `max.partition.fetch.bytes`: the maximum size per partition in a response.
     public var partitionMaxBytes = 1 << 20
-    /// Bytes of answers that wait to be read or are asked for: past it, nothing is fetched
-    /// (librdkafka's `queued.max.messages.kbytes`).
+    /// The maximum bytes buffered or requested. Fetching pauses at this limit (librdkafka's
+    /// `queued.max.messages.kbytes`).
     public var bufferBytes = 64 << 20
-    /// The most bytes that one compressed batch may come to, with the places of its records: 48
-    /// bytes each.
+    /// The maximum size in bytes of one batch after decompression, including an index of 48 bytes
+    /// per record.
     public var maxBatchBytes = 256 << 20
     /// `check.crcs`
     public var checksCRCs = true
-    /// `client.rack`: to fetch from a replica near by (KIP-392).
+    /// `client.rack`: enables fetching from a nearby replica (KIP-392).
     public var rack = ""
-    /// `default.api.timeout.ms`: for calls like `offsets(for:)`.
+    /// `default.api.timeout.ms`: the timeout of calls such as `offsets(for:)`.
     public var apiTimeout = Duration.seconds(60)
 
     public init(network: NetworkSettings) { self.network = network }
 
-    /// Takes what it knows from consumer properties under Kafka's names.
+    /// Applies the consumer properties that it recognizes, by their Kafka names.
     ///
     /// - Throws: `invalidSetting`.
     public mutating func apply(_ properties: [String: String]) throws(ClientError) {
@@ -93,7 +93,8 @@ public struct ConsumerSettings: Sendable {
         }
     }
 
-    /// Notes what a consumer of Java's would refuse, or heed, and this one has no use for.
+    /// Records the properties that the Java consumer would reject or honor, but that have no effect
+    /// here.
     private mutating func noteUnused(_ given: ClientProperties) {
         var unused = ["max.poll.records": "records are read one by one, or as they were written"]
         switch group?.groupProtocol {
@@ -112,7 +113,7 @@ public struct ConsumerSettings: Sendable {
         }
     }
 
-    /// Where to look for a position when there is none; `nil` tells an error instead.
+    /// How to look up a missing position; `nil` reports an error instead.
     var positionSearch: OffsetSearch? {
         if let offsetResetAge { return .age(offsetResetAge) }
         switch offsetReset {

@@ -1,8 +1,8 @@
 import KafkaProtocol
 import KafkaWire
 
-/// The client's side of a fetch session with one broker (KIP-227): what the broker remembers of
-/// our partitions, so that a request names only what has changed.
+/// The client side of a fetch session with one broker (KIP-227). It mirrors the broker's cached
+/// partitions, so that a request lists only the changes.
 struct ClientFetchSession {
     struct Entry: Equatable {
         var topicID: KafkaUUID
@@ -11,11 +11,12 @@ struct ClientFetchSession {
     }
 
     private(set) var id: Int32 = 0
-    /// 0 asks for a new session.
+    /// 0 requests a new session.
     private(set) var epoch: Int32 = 0
     private var known: [TopicPartition: Entry] = [:]
 
-    /// Fills in the session, the partitions and those to forget; the broker then knows `wanted`.
+    /// Fills in the request's session, changed partitions and forgotten partitions, so that the
+    /// broker's session then matches `wanted`.
     mutating func fill(
         _ request: inout FetchRequest, _ wanted: [(TopicPartition, Entry)], version: Int16,
         partitionMaxBytes: Int32
@@ -49,12 +50,12 @@ struct ClientFetchSession {
         known = Dictionary(wanted, uniquingKeysWith: { $1 })
     }
 
-    /// The request that has the broker forget the session; `nil` where there is none.
+    /// The request that closes the session; `nil` if there is no session.
     var closing: FetchRequest? {
         id == 0 ? nil : FetchRequest(maxWaitMs: 0, minBytes: 0, sessionID: id, sessionEpoch: -1)
     }
 
-    /// Follows an answer without an error.
+    /// Advances the session after a successful response.
     mutating func succeeded(sessionID: Int32) {
         if epoch == 0 {
             id = sessionID
@@ -64,12 +65,12 @@ struct ClientFetchSession {
         }
     }
 
-    /// Sees to it that the next answer has the ends of a partition. Of one that it knows, a broker
-    /// says nothing until they change, so another session takes the place of this one.
+    /// Ensures that the next response includes a partition's end offsets. An incremental response
+    /// omits an unchanged partition, so a new session replaces this one.
     mutating func askForEnds(of partition: TopicPartition) {
         if known[partition] != nil { epoch = 0 }
     }
 
-    /// Begins anew with the next request.
+    /// Makes the next request start a new session.
     mutating func reset() { self = ClientFetchSession() }
 }

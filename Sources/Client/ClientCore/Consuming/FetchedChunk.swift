@@ -1,24 +1,23 @@
 import KafkaRecords
 public import KafkaWire
 
-/// What one answer has of one partition, as it came.
+/// The undecoded data of one partition in a Fetch response.
 public struct FetchedChunk: Sendable {
     public var partition: TopicPartition
     /// The generation of the partition's position that it was fetched for.
     public var generation: UInt64
     var frame: [UInt8]
     var range: Range<Int>
-    /// Records before it were not asked for.
+    /// The requested offset. Earlier records are skipped.
     var fetchOffset: Offset
-    /// Transactions that were aborted, by first offset.
+    /// The aborted transactions, sorted by first offset.
     var aborted: [(producerID: ProducerID, firstOffset: Offset)]
-    /// Bytes that it holds of the consumer's buffer.
+    /// The bytes that the chunk counts against the consumer's buffer.
     var size: Int { range.count }
 }
 
-/// Decodes a chunk, one batch at a time, and leaves out what the reader must not see: control
-/// batches, records before the offset that was asked for, and, for readers of committed records,
-/// those of aborted transactions.
+/// Decodes a chunk one batch at a time. It skips control batches, records before the fetch offset
+/// and, with `read_committed`, the records of aborted transactions.
 public struct ChunkReader: Sendable {
     private let chunk: FetchedChunk
     private let settings: ConsumerSettings
@@ -37,13 +36,14 @@ public struct ChunkReader: Sendable {
     public var partition: TopicPartition { chunk.partition }
     public var generation: UInt64 { chunk.generation }
 
-    /// The next batch; it may be without records and only move the position on. `nil` at the end.
+    /// Returns the next batch, or `nil` at the end. A batch may be empty and only advance the
+    /// position.
     ///
-    /// - Throws: `corruptRecords`, also at each call after that.
+    /// - Throws: `corruptRecords`, and again on every later call.
     public mutating func next() throws(ClientError) -> ConsumerBatch? {
         let chunk = chunk
         do throws(BatchError) {
-            // Bytes have no padding.
+            // Safe because `UInt8` has no padding.
             let bytes = unsafe chunk.frame.span.bytes.extracting(
                 position..<chunk.range.upperBound)
             var batches = BatchIterator(bytes)
@@ -67,7 +67,8 @@ public struct ChunkReader: Sendable {
         }
     }
 
-    /// Whether the batch's records are for the reader; follows transactions as it goes.
+    /// Returns whether the batch's records are visible to the reader, and tracks aborted
+    /// transactions.
     private mutating func isVisible(_ header: RecordBatchHeader, _ bytes: RawSpan) -> Bool {
         if settings.isolation == .readCommitted, header.hasProducerID {
             while nextAborted < chunk.aborted.count,
@@ -77,7 +78,7 @@ public struct ChunkReader: Sendable {
                 nextAborted += 1
             }
             if header.isControl {
-                // The marker of an abort ends what it aborts.
+                // The marker ends the producer's aborted transaction.
                 abortedProducers.remove(header.producerID)
             } else if header.isTransactional, abortedProducers.contains(header.producerID) {
                 return false
@@ -86,14 +87,14 @@ public struct ChunkReader: Sendable {
         return !header.isControl && header.nextOffset > chunk.fetchOffset
     }
 
-    /// The records of the batch that `bytes` begin with.
+    /// Decodes the records of the batch at the start of `bytes`.
     private func records(
         _ bytes: RawSpan, _ header: RecordBatchHeader
     ) throws(BatchError) -> ConsumerBatch.Records {
-        // Positions in a batch are numbers of 32 bits.
+        // Positions within a batch are 32-bit integers.
         let limit = min(settings.maxBatchBytes, Int(Int32.max))
         guard header.magic == 2 else { return try legacyRecords(bytes, header, limit) }
-        // What is not compressed is read where it lies.
+        // Uncompressed records are read in place.
         let isPlain = header.compression == .none
         let base = isPlain ? position + RecordBatchHeader.byteCount : 0
         let first = chunk.fetchOffset
@@ -102,7 +103,7 @@ public struct ChunkReader: Sendable {
         try BatchReader.withPayload(bytes, header: header, limit: limit) {
             payload throws(BatchError) in
             var cursor = try RecordCursor(payload, header: header)
-            // A place takes more than the smallest record.
+            // A `RecordPlace` is larger than the smallest record, so it counts against the limit.
             let room = limit - (isPlain ? 0 : payload.byteCount)
             guard cursor.remainingCount <= room / MemoryLayout<RecordPlace>.stride else {
                 throw .invalid(
@@ -119,7 +120,7 @@ public struct ChunkReader: Sendable {
             source: source(header, isPlain ? chunk.frame : inflated), places: places)
     }
 
-    /// Records of the formats 0 and 1, put into one piece.
+    /// Decodes records of message formats 0 and 1 into one contiguous buffer.
     private func legacyRecords(
         _ bytes: RawSpan, _ header: RecordBatchHeader, _ limit: Int
     ) throws(BatchError) -> ConsumerBatch.Records {

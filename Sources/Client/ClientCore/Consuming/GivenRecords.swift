@@ -2,9 +2,9 @@ import KafkaRecords
 package import KafkaWire
 
 extension ConsumerBatch {
-    /// A batch of records that were not fetched: for tests, and for what runs without a broker.
+    /// Creates a batch from in-memory records, for tests and other code that runs without a broker.
     ///
-    /// - Parameter first: the offset of the first one; the others follow.
+    /// - Parameter first: the offset of the first record. The others follow consecutively.
     package init(_ records: [ProducerRecord], of partition: TopicPartition, from first: Offset) {
         var bytes: [UInt8] = []
         var places: [RecordPlace] = []

@@ -2,11 +2,12 @@ import KafkaProtocol
 import KafkaText
 public import KafkaWire
 
-/// An offset that was looked up.
+/// The result of an offset lookup.
 public struct FoundOffset: Sendable, Hashable {
-    /// `nil` when no record is as young as was asked for.
+    /// `nil` if no record has the requested timestamp or a later one.
     public var offset: Offset?
-    /// Of the record at `offset`, in ms since the epoch; -1 when it was not asked for by time.
+    /// The timestamp of the record at `offset`, in ms since the epoch; -1 if the lookup was not by
+    /// timestamp.
     public var timestamp: Int64
     public var leaderEpoch: LeaderEpoch
 
@@ -17,22 +18,22 @@ public struct FoundOffset: Sendable, Hashable {
     }
 }
 
-/// A user's question for offsets, which ends when each partition has an answer.
+/// An application's offset lookup, which completes when every partition has a result.
 struct OffsetQuestion {
     var deadline: ClientInstant
-    /// Refusals that the client had seen before.
+    /// The value of `Network.refusals` when the lookup started.
     let refusals: Int
-    /// Partitions that are not answered, with the timestamps asked for.
+    /// The partitions without a result, with their requested timestamps.
     var open: [TopicPartition: Int64]
     var found: [TopicPartition: FoundOffset] = [:]
     var lastError: ClientError?
-    /// Partitions whose request is under way.
+    /// The partitions whose request is in flight.
     var asking: Set<TopicPartition> = []
-    /// Partitions that wait after a failure.
+    /// The end of the retry backoff after a failure.
     var notBefore: ClientInstant?
 }
 
-/// Questions of one request to one leader.
+/// The lookups in one ListOffsets request to one leader.
 struct OffsetRequest {
     enum Asker {
         case position(_ generation: UInt64, OffsetSearch)

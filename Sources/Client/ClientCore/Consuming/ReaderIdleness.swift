@@ -1,9 +1,9 @@
-/// Which share of the time the reader of a consumer waits for records, rather than works on those
-/// that it has. Told by who reads when it begins and ends to wait, so that records cost nothing.
+/// Measures the fraction of time that a consumer's reader waits for records instead of processing
+/// them. The reader reports only the start and end of each wait, so there is no per-record cost.
 struct ReaderIdleness {
     private var waited = Duration.zero
     private var waitingSince: ClientInstant?
-    /// When the time began that the next share is of; `nil` before anybody has read.
+    /// The start of the current measurement interval; `nil` before the first wait.
     private var began: ClientInstant?
 
     mutating func beginWait(_ now: ClientInstant) {
@@ -15,7 +15,8 @@ struct ReaderIdleness {
         if let since = waitingSince.take() { waited += now - since }
     }
 
-    /// The share since the last call, 0 to 1; `nil` when nobody has read or no time has passed.
+    /// Returns the idle ratio since the last call, from 0 to 1; `nil` before the first wait or if
+    /// no time has passed.
     mutating func take(_ now: ClientInstant) -> Double? {
         guard let began, now > began else { return nil }
         if let since = waitingSince {

@@ -2,14 +2,15 @@ import KafkaText
 import KafkaWire
 
 extension Assignor {
-    /// Shares out all partitions of the topics that members subscribe to.
+    /// Assigns all partitions of the subscribed topics to the members.
     ///
-    /// - Parameter counts: partitions of each topic; topics without are left out.
-    /// - Returns: the partitions of each member; every member is there.
+    /// - Parameter counts: the partition count of each topic. Topics without a count are skipped.
+    /// - Returns: the partitions of each member, with an entry for every member.
     func assign(
         _ members: [MemberSubscription], counts: UTF8Dictionary<Int>
     ) -> UTF8Dictionary<[TopicPartition]> {
-        // Static members sort by their own names, so that a restart changes nothing (KIP-345).
+        // Static members sort by instance id, so that a restart does not change the assignment
+        // (KIP-345).
         let sorted = members.sorted {
             ($0.instanceID == nil ? 1 : 0, UTF8Key($0.instanceID ?? $0.memberID))
                 < ($1.instanceID == nil ? 1 : 0, UTF8Key($1.instanceID ?? $1.memberID))
@@ -61,8 +62,8 @@ extension Assignor {
         return result
     }
 
-    /// Leaves out what another member still owns: it gives that up first, and the group assigns
-    /// it in the rebalance that follows (KIP-429).
+    /// Omits partitions that another member still owns. The owner revokes them first, and the next
+    /// rebalance assigns them (KIP-429).
     private static func withoutTransfers(
         _ assignment: UTF8Dictionary<[TopicPartition]>, _ members: [MemberSubscription]
     ) -> UTF8Dictionary<[TopicPartition]> {
@@ -81,10 +82,10 @@ extension Assignor {
     }
 }
 
-/// A balanced assignment that keeps what members have where it can.
+/// A balanced assignment that preserves existing ownership where possible.
 ///
-/// Invariants at the end: no member could take a partition from another that has two more of them;
-/// of the partitions of the last generation, none moved that balance did not ask for.
+/// Postconditions: no member could take a partition from a member that has at least two more, and a
+/// partition of the last generation moves only if balance requires it.
 struct StickyAssignment {
     private(set) var result: UTF8Dictionary<[TopicPartition]> = [:]
     private let topics: UTF8Dictionary<UTF8Set>
@@ -109,7 +110,8 @@ struct StickyAssignment {
         for member in order { result[member]?.sort() }
     }
 
-    /// Gives members what they have; where two claim the same, the later generation has it.
+    /// Keeps the members' owned partitions, and returns the unassigned ones. If two members claim a
+    /// partition, the later generation wins.
     private mutating func keepOwned(
         _ members: [MemberSubscription], _ counts: UTF8Dictionary<Int>
     ) -> [TopicPartition] {
@@ -144,7 +146,8 @@ struct StickyAssignment {
         order.filter { topics[$0]?.contains(topic) == true }.min { count($0) < count($1) }
     }
 
-    /// Moves partitions from those that have most to those that have least, until no move helps.
+    /// Moves partitions from the most loaded members to the least loaded, until no move improves
+    /// the balance.
     private mutating func balance() {
         var moved = true
         while moved {

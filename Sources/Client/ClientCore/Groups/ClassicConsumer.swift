@@ -2,28 +2,28 @@ import KafkaProtocol
 import KafkaText
 import KafkaWire
 
-/// What a consumer knows of the generation that its classic group is in.
+/// A consumer's state for the current generation of its classic group.
 struct ClassicShares {
     var assignor: Assignor?
-    /// All members, for their leader.
+    /// The subscriptions of all members, if this member is the leader.
     var members: [MemberSubscription] = []
-    /// Whether the group keeps the assignment that it has (KIP-814).
+    /// Whether the leader must skip assignment and keep the current one (KIP-814).
     var keepsAssignment = false
-    /// What the assignment was computed from: partitions of the group's topics.
+    /// The partition counts that the assignment was computed from.
     var counts: UTF8Dictionary<Int>?
-    /// The topics that we last joined with.
+    /// The topics in the last JoinGroup request.
     var topics: [String] = []
-    /// What we had in the last generation, for assignors that are sticky.
+    /// The partitions owned in the last generation, for sticky assignors.
     var lastOwned: [TopicPartition] = []
     var lastGeneration: Int32 = -1
 }
 
 extension GroupSettings {
-    /// Whether partitions that stay are kept through a rebalance (KIP-429).
+    /// Whether the member keeps its retained partitions during a rebalance (KIP-429).
     var isCooperative: Bool { assignors.allSatisfy(\.isCooperative) }
 }
 
-/// Consumers among themselves: what they tell each other in a classic group, and who gets what.
+/// The consumer protocol of classic groups: subscriptions and assignments.
 extension ConsumerCore {
     mutating func advanceClassic(_ now: ClientInstant) {
         do throws(ClientError) {
@@ -39,8 +39,8 @@ extension ConsumerCore {
         } catch { failGroup(error) }
     }
 
-    /// Whether the group must assign anew: for the leader, when partitions were added; for any
-    /// member, when other topics match its pattern.
+    /// Returns whether a rebalance is needed: for the leader, if partition counts have changed; for
+    /// any member, if its pattern matches different topics.
     private func hasSubscriptionChanged(_ group: ConsumerGroup) -> Bool {
         guard let counts = group.shares.counts else { return false }
         if case .pattern = group.subscription,
@@ -54,7 +54,7 @@ extension ConsumerCore {
         }
     }
 
-    /// Gives up everything first, unless the member is cooperative.
+    /// Rejoins the group. Unless the member is cooperative, it revokes all partitions first.
     private mutating func rejoin(_ now: ClientInstant) {
         group?.member.rejoin()
         if group?.settings.isCooperative == false, !order.isEmpty { revoke(order, now) }
@@ -90,7 +90,7 @@ extension ConsumerCore {
         }
     }
 
-    /// Takes in whom there is to assign to.
+    /// Starts a new generation, and decodes the subscriptions of the members to assign to.
     mutating func begin(_ generation: Member.Generation) {
         guard let assignor = Assignor(rawValue: generation.protocolName) else { return }
         group?.shares.assignor = assignor
@@ -107,7 +107,8 @@ extension ConsumerCore {
         }
     }
 
-    /// Says who gets what, if we lead the group, once the metadata of all topics is there.
+    /// Sends SyncGroup. The leader first waits for the metadata of all topics and computes the
+    /// assignment.
     private mutating func assignMembers(_ now: ClientInstant) throws(ClientError) {
         var assignments: [(memberID: String, assignment: [UInt8])] = []
         if let shares = group?.shares, let assignor = shares.assignor, !shares.members.isEmpty {
@@ -127,7 +128,8 @@ extension ConsumerCore {
         try group?.member.assign(assignments, at: node, &network, now)
     }
 
-    /// The partitions of all topics that members subscribe to; `nil` until the metadata is there.
+    /// Returns the partition counts of all subscribed topics; `nil` until their metadata is
+    /// available.
     private mutating func countPartitions(of members: [MemberSubscription]) -> UTF8Dictionary<Int>?
     {
         var counts: UTF8Dictionary<Int> = [:]
@@ -142,7 +144,7 @@ extension ConsumerCore {
         return counts
     }
 
-    /// Takes up what the leader has given us.
+    /// Applies the assignment from the group's leader.
     mutating func follow(_ assignment: [UInt8], _ now: ClientInstant) {
         let assigned: Set<TopicPartition>
         do throws(WireError) { assigned = Set(try MemberAssignment.decoded(assignment)) } catch {
@@ -156,7 +158,8 @@ extension ConsumerCore {
         let gone = owned.subtracting(assigned)
         add(assigned.subtracting(owned).sorted(), now)
         if !gone.isEmpty {
-            // Others wait for what we give up: the group assigns it when we join again.
+            // Rejoin, so that the group can assign the revoked partitions to the members waiting
+            // for them.
             revoke(gone.sorted(), now)
             group?.member.mustRejoin = true
         }

@@ -2,30 +2,31 @@ import KafkaProtocol
 import KafkaText
 public import KafkaWire
 
-/// What changes in a consumer's partitions, told in order.
+/// A change to a consumer's assignment. Events are delivered in order.
 public enum RebalanceEvent: Sendable, Equatable {
-    /// These are the consumer's from now on, beside those that it has.
+    /// These partitions were added to the consumer's assignment.
     case assigned([TopicPartition])
-    /// These will be the consumer's no longer; offsets can be committed until the event has been
+    /// These partitions are being revoked. Their offsets can be committed until the event has been
     /// handled.
     case revoked([TopicPartition])
-    /// These went to others already: nothing can be committed for them.
+    /// These partitions already belong to other members, so their offsets can no longer be
+    /// committed.
     case lost([TopicPartition])
 }
 
 /// Which topics a consumer subscribes to.
 public enum Subscription: Sendable {
     case topics([String])
-    /// All topics that match; the text is the pattern as the coordinator understands it (RE2J, for
-    /// the protocol `consumer`).
+    /// All matching topics. The string is the RE2J pattern that the coordinator evaluates with the
+    /// `consumer` protocol.
     case pattern(String, matches: @Sendable (String) -> Bool)
 }
 
-/// A consumer in its group: what it subscribes to, and which partitions come and go. How it joins
-/// and stays is the business of `member`.
+/// A consumer's group state: its subscription and assignment changes. `member` handles joining and
+/// heartbeats.
 struct ConsumerGroup {
-    /// Partitions that the user is giving up; until that is done nothing moves but heartbeats and
-    /// commits.
+    /// A revocation that the application is handling. Until it finishes, only heartbeats and
+    /// commits are sent.
     struct Revocation {
         var ticket: UInt64
         var partitions: Set<TopicPartition>
@@ -35,12 +36,12 @@ struct ConsumerGroup {
     var member: ConsumerCore.Member
     var subscription: Subscription?
     var revocation: Revocation?
-    /// With the protocol `classic`.
+    /// The state for the `classic` protocol.
     var shares = ClassicShares()
-    /// With the protocol `consumer`.
+    /// The state for the `consumer` protocol.
     var target = ConsumerTarget()
     var nextCommit: ClientInstant?
-    /// When the rebalance that is under way began for us.
+    /// When the rebalance in progress started for this member.
     var rebalancing: ClientInstant?
     var isLeaving = false
 
@@ -57,7 +58,7 @@ struct ConsumerGroup {
             tag: { .group($0) })
     }
 
-    /// The topics of the subscription, sorted, as far as the metadata knows.
+    /// Returns the subscribed topics, sorted. A pattern is matched against `metadata`.
     func topics(_ metadata: ClusterMetadata) -> [String] {
         switch subscription {
         case nil: []
@@ -68,7 +69,7 @@ struct ConsumerGroup {
         }
     }
 
-    /// Forgets the membership, not the member's id.
+    /// Resets the membership but keeps the member id.
     mutating func step(out state: ConsumerCore.Member.State = .out) {
         member.step(out: state)
         target = ConsumerTarget()
@@ -80,9 +81,9 @@ struct ConsumerGroup {
 extension ConsumerCore {
     // MARK: What the user does
 
-    /// Makes the consumer a member of its group; what was assigned before is given up.
+    /// Subscribes as a member of the group, replacing the previous assignment.
     ///
-    /// - Throws: `invalidState` without a `group.id`.
+    /// - Throws: `invalidState` if `group.id` is not set.
     public mutating func subscribe(
         _ subscription: Subscription, now: ClientInstant
     ) throws(ClientError) {
@@ -98,7 +99,7 @@ extension ConsumerCore {
         }
     }
 
-    /// The user has handled the revocation with this ticket.
+    /// Completes the revocation with this ticket, after the application has handled it.
     public mutating func finishRebalance(_ ticket: UInt64, now: ClientInstant) {
         guard let group, let revocation = group.revocation, revocation.ticket == ticket else {
             return
@@ -108,8 +109,8 @@ extension ConsumerCore {
         replaceAssignment(order.filter { !revocation.partitions.contains($0) })
     }
 
-    /// Fetches nothing more, commits if that is automatic, gives up all partitions, and leaves the
-    /// group; the shell ends the connections when `left` is told.
+    /// Stops fetching, commits if auto-commit is enabled, revokes all partitions and leaves the
+    /// group. The shell closes the connections after the `left` output.
     public mutating func leave(now: ClientInstant) {
         if sessionsEnd == nil { endFetching(now) }
         guard var group, !group.isLeaving else { return }
@@ -118,7 +119,7 @@ extension ConsumerCore {
         self.group = group
     }
 
-    /// Whether nothing is left to say to the group.
+    /// Whether no more requests to the group coordinator are needed.
     public var hasLeft: Bool {
         guard let group, group.subscription != nil || !group.member.commits.isEmpty else {
             return true
@@ -147,7 +148,7 @@ extension ConsumerCore {
         }
     }
 
-    /// Has the metadata of the topics that matter now asked for, and of no others.
+    /// Restricts metadata requests to the topics that are currently needed.
     mutating func followTopics() {
         guard !network.refresh.wantsAll else { return }
         var topics = UTF8Set(order.map(\.topic))
@@ -161,15 +162,15 @@ extension ConsumerCore {
         network.refresh.replace(topics)
     }
 
-    /// The next moment at which there is something to do. What is due already waits for the
-    /// coordinator, which has moments of its own.
+    /// Returns the next time at which the group has work. Work that is already due is waiting for
+    /// the coordinator, which has its own deadlines.
     func groupWake(_ now: ClientInstant) -> ClientInstant? {
         guard let group else { return nil }
         return earlier(
             group.member.nextWake(after: now), group.nextCommit.flatMap { $0 > now ? $0 : nil })
     }
 
-    /// Leaves the group once all partitions are given up and all commits have ended.
+    /// Leaves the group once all partitions are revoked and all commits have completed.
     private mutating func leaveGroup(_ now: ClientInstant) {
         guard let group, group.revocation == nil else { return }
         guard order.isEmpty else { return revoke(order, now) }
@@ -210,7 +211,7 @@ extension ConsumerCore {
 
     // MARK: Partitions come and go
 
-    /// Takes partitions; they begin where the group has committed.
+    /// Adds partitions to the assignment. They start at the group's committed offsets.
     mutating func add(_ ids: [TopicPartition], _ now: ClientInstant) {
         guard !ids.isEmpty else { return }
         replaceAssignment(order + ids)
@@ -218,8 +219,8 @@ extension ConsumerCore {
         outputs.append(.rebalance(.assigned(ids.sorted()), ticket: nil))
     }
 
-    /// Begins to give up partitions: nothing more of them is fetched, and the user is
-    /// told. They are gone, and their positions committed, once `finishRebalance` has been called.
+    /// Starts revoking partitions: stops fetching them and notifies the application.
+    /// `finishRebalance` removes them, and commits their positions if auto-commit is enabled.
     mutating func revoke(_ ids: [TopicPartition], _ now: ClientInstant) {
         guard !ids.isEmpty else { return }
         let ticket = takeGeneration()
@@ -228,7 +229,7 @@ extension ConsumerCore {
         outputs.append(.rebalance(.revoked(ids.sorted()), ticket: ticket))
     }
 
-    /// Partitions are gone without our doing.
+    /// Removes partitions that were lost without a revocation.
     private mutating func lose(_ ids: [TopicPartition]) {
         guard !ids.isEmpty else { return }
         let gone = Set(ids)
@@ -236,18 +237,18 @@ extension ConsumerCore {
         outputs.append(.rebalance(.lost(ids.sorted()), ticket: nil))
     }
 
-    /// The group has evicted us: begin anew.
+    /// Resets the membership after the group has evicted this member, so that it rejoins.
     private mutating func fallOut(_ now: ClientInstant) {
         lose(order)
         group?.revocation = nil
-        // The partitions may be others' by now, who have got further.
+        // Other members may own the partitions by now and have committed later offsets.
         dropCommits(.broker(.unknownMemberID, message: "put out of the group"))
         group?.step()
     }
 
-    /// The membership has come to an end that a retry does not change; nor would one change what
-    /// becomes of commits and of questions for offsets. What the user assigned stays; where the
-    /// group was to say where a partition begins, a seek has to.
+    /// Ends the membership after a non-retriable error, which also fails pending commits and offset
+    /// fetches. Manually assigned partitions are kept, but those that were waiting for a committed
+    /// offset need a seek.
     mutating func failGroup(_ error: ClientError) {
         if group?.subscription != nil {
             lose(order)

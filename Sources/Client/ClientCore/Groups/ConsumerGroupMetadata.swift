@@ -1,6 +1,6 @@
 import KafkaText
 
-/// A consumer as a member of its group, for those who commit offsets on its behalf (KIP-447).
+/// A consumer's group membership, for a producer that commits offsets on its behalf (KIP-447).
 public struct ConsumerGroupMetadata: Sendable, Hashable {
     /// `group.id`
     @ComparedByBytes public var groupID: String

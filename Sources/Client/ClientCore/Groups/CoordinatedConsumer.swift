@@ -1,16 +1,17 @@
 import KafkaProtocol
 import KafkaWire
 
-/// What the coordinator and a consumer know of each other with the protocol `consumer`.
+/// A member's assignment state with the `consumer` protocol.
 struct ConsumerTarget {
-    /// What the coordinator wants us to have.
+    /// The target assignment from the coordinator.
     var wanted: [ConsumerGroupHeartbeatResponse.TopicPartitions]?
-    /// What we last told the coordinator that we have.
+    /// The owned partitions last reported to the coordinator.
     var told: [TopicPartition]?
 }
 
-/// The protocol `consumer` (KIP-848): heartbeats carry the subscription and what we have, answers
-/// what we should have. Partitions are given up before others are taken.
+/// The `consumer` group protocol (KIP-848). Heartbeats carry the subscription and the owned
+/// partitions, and responses carry the target assignment. Partitions are revoked before new ones
+/// are added.
 extension ConsumerCore {
     mutating func advanceConsumerProtocol(_ now: ClientInstant) {
         reconcile(now)
@@ -25,12 +26,14 @@ extension ConsumerCore {
         } catch { failGroup(error) }
     }
 
-    /// Whether partitions have changed hands, which others wait for.
+    /// Returns whether an ownership change must be reported promptly, because other members may be
+    /// waiting for it.
     private func hasNews(_ group: ConsumerGroup) -> Bool {
         group.revocation == nil && tellsOwned(group)
     }
 
-    /// Whether the coordinator is to hear what we have: it gives others what we no longer have.
+    /// Returns whether the next heartbeat includes the owned partitions, which lets the coordinator
+    /// reassign the revoked ones.
     private func tellsOwned(_ group: ConsumerGroup) -> Bool {
         group.member.sendsEverything || (group.target.told != order && !hasCommitsOfRevoked)
     }
@@ -77,7 +80,7 @@ extension ConsumerCore {
         }
     }
 
-    /// Moves towards the assignment that the coordinator wants.
+    /// Reconciles the assignment with the coordinator's target.
     private mutating func reconcile(_ now: ClientInstant) {
         guard let group, group.revocation == nil, group.member.isMember,
             let wanted = group.target.wanted

@@ -1,12 +1,12 @@
 public import KafkaWire
 
-/// An offset as a group keeps it.
+/// An offset committed by a group.
 public struct CommittedOffset: Sendable, Hashable {
-    /// The next record to be read.
+    /// The offset of the next record to consume.
     public var offset: Offset
-    /// The epoch of the record before; `.none` when unknown.
+    /// The leader epoch of the previous record; `.none` if unknown.
     public var leaderEpoch: LeaderEpoch
-    /// Whatever the committer added.
+    /// An arbitrary string stored with the offset.
     public var metadata: String
 
     public init(_ offset: Offset, leaderEpoch: LeaderEpoch = .none, metadata: String = "") {
@@ -16,12 +16,13 @@ public struct CommittedOffset: Sendable, Hashable {
     }
 }
 
-/// Which positions a consumer commits, and where it begins by what its group has committed.
+/// Commits a consumer's positions, and initializes them from the group's committed offsets.
 extension ConsumerCore {
-    /// Commits offsets, or the positions of all assigned partitions; `committed` tells.
+    /// Commits `offsets`, or the positions of all assigned partitions if it is `nil`. The result is
+    /// a `committed` output.
     ///
-    /// - Throws: `invalidState` without a `group.id`; for a member of a group, also for a partition
-    ///   that is not its own (any more): another member may have got further.
+    /// - Throws: `invalidState` if `group.id` is not set, or if a subscribed consumer does not own
+    ///   a partition, because another member may have committed a later offset.
     public mutating func commit(
         _ offsets: [TopicPartition: CommittedOffset]?, waiter: UInt64?, now: ClientInstant
     ) throws(ClientError) {
@@ -39,7 +40,7 @@ extension ConsumerCore {
         self.group?.member.commit(offsets, waiter: waiter, deadline: now + settings.apiTimeout)
     }
 
-    /// Looks up what the group has committed; `fetched` tells.
+    /// Fetches the group's committed offsets. The result is a `fetched` output.
     public mutating func fetchCommitted(
         _ ids: [TopicPartition], waiter: UInt64, now: ClientInstant
     ) throws(ClientError) {
@@ -48,7 +49,7 @@ extension ConsumerCore {
         group?.member.fetchOffsets(of: ids, waiter: waiter, deadline: now + settings.apiTimeout)
     }
 
-    /// Positions of the assigned partitions, to be committed.
+    /// The positions of the assigned partitions, as offsets to commit.
     public var positions: [TopicPartition: CommittedOffset] {
         var positions: [TopicPartition: CommittedOffset] = [:]
         for id in order {
@@ -60,22 +61,22 @@ extension ConsumerCore {
         return positions
     }
 
-    /// Whether offsets of partitions that were given up are still to be committed: others must not
-    /// get those before.
+    /// Whether commits for revoked partitions are still pending. Other members must not get those
+    /// partitions until they complete.
     var hasCommitsOfRevoked: Bool {
         group?.member.commits.contains { commit in
             commit.offsets.keys.contains { partitions[$0] == nil }
         } ?? false
     }
 
-    /// Commits positions that have changed since the last time, for nobody in particular.
+    /// Auto-commits the positions that have changed since the last commit.
     mutating func commitPositions(_ now: ClientInstant) {
         let changed = positions.filter { partitions[$0.key]?.committed != $0.value.offset }
         guard !changed.isEmpty else { return }
         group?.member.commit(changed, waiter: nil, deadline: now + .seconds(5))
     }
 
-    /// Has partitions wait for what the group has committed.
+    /// Fetches the committed offsets of partitions, which are not consumed until then.
     mutating func awaitCommitted(_ ids: [TopicPartition], _ now: ClientInstant) {
         guard !ids.isEmpty else { return }
         for id in ids { partitions[id]?.state = .awaitingCommitted }
@@ -89,7 +90,7 @@ extension ConsumerCore {
         }
     }
 
-    /// The end of a commit.
+    /// Handles the result of a commit.
     mutating func committed(_ commit: Member.Commit, _ error: ClientError?) {
         if error == nil {
             for (id, offset) in commit.offsets { partitions[id]?.committed = offset.offset }
@@ -99,7 +100,8 @@ extension ConsumerCore {
         if error?.kafkaError == .fencedInstanceID { failGroup(.fencedMember) }
     }
 
-    /// The end of a look-up: partitions that waited for it begin where the group has committed.
+    /// Handles the result of an offset fetch. Partitions that were waiting for it start at their
+    /// committed offsets.
     mutating func fetched(
         _ fetch: Member.OffsetFetch,
         _ result: Result<[TopicPartition: CommittedOffset], ClientError>
@@ -111,7 +113,7 @@ extension ConsumerCore {
         }
     }
 
-    /// Begins to read a partition where the group has committed, or where the reset says.
+    /// Starts consuming a partition at its committed offset, or according to `auto.offset.reset`.
     private mutating func begin(_ id: TopicPartition, at committed: CommittedOffset?) {
         guard let partition = partitions[id], case .awaitingCommitted = partition.state else {
             return
@@ -128,14 +130,14 @@ extension ConsumerCore {
         }
     }
 
-    /// Gives up commits, by default those that are not in flight.
+    /// Fails pending commits with `error`; by default only those that are not in flight.
     mutating func dropCommits(_ error: ClientError, all: Bool = false) {
         for commit in group?.member.dropCommits(all: all) ?? [] {
             if let waiter = commit.waiter { outputs.append(.committed(waiter, error)) }
         }
     }
 
-    /// Gives up all look-ups.
+    /// Fails all pending offset fetches with `error`.
     mutating func dropOffsetFetches(_ error: ClientError) {
         for fetch in group?.member.dropOffsetFetches() ?? [] {
             if let waiter = fetch.waiter { outputs.append(.fetched(waiter, .failure(error))) }

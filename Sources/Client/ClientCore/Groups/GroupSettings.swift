@@ -1,45 +1,45 @@
 import KafkaText
 
-/// How members of a classic group share out partitions (`partition.assignment.strategy`).
+/// The partition assignment strategy of a classic group (`partition.assignment.strategy`).
 public enum Assignor: String, CaseIterable, Sendable {
-    /// Ranges of each topic, the first members of the sorted list get one more.
+    /// Assigns a contiguous range of each topic. The first members in sorted order get any extra
+    /// partitions.
     case range
-    /// All partitions one after the other.
+    /// Assigns all partitions to the members in turn.
     case roundRobin = "roundrobin"
-    /// Balanced, and as before where that is possible.
+    /// Balances the partitions, and keeps the previous assignment where possible.
     case sticky
-    /// The same, without giving up what stays (KIP-429).
+    /// Like `sticky`, but revokes only the partitions that move (KIP-429).
     case cooperativeSticky = "cooperative-sticky"
 
     var isCooperative: Bool { self == .cooperativeSticky }
 }
 
-/// The protocol by which a consumer is a member of its group (`group.protocol`).
+/// The group membership protocol (`group.protocol`).
 public enum GroupProtocol: String, Sendable {
-    /// Members join, one of them assigns (KIP-62, KIP-429).
+    /// Members join the group, and their leader computes the assignment (KIP-62, KIP-429).
     case classic
-    /// The coordinator assigns (KIP-848).
+    /// The coordinator computes the assignment (KIP-848).
     case consumer
 }
 
-/// A consumer's group; names, units and defaults are Kafka's.
+/// A consumer's group settings, with Kafka's names, units and defaults.
 public struct GroupSettings: Sendable {
     /// `group.id`
     public var id: String
     /// `group.protocol`
     public var groupProtocol = GroupProtocol.classic
-    /// `group.instance.id`: a static member, whose partitions wait for it when it is away
-    /// (KIP-345).
+    /// `group.instance.id`: makes this a static member, which keeps its partitions while it is
+    /// briefly offline (KIP-345).
     public var instanceID: String?
-    /// `partition.assignment.strategy`, in order of preference. When all are cooperative, so is
-    /// the member.
+    /// `partition.assignment.strategy`, in order of preference. The member rebalances cooperatively
+    /// if all of them are cooperative.
     public var assignors: [Assignor] = [.range, .cooperativeSticky]
-    /// `group.remote.assignor`: that of the coordinator, for the protocol `consumer`.
+    /// `group.remote.assignor`: the server-side assignor, for the `consumer` protocol.
     public var remoteAssignor: String?
-    /// `session.timeout.ms`: the group goes on without a member that is silent for so long.
+    /// `session.timeout.ms`: the coordinator evicts a member that sends no heartbeat for this long.
     public var sessionTimeout = Duration.seconds(45)
-    /// `heartbeat.interval.ms`: 3 s until it is set, or a third of `sessionTimeout` where that is
-    /// less.
+    /// `heartbeat.interval.ms`: defaults to 3 s or a third of `sessionTimeout`, whichever is less.
     public var heartbeatInterval: Duration {
         get { givenHeartbeatInterval ?? min(.seconds(3), sessionTimeout / 3) }
         set { givenHeartbeatInterval = newValue }
@@ -47,15 +47,15 @@ public struct GroupSettings: Sendable {
     private var givenHeartbeatInterval: Duration?
     /// `max.poll.interval.ms`: how long a rebalance waits for a member.
     public var rebalanceTimeout = Duration.seconds(300)
-    /// `enable.auto.commit`: positions are committed in the background, before partitions are
-    /// given up, and when the consumer is closed.
+    /// `enable.auto.commit`: commits positions periodically, before partitions are revoked, and
+    /// when the consumer is closed.
     public var commitsAutomatically = true
     /// `auto.commit.interval.ms`
     public var commitInterval = Duration.seconds(5)
 
     public init(id: String) { self.id = id }
 
-    /// Takes what it knows from consumer properties under Kafka's names.
+    /// Applies the group properties that it recognizes, by their Kafka names.
     ///
     /// - Throws: `invalidSetting`.
     public mutating func apply(_ properties: [String: String]) throws(ClientError) {
@@ -94,7 +94,7 @@ public struct GroupSettings: Sendable {
 }
 
 extension Assignor {
-    /// The assignor of that name, or of the Java class of that name.
+    /// Finds an assignor by its name or its Java class name.
     init?(className: String) {
         let name = className.javaTrimmed
         let last = name.split(separator: ".").last.map(String.init) ?? name

@@ -2,17 +2,17 @@ import KafkaProtocol
 import KafkaText
 import KafkaWire
 
-/// What a member of a classic group tells the one that assigns.
+/// The subscription that a member of a classic group sends to the group's leader.
 package struct MemberSubscription: Equatable {
     var memberID: String
     var instanceID: String?
     package var topics: [String]
-    /// What it has, or had before it gave it up to rejoin.
+    /// The partitions that the member owns, or owned before it revoked them to rejoin.
     package var owned: [TopicPartition] = []
-    /// The generation of `owned`; -1 when not known.
+    /// The generation of `owned`; -1 if unknown.
     var generation: Int32 = -1
 
-    /// The bytes for JoinGroup: the version, then the subscription in it.
+    /// Encodes the JoinGroup metadata: a version, followed by the subscription.
     package func encoded(for assignor: Assignor) throws(WireError) -> [UInt8] {
         var writer = WireWriter()
         let version: Int16 = 2
@@ -26,15 +26,15 @@ package struct MemberSubscription: Equatable {
         return writer.toArray()
     }
 
-    /// Reads what a member sent in JoinGroup. A later version than the known ones is read as the
-    /// last known one, which it begins with.
+    /// Decodes a member's JoinGroup metadata. A newer version is decoded as the latest known one,
+    /// which is a prefix of it.
     ///
-    /// - Parameter assignor: the one that was chosen: user data mean something to `sticky` only;
-    ///   for others, clients send what they like.
+    /// - Parameter assignor: the group's selected assignor. User data is decoded only for `sticky`;
+    ///   with other assignors it is client-specific.
     package init(
         memberID: String, instanceID: String?, _ bytes: [UInt8], for assignor: Assignor
     ) throws(WireError) {
-        // Bytes have no padding.
+        // Safe because `UInt8` has no padding.
         var reader = unsafe WireReader(bytes.span.bytes)
         let version = min(try reader.readInt16(), 3)
         let body = try ConsumerProtocolSubscription(from: &reader, version: version)
@@ -54,8 +54,8 @@ package struct MemberSubscription: Equatable {
         self.topics = topics
     }
 
-    /// The previous assignment as Kafka's sticky assignor writes it: topics with partitions, then
-    /// the generation (KIP-54, KIP-341).
+    /// The previous assignment in the format of Kafka's sticky assignor: topics with partitions,
+    /// then the generation (KIP-54, KIP-341).
     private var stickyData: [UInt8] {
         var writer = WireWriter()
         let topics = owned.byTopic
@@ -71,7 +71,7 @@ package struct MemberSubscription: Equatable {
     }
 
     private mutating func readSticky(_ data: [UInt8]) throws(WireError) {
-        // Bytes have no padding.
+        // Safe because `UInt8` has no padding.
         var reader = unsafe WireReader(data.span.bytes)
         let count = try reader.readArrayCount(compact: false, minimumElementSize: 6) ?? 0
         for _ in 0..<count {
@@ -84,7 +84,7 @@ package struct MemberSubscription: Equatable {
     }
 }
 
-/// The bytes of SyncGroup: the version, then the assignment in it.
+/// Encodes and decodes a SyncGroup assignment: a version, followed by the partitions.
 package enum MemberAssignment {
     package static func encoded(_ partitions: [TopicPartition]) throws(WireError) -> [UInt8] {
         var writer = WireWriter()
@@ -97,7 +97,7 @@ package enum MemberAssignment {
 
     package static func decoded(_ bytes: [UInt8]) throws(WireError) -> [TopicPartition] {
         guard !bytes.isEmpty else { return [] }
-        // Bytes have no padding.
+        // Safe because `UInt8` has no padding.
         var reader = unsafe WireReader(bytes.span.bytes)
         let version = min(try reader.readInt16(), 3)
         let body = try ConsumerProtocolAssignment(from: &reader, version: version)
@@ -108,7 +108,7 @@ package enum MemberAssignment {
 }
 
 extension Sequence<TopicPartition> {
-    /// The partitions of each topic, both sorted.
+    /// The partitions grouped by topic, with both topics and partitions sorted.
     var byTopic: [(topic: String, partitions: [Int32])] {
         UTF8Dictionary(grouping: self, by: \.topic).sortedByKey()
             .map { ($0.key, $0.value.map(\.partition).sorted()) }

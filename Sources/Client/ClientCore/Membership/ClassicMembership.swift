@@ -1,10 +1,10 @@
 import KafkaProtocol
 import KafkaText
 
-/// Groups in which a member assigns: JoinGroup, SyncGroup, Heartbeat, LeaveGroup. What members tell
-/// each other is bytes here.
+/// The classic group protocol, in which a member computes the assignment: JoinGroup, SyncGroup,
+/// Heartbeat and LeaveGroup. Member metadata and assignments are opaque bytes here.
 extension GroupMember {
-    /// A protocol that the member can take part in, with what it tells the others for it.
+    /// A protocol that the member supports, with its metadata for that protocol.
     package struct Offer: Sendable {
         package var name: String
         package var metadata: [UInt8]
@@ -15,7 +15,7 @@ extension GroupMember {
         }
     }
 
-    /// What the leader hears of a member.
+    /// A member as listed in the leader's JoinGroup response.
     package struct Peer: Sendable {
         package var memberID: String
         package var instanceID: String?
@@ -23,12 +23,12 @@ extension GroupMember {
     }
 
     package struct Generation: Sendable {
-        /// The offer that all members have made.
+        /// The selected protocol, which all members support.
         package var protocolName: String
-        /// All members, for their leader; nobody for others.
+        /// All members if this member is the leader; otherwise empty.
         package var peers: [Peer]
-        /// Whether the group keeps the assignment that it has, as when a static member comes back
-        /// that leads (KIP-814): the leader assigns nothing, and goes on watching.
+        /// Whether the group keeps its assignment, as when a static leader rejoins (KIP-814). The
+        /// leader then skips assignment but continues to watch the metadata.
         package var keepsAssignment: Bool
     }
 
@@ -59,7 +59,8 @@ extension GroupMember {
             now: now)
     }
 
-    /// The generation that begins; `nil` when the member has to join once more.
+    /// Handles a JoinGroup response. Returns the new generation, or `nil` if the member must join
+    /// again.
     mutating func takeJoin(
         _ completion: Completion<Tag>, _ network: inout Network<Tag>, _ now: ClientInstant
     ) throws(Failure) -> Generation? {
@@ -98,7 +99,7 @@ extension GroupMember {
 
     /// Sends SyncGroup.
     ///
-    /// - Parameter shares: what each member gets, from the leader.
+    /// - Parameter shares: the assignment of each member, if this member is the leader.
     /// - Throws: `unsupportedRequest`.
     package mutating func assign(
         _ shares: [(memberID: String, assignment: [UInt8])], at node: NodeKey,
@@ -120,7 +121,8 @@ extension GroupMember {
             now: now)
     }
 
-    /// What the leader has given this member; `nil` for an answer that nobody waits for.
+    /// Handles a SyncGroup response. Returns this member's assignment, or `nil` for a stale
+    /// response.
     mutating func takeSync(
         _ completion: Completion<Tag>, _ network: inout Network<Tag>, _ now: ClientInstant
     ) throws(Failure) -> [UInt8]? {
@@ -137,7 +139,7 @@ extension GroupMember {
         }
     }
 
-    /// Sends a heartbeat when it is time.
+    /// Sends a heartbeat if one is due.
     ///
     /// - Throws: `unsupportedRequest`.
     package mutating func sendHeartbeat(
@@ -168,13 +170,13 @@ extension GroupMember {
         }
     }
 
-    /// Leaves the group, also while joining: the group would wait for a member that is gone. A
-    /// static member stays away without leaving.
+    /// Leaves the group, even while joining, because the group would otherwise wait for the
+    /// departed member. A static member does not send LeaveGroup.
     package mutating func leave(_ network: inout Network<Tag>, _ now: ClientInstant) {
         if case .leaving = state { return }
         guard mayBeKnown, settings.instanceID == nil, isMember || coordinator.broker != nil
         else { return step(out: .left) }
-        // The answer to the first JoinGroup brings the id.
+        // Without a member id, wait for the first JoinGroup response to provide one.
         guard !memberID.isEmpty, let node = nodeToLeave(&network, now) else { return }
         guard let version = network.version(of: .leaveGroup, node) else {
             return step(out: .left)
@@ -189,7 +191,8 @@ extension GroupMember {
         network.send(request, version: version, to: node, tag(.leave), now: now)
     }
 
-    /// Requests wait behind JoinGroup and SyncGroup on the coordinator's own connection.
+    /// Returns the connection for LeaveGroup. On the coordinator connection it would wait behind a
+    /// pending JoinGroup or SyncGroup, so the regular broker connection is used then.
     private mutating func nodeToLeave(
         _ network: inout Network<Tag>, _ now: ClientInstant
     ) -> NodeKey? {
@@ -202,7 +205,7 @@ extension GroupMember {
         return readyCoordinator(&network, now)
     }
 
-    /// What a refusal means for the membership.
+    /// Updates the membership after an error, and returns the resulting `Failure`.
     private mutating func refused(
         _ error: ClientError, _ network: inout Network<Tag>, _ now: ClientInstant
     ) -> Failure {

@@ -1,12 +1,12 @@
 package import KafkaProtocol
 import KafkaWire
 
-/// The heartbeat of a group whose coordinator assigns: of consumers (KIP-848) or of Kafka Streams
-/// (KIP-1071). The other fields are the business of the member's owner.
+/// The heartbeat request of a group with server-side assignment: a consumer group (KIP-848) or a
+/// streams group (KIP-1071). The member's owner sets all other fields.
 package protocol GroupHeartbeat: KafkaRequest where Response: GroupHeartbeatAnswer {
     var groupID: String { get set }
     var memberID: String { get set }
-    /// 0 to join, -1 to leave, -2 to leave as a static member that comes back.
+    /// 0 to join, -1 to leave, or -2 to leave temporarily as a static member.
     var memberEpoch: Int32 { get set }
     var instanceID: String? { get set }
     var rebalanceTimeoutMs: Int32 { get set }
@@ -22,22 +22,23 @@ package protocol GroupHeartbeatAnswer {
 extension ConsumerGroupHeartbeatRequest: GroupHeartbeat {}
 extension ConsumerGroupHeartbeatResponse: GroupHeartbeatAnswer {}
 
-/// Groups in which the coordinator assigns: heartbeats carry everything.
+/// The group protocols with server-side assignment, which use only heartbeats.
 extension GroupMember {
-    /// Whether the next heartbeat has to have all its fields: when joining, and after one that may
-    /// not have arrived. What only a joining member may send, such as the topology of Kafka
-    /// Streams, belongs in it while `isMember` is false.
+    /// Whether the next heartbeat must include all fields: when joining, and after a heartbeat that
+    /// may have been lost. Fields that only a joining member may send, such as a Streams topology,
+    /// must be set only while `isMember` is false.
     package var sendsEverything: Bool { epoch < 0 || mustRejoin }
 
-    /// Whether to send a heartbeat now.
+    /// Returns whether to send a heartbeat now.
     ///
-    /// - Parameter hasChanged: whether there is something that the coordinator must know at once.
+    /// - Parameter hasChanged: whether there is a change that must be reported to the coordinator
+    ///   immediately.
     package func isHeartbeatDue(_ now: ClientInstant, hasChanged: Bool = false) -> Bool {
         guard !isHeartbeatInFlight, isDue(now) else { return false }
         return sendsEverything || hasChanged || nextHeartbeat.map { $0 <= now } ?? true
     }
 
-    /// Sends a heartbeat; the fields of `GroupHeartbeat` are filled in.
+    /// Fills in the `GroupHeartbeat` fields of `request` and sends it.
     package mutating func sendHeartbeat<Request: GroupHeartbeat>(
         _ request: Request, version: Int16, at node: NodeKey, _ network: inout Network<Tag>,
         _ now: ClientInstant
@@ -55,7 +56,7 @@ extension GroupMember {
     private mutating func signed<Request: GroupHeartbeat>(
         _ request: Request, epoch: Int32, _ network: inout Network<Tag>
     ) -> Request {
-        // A member has one id for life, of its own making.
+        // The member generates its own id and keeps it for its lifetime.
         if memberID.isEmpty { memberID = KafkaUUID.random(using: &network.random).description }
         var request = request
         request.groupID = settings.groupID
@@ -65,7 +66,7 @@ extension GroupMember {
         return request
     }
 
-    /// The answer to a heartbeat, with what the member should have.
+    /// Handles a heartbeat response, and returns it so that the owner can apply the assignment.
     package mutating func takeHeartbeat<Request: GroupHeartbeat>(
         of _: Request.Type, _ completion: Completion<Tag>, _ network: inout Network<Tag>,
         _ now: ClientInstant
@@ -89,7 +90,8 @@ extension GroupMember {
         }
     }
 
-    /// Sends the next heartbeat early: the coordinator has said that it will know more soon.
+    /// Brings the next heartbeat forward to `moment`, when the coordinator is expected to have an
+    /// update soon.
     package mutating func sendHeartbeat(by moment: ClientInstant) {
         nextHeartbeat = earlier(nextHeartbeat, moment)
     }
@@ -97,8 +99,8 @@ extension GroupMember {
     private mutating func refusedHeartbeat(
         _ error: ClientError, _ network: inout Network<Tag>, _ now: ClientInstant
     ) -> Failure {
-        // The heartbeat may not have arrived, nor its answer. The coordinator sends the assignment
-        // again to a member that sends everything.
+        // The heartbeat or its response may have been lost. A full heartbeat makes the coordinator
+        // resend the assignment.
         mustRejoin = true
         if losesCoordinator(error) {
             backOff(&network, now)
@@ -108,7 +110,7 @@ extension GroupMember {
         case .fencedMemberEpoch, .unknownMemberID: return .evicted
         case .unreleasedInstanceID:
             backOff(&network, now)
-            // The other may be a member that crashed, and is evicted in time.
+            // The other member may have crashed, in which case it is evicted eventually.
             let message =
                 "another member has the group.instance.id \(settings.instanceID ?? ""); this one "
                 + "goes on trying to join"
@@ -121,13 +123,13 @@ extension GroupMember {
         }
     }
 
-    /// Leaves the group with a last heartbeat; a static member says that it will be back.
+    /// Leaves the group with a final heartbeat. A static member marks its departure as temporary.
     package mutating func leave<Request: GroupHeartbeat>(
         with request: Request, _ network: inout Network<Tag>, _ now: ClientInstant
     ) {
         if case .leaving = state { return }
         guard mayBeKnown else { return step(out: .left) }
-        // The answer says whether the member has joined.
+        // Wait for the in-flight heartbeat's response to learn whether the member has joined.
         guard isMember else { return }
         guard let node = readyCoordinator(&network, now) else { return }
         guard let version = network.version(of: Request.apiKey, node) else {

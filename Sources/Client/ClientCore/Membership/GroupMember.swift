@@ -1,27 +1,26 @@
 package import KafkaProtocol
 package import KafkaWire
 
-/// A member of a group, whatever the group is for: consumers, Connect workers and members of Kafka
-/// Streams differ in what they tell each other, and not in how they join, send heartbeats, commit
-/// and leave.
+/// A member of any kind of group. Consumers, Connect workers and Streams members exchange different
+/// metadata, but share this logic for joining, heartbeats, commits and leaving.
 ///
-/// In a classic group (KIP-62) one of the members assigns:
+/// In a classic group (KIP-62), one of the members computes the assignment:
 ///
 ///     out → joining → assigning → syncing → stable → out, when the group rebalances
 ///
-/// Where the coordinator assigns (KIP-848, KIP-1071) there are only `out` and `stable`: heartbeats
-/// say what the member has, and answers what it should have. From everywhere, `leaving` leads to
-/// `left`, and what a retry does not change to `failed`; those two are ends.
+/// With server-side assignment (KIP-848, KIP-1071), there are only `out` and `stable`: heartbeats
+/// report the member's assignment, and responses carry its target. From any state, `leaving` leads
+/// to `left`, and a non-retriable error leads to `failed`. Both are terminal.
 ///
-/// Whoever owns the member says what to offer, who gets what, and when to join again. Requests go
-/// through the owner's `Network`, which any number of members may share; each gives its requests
-/// tags of its own, and the owner brings their ends to `take`.
+/// The member's owner chooses the protocols, computes the assignment and decides when to rejoin.
+/// Requests go through the owner's `Network`, which any number of members may share. Each member
+/// tags its requests, and the owner passes their completions to `take`.
 package struct GroupMember<Tag> {
-    /// Who assigns.
+    /// Where the assignment is computed.
     package enum Kind: Sendable, Equatable {
-        /// One of the members; the type is `consumer`, `connect` and the like.
+        /// By the group's leader. `type` is the protocol type, such as `consumer` or `connect`.
         case classic(type: String)
-        /// The coordinator.
+        /// By the coordinator.
         case coordinated
     }
 
@@ -30,11 +29,11 @@ package struct GroupMember<Tag> {
         package var kind: Kind
         /// `group.instance.id` (KIP-345)
         package var instanceID: String?
-        /// `session.timeout.ms`, of a classic group.
+        /// `session.timeout.ms`, for a classic group.
         package var sessionTimeout: Duration
         /// How long a rebalance waits for this member.
         package var rebalanceTimeout: Duration
-        /// `heartbeat.interval.ms`, until the coordinator says another.
+        /// `heartbeat.interval.ms`, used until the coordinator provides an interval.
         package var heartbeatInterval: Duration
 
         package init(
@@ -53,9 +52,9 @@ package struct GroupMember<Tag> {
 
     package enum State {
         case out
-        /// JoinGroup is under way, with offers of these names.
+        /// JoinGroup is in flight, with these protocol names.
         case joining([String])
-        /// The generation has begun; its leader says who gets what.
+        /// The generation has started, and SyncGroup must be sent next.
         case assigning(Generation)
         case syncing
         case stable
@@ -64,26 +63,27 @@ package struct GroupMember<Tag> {
         case failed
     }
 
-    /// What an answer means for the owner.
+    /// An event that the owner must handle after a response.
     package enum Event {
-        /// All members have joined; the leader is to `assign`.
+        /// All members have joined, and the leader must compute the assignment for `assign`.
         case began(Generation)
-        /// What the leader has given this member.
+        /// This member's assignment from the leader.
         case assigned([UInt8])
-        /// The end of a `commit`.
+        /// The result of a `commit`.
         case committed(Commit, ClientError?)
-        /// The end of a `fetchOffsets`.
+        /// The result of a `fetchOffsets`.
         case fetched(OffsetFetch, Result<[TopicPartition: CommittedOffset], ClientError>)
     }
 
-    /// Why a request did not succeed.
+    /// The outcome of a failed request.
     package enum Failure: Error {
-        /// It is tried again; the error, if any, is one that the user should see all the same.
+        /// The request will be retried. The error, if any, should still be reported to the
+        /// application.
         case retrying(ClientError?)
-        /// The group goes on without the member, whose partitions or tasks may be others' by now.
-        /// The owner calls `step(out:)` and joins anew.
+        /// The member was evicted, and others may own its partitions or tasks by now. The owner
+        /// must call `step(out:)` and rejoin.
         case evicted
-        /// A retry would not change it.
+        /// The error is not retriable.
         case fatal(ClientError)
     }
 
@@ -91,23 +91,25 @@ package struct GroupMember<Tag> {
     let tag: @Sendable (GroupCall) -> Tag
     package internal(set) var state = State.out
     package internal(set) var memberID = ""
-    /// The generation, or the member's epoch; -1 outside of the group.
+    /// The generation or member epoch; -1 outside the group.
     package internal(set) var epoch: Int32 = -1
-    /// Whether the member has to join again, or, where the coordinator assigns, to send everything.
+    /// Whether the member must rejoin or, with server-side assignment, send a full heartbeat.
     package var mustRejoin = false
     private(set) var coordinator: CoordinatorLookup
     var failures = 0
-    /// Nothing is asked of the coordinator before then, heartbeats and offsets apart.
+    /// The end of the retry backoff for coordinator requests. Classic heartbeats and offset
+    /// requests are exempt.
     private var notBefore: ClientInstant?
     var heartbeatInterval: Duration
     var nextHeartbeat: ClientInstant?
     package internal(set) var isHeartbeatInFlight = false
-    /// In the order in which they must be made.
+    /// The pending commits, in the order in which they must be applied.
     package internal(set) var commits: [Commit] = []
     package internal(set) var offsetFetches: [OffsetFetch] = []
     var nextOffsetFetch: UInt64 = 0
 
-    /// - Parameter tag: by which the owner knows the end of a request of this member.
+    /// - Parameter tag: creates the tag by which the owner recognizes the completion of this
+    ///   member's requests.
     package init(_ settings: Settings, tag: @escaping @Sendable (GroupCall) -> Tag) {
         self.settings = settings
         self.tag = tag
@@ -115,9 +117,9 @@ package struct GroupMember<Tag> {
         heartbeatInterval = settings.heartbeatInterval
     }
 
-    /// Whether requests may name the member.
+    /// Whether the member has an id and an epoch to use in requests.
     package var isMember: Bool { epoch >= 0 && !memberID.isEmpty }
-    /// Whether the group knows the member, or may come to by a request in flight.
+    /// Whether the coordinator knows the member, or may learn of it from a request in flight.
     package var mayBeKnown: Bool {
         switch settings.kind {
         case .classic: if case .joining = state { true } else { !memberID.isEmpty }
@@ -132,10 +134,10 @@ package struct GroupMember<Tag> {
         }
     }
 
-    /// Whether a pause after a failure is over.
+    /// Returns whether the retry backoff has elapsed.
     package func isDue(_ now: ClientInstant) -> Bool { notBefore.map { $0 <= now } ?? true }
 
-    /// When there is something to do that no answer brings.
+    /// Returns the next heartbeat time, deadline or end of a backoff.
     package func nextWake(after now: ClientInstant) -> ClientInstant? {
         var moments = [nextHeartbeat, notBefore, coordinator.notBefore]
         for commit in commits { moments += [commit.deadline, commit.notBefore] }
@@ -151,10 +153,10 @@ package struct GroupMember<Tag> {
         nextHeartbeat = nil
     }
 
-    /// Begins to join again; what is asked of the coordinator still names the old generation.
+    /// Starts rejoining. Requests to the coordinator keep using the old generation in the meantime.
     package mutating func rejoin() { state = .out }
 
-    /// Handles the end of a request. Those of heartbeats to a coordinator that assigns go to
+    /// Handles a completed request. With server-side assignment, heartbeat responses go to
     /// `takeHeartbeat(of:)` instead.
     package mutating func take(
         _ call: GroupCall, _ completion: Completion<Tag>, _ network: inout Network<Tag>,
@@ -175,7 +177,8 @@ package struct GroupMember<Tag> {
 
     // MARK: The coordinator
 
-    /// The coordinator, once it is ready for a request; else does what gets it ready.
+    /// Returns the coordinator if it is ready for a request. Otherwise starts discovering it or
+    /// connecting to it.
     package mutating func readyCoordinator(
         _ network: inout Network<Tag>, _ now: ClientInstant
     ) -> NodeKey? {
@@ -183,7 +186,7 @@ package struct GroupMember<Tag> {
         return coordinator.ready(&network, tag(.findCoordinator), now: now)
     }
 
-    /// Learns who the coordinator is.
+    /// Handles a FindCoordinator response.
     private mutating func takeCoordinator(
         _ completion: Completion<Tag>, _ network: inout Network<Tag>, _ now: ClientInstant
     ) throws(Failure) {
@@ -195,21 +198,22 @@ package struct GroupMember<Tag> {
         notBefore = nil
     }
 
-    /// Whether the error says that the coordinator is elsewhere; it is then looked for anew.
+    /// Returns whether the error means that the coordinator has moved or is unreachable, and if so
+    /// triggers rediscovery.
     mutating func losesCoordinator(_ error: ClientError) -> Bool {
         guard error.losesCoordinator else { return false }
         coordinator.forget()
         return true
     }
 
-    /// Sends the coordinator nothing for a little, longer with each failure.
+    /// Delays coordinator requests with exponential backoff.
     mutating func backOff(_ network: inout Network<Tag>, _ now: ClientInstant) {
         failures += 1
         notBefore = now + network.retryPause(failures)
     }
 }
 
-/// What a member asks of its coordinator. The tag of the request carries it to the answer.
+/// A kind of coordinator request. The request's tag carries it to the completion.
 package enum GroupCall: Sendable, Equatable {
     case findCoordinator
     case join
@@ -221,7 +225,8 @@ package enum GroupCall: Sendable, Equatable {
 }
 
 extension Network {
-    /// The highest version of a request that `key`, which must be ready, serves too.
+    /// Returns the highest version of `api` that both the client and the node support. The node
+    /// must be ready.
     ///
     /// - Throws: `unsupportedRequest`.
     package func servedVersion(
@@ -235,6 +240,7 @@ extension Network {
 }
 
 extension ClientError {
-    /// Another member has the name of this one (KIP-345).
+    /// The error for a member that was fenced by another with the same `group.instance.id`
+    /// (KIP-345).
     static let fencedMember = ClientError.fenced("group.instance.id is used by another member")
 }

@@ -1,43 +1,44 @@
 import KafkaProtocol
 package import KafkaWire
 
-/// Offsets that a group keeps: committed and looked up by its members, or by a client that assigns
-/// itself partitions and never joins.
+/// Commits and fetches a group's offsets, for members and for clients that assign partitions
+/// manually and never join.
 extension GroupMember {
-    /// A commit that has not ended.
+    /// A pending commit.
     package struct Commit: Sendable {
-        /// Who waits for the end; `nil` for nobody.
+        /// The id of the caller awaiting the result; `nil` if there is none.
         package var waiter: UInt64?
         package var offsets: [TopicPartition: CommittedOffset]
         var deadline: ClientInstant
         var notBefore: ClientInstant?
-        /// Whether it was sent in the name of a member.
+        /// Whether the commit was sent with a member id.
         var namesMember = false
-        /// The member was evicted since: another one may have got further.
+        /// Whether the member has been evicted since, so that another one may have committed later
+        /// offsets.
         var isOrphan = false
         package internal(set) var isInFlight = false
     }
 
-    /// A look-up of committed offsets that has not ended.
+    /// A pending fetch of committed offsets.
     package struct OffsetFetch: Sendable {
-        /// Who waits for the end; `nil` for nobody in particular.
+        /// The id of the caller awaiting the result; `nil` for an internal fetch.
         package var waiter: UInt64?
         package var partitions: [TopicPartition]
         var deadline: ClientInstant
         var notBefore: ClientInstant?
         var isInFlight = false
-        /// By which the answer is known.
+        /// Matches the response to this fetch.
         var number: UInt64 = 0
     }
 
-    /// Commits offsets once the coordinator is ready, each commit after the one before.
+    /// Queues a commit. Commits are sent one at a time, in order, once the coordinator is ready.
     package mutating func commit(
         _ offsets: [TopicPartition: CommittedOffset], waiter: UInt64?, deadline: ClientInstant
     ) {
         commits.append(Commit(waiter: waiter, offsets: offsets, deadline: deadline))
     }
 
-    /// Looks up what the group has committed.
+    /// Queues a fetch of the group's committed offsets.
     package mutating func fetchOffsets(
         of partitions: [TopicPartition], waiter: UInt64?, deadline: ClientInstant
     ) {
@@ -45,9 +46,9 @@ extension GroupMember {
             OffsetFetch(waiter: waiter, partitions: partitions.sorted(), deadline: deadline))
     }
 
-    /// Gives up commits; what is in flight is not sent again.
+    /// Removes and returns the queued commits. A commit in flight is not retried.
     ///
-    /// - Parameter all: whether to give up those in flight too, whose answers are then not heeded.
+    /// - Parameter all: whether to remove commits in flight too, whose responses are then ignored.
     package mutating func dropCommits(all: Bool = false) -> [Commit] {
         let dropped = commits.filter { all || !$0.isInFlight }
         commits.removeAll { all || !$0.isInFlight }
@@ -55,13 +56,13 @@ extension GroupMember {
         return dropped
     }
 
-    /// Gives up all look-ups; answers that still come are not heeded.
+    /// Removes and returns all offset fetches. Their responses are ignored.
     package mutating func dropOffsetFetches() -> [OffsetFetch] {
         defer { offsetFetches = [] }
         return offsetFetches
     }
 
-    /// Ends what has passed its deadline and is not in flight.
+    /// Fails the commits and fetches that are past their deadline and not in flight.
     package mutating func takeExpired(_ now: ClientInstant) -> [Event] {
         let lateCommits = commits.filter { !$0.isInFlight && $0.deadline <= now }
         let lateFetches = offsetFetches.filter { !$0.isInFlight && $0.deadline <= now }
@@ -72,13 +73,13 @@ extension GroupMember {
             + lateFetches.map { .fetched($0, .failure(.timedOut("looking up offsets"))) }
     }
 
-    /// Sends the commit whose turn it is, and all look-ups that are due.
+    /// Sends the next commit, and all offset fetches that are due.
     ///
     /// - Throws: `unsupportedRequest`.
     package mutating func sendOffsets(
         _ network: inout Network<Tag>, _ now: ClientInstant
     ) throws(ClientError) {
-        // In order: a later commit must not overtake an earlier one.
+        // Send one commit at a time, so that a later commit cannot overtake an earlier one.
         if let first = commits.first, !first.isInFlight,
             first.notBefore.map({ $0 <= now }) ?? true,
             let node = readyCoordinator(&network, now)
@@ -99,7 +100,7 @@ extension GroupMember {
     private mutating func sendCommit(
         to node: NodeKey, _ network: inout Network<Tag>, _ now: ClientInstant
     ) throws(ClientError) {
-        // Version 10 wants topic ids in the place of names.
+        // Version 10 requires topic ids instead of names.
         let version = try network.servedVersion(of: .offsetCommit, node, atMost: 9)
         var request = OffsetCommitRequest(
             groupID: settings.groupID, generationIDOrMemberEpoch: isMember ? epoch : -1,
@@ -124,7 +125,8 @@ extension GroupMember {
         network.send(request, version: version, to: node, tag(.commit), now: now)
     }
 
-    /// The end of the first commit; `nil` when it is sent again.
+    /// Handles an OffsetCommit response. Returns the first commit's result, or `nil` if it will be
+    /// retried.
     mutating func takeCommit(
         _ completion: Completion<Tag>, _ network: inout Network<Tag>, _ now: ClientInstant
     ) -> Event? {
@@ -143,7 +145,7 @@ extension GroupMember {
             let mayPass =
                 losesCoordinator(error) || error.isRetriable
                 || error.kafkaError == .staleMemberEpoch
-            // Whoever was evicted from the group does not commit as a stranger.
+            // An evicted member must not retry its commit as a non-member.
             let isAuthor = commit.isOrphan ? false : isMember || !commit.namesMember
             if mayPass, isAuthor, commit.deadline > now {
                 commits[0].notBefore = now + network.settings.retryBackoff
@@ -188,7 +190,7 @@ extension GroupMember {
             request, version: version, to: node, tag(.fetchOffsets(nextOffsetFetch)), now: now)
     }
 
-    /// The end of a look-up; `nil` when it is sent again.
+    /// Handles an OffsetFetch response. Returns the result, or `nil` if the fetch will be retried.
     mutating func takeOffsets(
         _ completion: Completion<Tag>, number: UInt64, _ network: inout Network<Tag>,
         _ now: ClientInstant
@@ -204,7 +206,7 @@ extension GroupMember {
         } catch {
             let mayPass = losesCoordinator(error) || error.isRetriable
             switch error.kafkaError {
-            // The membership is being renewed; what is still wanted then is asked again.
+            // The member is rejoining, so retry the fetch.
             case .unknownMemberID, .staleMemberEpoch: break
             default:
                 guard mayPass else {
@@ -218,9 +220,9 @@ extension GroupMember {
 }
 
 extension OffsetFetchResponse {
-    /// The offsets of all partitions that have one.
+    /// Returns the offsets of all partitions that have one.
     ///
-    /// - Throws: the first refusal; `malformedResponse`.
+    /// - Throws: the first error in the response; `malformedResponse`.
     fileprivate func committedOffsets(
         version: Int16
     ) throws(ClientError) -> [TopicPartition: CommittedOffset] {

@@ -3,17 +3,16 @@ import KafkaProtocol
 import KafkaSecurity
 import KafkaWire
 
-/// What leads from a connection to one that requests can use: versions, and a login where the
-/// settings ask for it. The shell fetches the credentials; while a login is renewed (KIP-368),
-/// nothing else is sent.
+/// Connection setup: version negotiation and, if configured, SASL authentication. The shell fetches
+/// the credentials. No other request is sent during re-authentication (KIP-368).
 extension Network {
-    /// Takes the answer to what the connection asked for itself.
+    /// Handles the response to a setup request.
     mutating func takeOwn(
         _ frame: [UInt8], to question: NetworkNode<Tag>.Dialogue.InFlight,
         from key: NodeKey, _ now: ClientInstant
     ) {
         do {
-            // Bytes have no padding.
+            // Safe because `UInt8` has no padding.
             var reader = unsafe WireReader(frame.span.bytes)
             _ = try ResponseHeader(
                 from: &reader,
@@ -31,7 +30,7 @@ extension Network {
         }
     }
 
-    /// Does what comes next until requests may go.
+    /// Performs the next step of the connection's setup.
     mutating func follow(
         _ step: NetworkNode<Tag>.Dialogue.Step, of key: NodeKey,
         _ now: ClientInstant
@@ -44,7 +43,7 @@ extension Network {
                 try ask(
                     question, of: key, timeout: isOpening ? setup : settings.requestTimeout, now)
             } catch {
-                // All else in the first question is short.
+                // `client.id` is the only field of the ApiVersions request that can be too long.
                 let refusal: ClientError =
                     isOpening
                     ? .invalidSetting(
@@ -65,7 +64,7 @@ extension Network {
         }
     }
 
-    /// Begins an authentication: asks the shell for credentials.
+    /// Starts authentication by requesting credentials from the shell.
     private mutating func authenticate(_ key: NodeKey, _ now: ClientInstant) {
         guard let sasl = settings.sasl, let id = nodes[key]?.connection else { return }
         let deadline = now + (nodes[key]?.setupTimeout ?? settings.connectTimeout)
@@ -73,7 +72,7 @@ extension Network {
         effects.append(.fetchCredentials(id, sasl))
     }
 
-    /// Renews sessions that end soon.
+    /// Re-authenticates the connections whose sessions expire soon.
     mutating func renewSessions(_ now: ClientInstant) {
         guard settings.sasl != nil else { return }
         for key in nodes.keys.sorted() {
@@ -100,7 +99,7 @@ extension Network {
         }
     }
 
-    /// Ends the connection for what its setting up came to.
+    /// Closes the connection after a setup failure.
     private mutating func refuse(_ key: NodeKey, _ fault: ConnectionFault, _ now: ClientInstant) {
         switch fault {
         case .malformed(let api, _), .refused(let api, _, _):
@@ -112,29 +111,32 @@ extension Network {
 
     // MARK: Refusals
 
-    /// Ends the connection for what another attempt would hardly mend. There are attempts
-    /// nonetheless, for credentials and certificates change; but nobody need wait for them.
+    /// Closes the connection after a security failure that a retry is unlikely to fix. The client
+    /// still reconnects, because credentials and certificates change, but waiting callers can fail
+    /// immediately.
     mutating func refuse(_ key: NodeKey, _ error: ClientError, now: ClientInstant) {
         decline(key, error, now: now)
         measures.refusals += 1
     }
 
-    /// The same for a node that is none of those that the client is for.
+    /// Like `refuse`, for a node that the client cannot use at all. It does not count as a failed
+    /// authentication.
     mutating func decline(_ key: NodeKey, _ error: ClientError, now: ClientInstant) {
         fail(key, reason: "\(error)", now: now)
         nodes[key]?.refusal = error
         refusals += 1
     }
 
-    /// Why the node cannot be used, if an attempt was refused after the first `count` refusals.
+    /// Returns why the node is unusable, if `refusals` has grown beyond `count`.
     func refusal(of key: NodeKey, after count: Int) -> ClientError? {
         refusals > count ? nodes[key]?.refusal : nil
     }
 
-    /// The same for all of the brokers: whoever waits for any of them need not wait on.
+    /// Like `refusal(of:after:)`, but only if all brokers are unusable, so that callers can stop
+    /// waiting for any of them.
     func refusal(after count: Int) -> ClientError? { refusals > count ? refusal : nil }
 
-    /// Why none of the brokers can be used, as of the last attempts.
+    /// The first broker's error, if the last attempt to every broker found it unusable.
     var refusal: ClientError? {
         var first: ClientError?
         for key in generalNodes {

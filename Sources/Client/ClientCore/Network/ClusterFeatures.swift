@@ -1,8 +1,8 @@
 import KafkaProtocol
 
-/// What the cluster has agreed on (KIP-584): levels by the names of features.
+/// The cluster's finalized feature levels, by feature name (KIP-584).
 struct ClusterFeatures: Sendable, Equatable {
-    /// Grows with each change; -1 when nothing has been told.
+    /// Increases with each change; -1 if unknown.
     var epoch: Int64 = -1
     var levels: [String: Int16] = [:]
 
@@ -13,7 +13,7 @@ struct ClusterFeatures: Sendable, Equatable {
         for feature in answer.finalizedFeatures { levels[feature.name] = feature.maxVersionLevel }
     }
 
-    /// Whether brokers add partitions to transactions by themselves and raise the epoch with each
-    /// end (KIP-890, `transaction.version` 2).
+    /// Whether brokers add partitions to transactions implicitly, and bump the producer epoch at
+    /// the end of each transaction (KIP-890, `transaction.version` 2).
     var raisesEpochs: Bool { levels["transaction.version", default: 0] >= 2 }
 }

@@ -2,7 +2,8 @@ public import KafkaProtocol
 import KafkaText
 public import KafkaWire
 
-/// What a client knows of its cluster: brokers, and the leaders of the topics that it asks for.
+/// A client's cached cluster metadata: the brokers, and the partition leaders of the topics that it
+/// uses.
 public struct ClusterMetadata: Sendable {
     public struct Partition: Sendable, Equatable {
         /// `.none` while there is no leader.
@@ -18,7 +19,7 @@ public struct ClusterMetadata: Sendable {
         /// By partition number.
         public var partitions: [Partition]
         public var isInternal: Bool
-        /// Why nothing is known of the topic.
+        /// The topic's error from the Metadata response, if any.
         public var error: KafkaError?
     }
     public struct Broker: Sendable, Equatable {
@@ -28,19 +29,19 @@ public struct ClusterMetadata: Sendable {
 
     /// Known brokers.
     public private(set) var brokers: [BrokerID: Broker] = [:]
-    /// Topics by name; those with an error too.
+    /// Topics by name, including those with an error.
     public private(set) var topics: UTF8Dictionary<Topic> = [:]
     private var names: [KafkaUUID: String] = [:]
     public private(set) var clusterID: String?
-    /// A broker that takes controller requests; `.none` when unknown.
+    /// A broker that accepts controller requests; `.none` if unknown.
     public private(set) var controller = BrokerID.none
-    /// Grows with each change.
+    /// Increases with each change.
     public private(set) var version = 0
 
-    /// The name of the topic with this id.
+    /// Returns the name of the topic with this id.
     public func name(of id: KafkaUUID) -> String? { names[id] }
 
-    /// The partition, if it is known and has no error.
+    /// Returns the partition if it is known and its topic has no error.
     public func partition(_ id: TopicPartition) -> Partition? {
         guard let topic = topics[id.topic], topic.error == nil,
             topic.partitions.indices.contains(Int(id.partition))
@@ -48,11 +49,12 @@ public struct ClusterMetadata: Sendable {
         return topic.partitions[Int(id.partition)]
     }
 
-    /// Whether a request can carry a topic of this name: no broker has one of a longer name.
+    /// Returns whether the name is short enough to encode in a request. No topic with a longer name
+    /// can exist.
     static func canName(_ topic: String) -> Bool { topic.utf8.count <= Int(Int16.max) }
 
-    /// Whether nothing of these topics is to be waited for: each partition has a leader whose
-    /// address is known, and no error passes by itself.
+    /// Returns whether these topics need no further refresh: each partition has a leader with a
+    /// known address, and no topic has a retriable error.
     func isComplete(_ names: some Sequence<String>) -> Bool {
         names.allSatisfy { name in
             guard let topic = topics[name] else { return true }
@@ -61,11 +63,11 @@ public struct ClusterMetadata: Sendable {
         }
     }
 
-    /// Takes in an answer about `asked` topics, or about all of them (`nil`). Those that no request
-    /// can name are invalid.
+    /// Applies a Metadata response for the `asked` topics, or for all topics if it is `nil`. Topics
+    /// whose names are too long to encode are marked invalid.
     ///
-    /// A leader of an older epoch than the known one is not believed: brokers learn of elections
-    /// at different times (KIP-320).
+    /// A leader with an older epoch than the cached one is ignored, because brokers learn of
+    /// elections at different times (KIP-320).
     mutating func update(_ response: MetadataResponse, asked: UTF8Set?) {
         brokers = [:]
         for broker in response.brokers {
@@ -92,7 +94,7 @@ public struct ClusterMetadata: Sendable {
         version += 1
     }
 
-    /// Knows nothing of these topics any more.
+    /// Removes these topics from the cache.
     mutating func forget(_ unwanted: UTF8Set) {
         for name in unwanted {
             guard let topic = topics.removeValue(forKey: name) else { continue }
@@ -101,7 +103,7 @@ public struct ClusterMetadata: Sendable {
         }
     }
 
-    /// Takes in which controllers there are, and which of them is active.
+    /// Applies a DescribeCluster response that lists the controllers and the active one.
     mutating func update(_ response: DescribeClusterResponse) {
         brokers = [:]
         for node in response.brokers {
@@ -142,7 +144,8 @@ public struct ClusterMetadata: Sendable {
         return topic
     }
 
-    /// Takes a new leader from an answer that refused a request (KIP-951); whether it is news.
+    /// Applies the leader hint of an error response (KIP-951). Returns whether the metadata
+    /// changed.
     mutating func adopt(
         leader: BrokerID, epoch: LeaderEpoch, of id: TopicPartition,
         at endpoint: BrokerAddress?

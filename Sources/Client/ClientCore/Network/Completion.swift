@@ -1,22 +1,22 @@
 import KafkaProtocol
 package import KafkaWire
 
-/// The end of one request: the answer's frame, or why there is none.
+/// The outcome of one request: the response frame or an error.
 package struct Completion<Tag> {
-    /// What the sender gave to know it by.
+    /// The tag that the sender attached to the request.
     package var tag: Tag
-    /// Whom it was sent to.
+    /// The node that the request was sent to.
     var node: NodeKey
     var apiKey: APIKey
-    /// The version of request and answer.
+    /// The API version of the request and the response.
     var version: Int16
     var result: Result<[UInt8], ClientError>
 
-    /// The answer. Ranges of records in it are those of `frame`.
+    /// Decodes the response. Its record ranges refer to the frame in `result`.
     func decode<R: KafkaRequest>(_: R.Type) throws(ClientError) -> R.Response {
         let frame = try result.get()
         do throws(WireError) {
-            // Bytes have no padding.
+            // Safe because `UInt8` has no padding.
             var reader = unsafe WireReader(frame.span.bytes)
             _ = try ResponseHeader(
                 from: &reader, version: R.apiKey.responseHeaderVersion(for: version))
@@ -27,12 +27,12 @@ package struct Completion<Tag> {
     }
 }
 
-/// A broker by its number, or one of the bootstrap addresses whose number is not known.
+/// Identifies a broker by id, or a bootstrap address whose broker id is unknown.
 package enum NodeKey: Hashable, Comparable, CustomStringConvertible {
     case bootstrap(Int)
     case broker(BrokerID)
-    /// A connection of its own to the broker that coordinates a group or a transactional id: there,
-    /// answers may take long, and others would wait behind them.
+    /// A dedicated connection to a group or transaction coordinator, whose slow responses would
+    /// otherwise block other requests.
     case coordinator(BrokerID)
 
     package static func < (a: NodeKey, b: NodeKey) -> Bool {
@@ -46,7 +46,7 @@ package enum NodeKey: Hashable, Comparable, CustomStringConvertible {
         }
     }
 
-    /// The broker's number, where it is known.
+    /// The broker's id, if known.
     var broker: BrokerID? {
         switch self {
         case .bootstrap: nil

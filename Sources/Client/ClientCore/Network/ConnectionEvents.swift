@@ -1,39 +1,39 @@
 public import KafkaSecurity
 public import KafkaWire
 
-/// One attempt to reach one broker, connected or not; never used twice.
+/// Identifies one connection attempt to a broker, successful or not. Ids are never reused.
 public struct ConnectionID: Hashable, Comparable, Sendable {
     public var rawValue: UInt64
     public init(rawValue: UInt64) { self.rawValue = rawValue }
     public static func < (a: ConnectionID, b: ConnectionID) -> Bool { a.rawValue < b.rawValue }
 }
 
-/// What the shell tells a client's core.
+/// A connection event that the shell passes to a client's core.
 public enum ConnectionEvent: Sendable {
-    /// The connection is there, and encrypted where the settings ask for it.
+    /// The connection is established, including the TLS handshake if TLS is configured.
     case connected(ConnectionID)
-    /// The connection could not be made, or ended; said once, and also after `close`.
+    /// The connection failed or closed. It is reported once, even after a `close` effect.
     case closed(ConnectionID, reason: String)
-    /// As `closed`, for what another attempt would hardly mend.
+    /// Like `closed`, for a security failure that a retry is unlikely to fix.
     case distrusted(ConnectionID, SecurityFailure)
-    /// What `fetchCredentials` has come to.
+    /// The result of `fetchCredentials`.
     case credentials(ConnectionID, Result<SaslCredentials, ClientError>)
-    /// A frame has come, without its length.
+    /// A frame has arrived, without its length prefix.
     case received(ConnectionID, [UInt8])
 }
 
-/// What a client's core has the shell do, in order.
+/// An action that the shell performs for a client's core, in order.
 public enum ConnectionEffect: Sendable {
     case connect(ConnectionID, BrokerAddress)
-    /// The event `credentials` must follow.
+    /// The shell must respond with a `credentials` event.
     case fetchCredentials(ConnectionID, SaslSettings)
     case send(ConnectionID, OutgoingFrame)
     case close(ConnectionID)
 }
 
-/// A request as it goes out, length and all.
+/// An encoded request, including its length prefix.
 public struct OutgoingFrame: Sendable, Equatable {
-    /// All but the payloads.
+    /// The encoded request without the payloads.
     public var fields: [UInt8]
     /// Where in `fields` each payload belongs; its `token` is the payload's index.
     public var splices: [Splice]
@@ -42,7 +42,7 @@ public struct OutgoingFrame: Sendable, Equatable {
 
     public var byteCount: Int { payloads.reduce(fields.count) { $0 + $1.count } }
 
-    /// The frame in one piece.
+    /// The frame as one contiguous array.
     public var bytes: [UInt8] {
         var all: [UInt8] = []
         var position = 0
@@ -56,37 +56,37 @@ public struct OutgoingFrame: Sendable, Equatable {
     }
 }
 
-/// A piece of work that the shell does apart from the machine, once, on the thread that advances
-/// the machine.
+/// Work that the shell runs once, outside the machine but on the thread that advances it.
 public protocol ClientWork: AnyObject {
     func run()
 }
 
-/// A client's protocol logic as the shell drives it: events and the time go in, effects and
-/// outputs come out. The shell calls `advance` after events, and when `nextWake` has come.
+/// A client's protocol state machine. The shell passes in events and the time, and takes out
+/// effects and outputs. It calls `advance` after events and at `nextWake`.
 public protocol ClientMachine: SendableMetatype {
-    /// What the machine tells its user.
+    /// The results and events that the machine delivers to the application.
     associatedtype Output: Sendable
-    /// Takes in what has happened to a connection.
+    /// Handles a connection event.
     mutating func handle(_ event: ConnectionEvent, now: ClientInstant)
-    /// What takes long and needs nothing of the machine, to be done before the next `advance`: a
-    /// shell does it while others may enter the machine. What is not done, `advance` does itself.
+    /// Returns expensive work that needs no access to the machine. The shell runs it before the
+    /// next `advance`, while other threads may use the machine. `advance` does any work that was
+    /// not run.
     mutating func takeWork(now: ClientInstant) -> [any ClientWork]
-    /// Does all that is due: timeouts, requests, answers to the user.
+    /// Processes everything that is due: timeouts, requests and outputs.
     mutating func advance(now: ClientInstant)
-    /// The effects since the last call, to be performed in order.
+    /// Returns the effects since the last call, which must be performed in order.
     mutating func takeEffects() -> [ConnectionEffect]
-    /// The outputs since the last call, in order.
+    /// Returns the outputs since the last call, in order.
     mutating func takeOutputs() -> [Output]
-    /// What has been counted since the last call.
+    /// Returns the measures since the last call.
     ///
-    /// - Parameter timestamp: the time of day, in ms since the epoch.
+    /// - Parameter timestamp: the wall-clock time, in ms since the epoch.
     mutating func takeMeasures(now: ClientInstant, timestamp: Int64) -> ClientMeasures
-    /// What has been measured so far. From the first call on, averages and maxima are kept too.
+    /// Returns the current metrics. Averages and maxima are tracked from the first call on.
     mutating func metrics(now: ClientInstant) -> [ClientMetric]
-    /// Metrics for the cluster.
+    /// The state of pushing metrics to the cluster (KIP-714).
     var telemetry: ClientTelemetry { get set }
-    /// When `advance` must be called next, if nothing else happens before.
+    /// When `advance` must be called next, unless an event occurs first.
     var nextWake: ClientInstant? { get }
 }
 

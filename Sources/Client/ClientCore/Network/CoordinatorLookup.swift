@@ -1,20 +1,20 @@
 import KafkaProtocol
 import KafkaWire
 
-/// What a coordinator keeps: `KeyType` of FindCoordinator.
+/// The type of a coordinator: `KeyType` in FindCoordinator.
 enum CoordinatorKind: Int8, Sendable {
     case group = 0
     case transaction = 1
 }
 
-/// The broker that coordinates a group or a transactional id, as far as it is known.
+/// Discovers and caches the coordinator of a group or a transactional id.
 struct CoordinatorLookup: Sendable {
     let key: String
     let kind: CoordinatorKind
     private(set) var broker: BrokerID?
     private var isFinding = false
     private var failures = 0
-    /// No question before this moment.
+    /// The end of the backoff before the next FindCoordinator request.
     private(set) var notBefore: ClientInstant?
 
     init(_ key: String, _ kind: CoordinatorKind) {
@@ -22,11 +22,11 @@ struct CoordinatorLookup: Sendable {
         self.kind = kind
     }
 
-    /// It is elsewhere, or not to be reached: it is found anew.
+    /// Clears a coordinator that has moved or is unreachable, so that it is discovered again.
     mutating func forget() { broker = nil }
 
-    /// The coordinator, once it is ready for a request; else does what gets it ready. The answer
-    /// to a question that is sent comes under `tag`, and goes to `take`.
+    /// Returns the coordinator if it is ready for a request. Otherwise starts discovering it or
+    /// connecting to it. The FindCoordinator completion carries `tag` and must be passed to `take`.
     mutating func ready<Tag>(
         _ network: inout Network<Tag>, _ tag: Tag, now: ClientInstant
     ) -> NodeKey? {
@@ -49,9 +49,9 @@ struct CoordinatorLookup: Sendable {
         return nil
     }
 
-    /// Takes in the answer. What may pass is tried again after a pause.
+    /// Handles a FindCoordinator response. A retriable error is retried with backoff.
     ///
-    /// - Throws: what does not pass.
+    /// - Throws: a non-retriable error.
     mutating func take<Tag>(
         _ completion: Completion<Tag>, _ network: inout Network<Tag>, now: ClientInstant
     ) throws(ClientError) {
@@ -91,7 +91,7 @@ struct CoordinatorLookup: Sendable {
 }
 
 extension Network {
-    /// What to wait before a request is sent again, after so many failures in a row.
+    /// Returns the retry backoff after `failures` consecutive failures.
     mutating func retryPause(_ failures: Int) -> Duration {
         NetworkSettings.backoff(
             settings.retryBackoff, settings.retryBackoffMax, failures: failures, using: &random)
@@ -99,7 +99,7 @@ extension Network {
 }
 
 extension ClientError {
-    /// Whether the coordinator is elsewhere, or could not be reached.
+    /// Whether the coordinator has moved or is unreachable.
     var losesCoordinator: Bool {
         switch kafkaError {
         case .notCoordinator, .coordinatorNotAvailable: return true

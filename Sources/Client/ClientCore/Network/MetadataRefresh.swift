@@ -2,34 +2,34 @@ import KafkaProtocol
 import KafkaText
 import KafkaWire
 
-/// When metadata is asked for, and about what.
+/// Decides when to refresh the metadata, and for which topics.
 struct MetadataRefresh {
     /// Topics that the client uses.
     private(set) var topics: UTF8Set = []
-    /// Whether all topics are asked for (subscription by pattern).
+    /// Whether to request all topics, for a pattern subscription.
     var wantsAll = false
-    /// Whether a question may create a topic that is not there, where the settings allow it.
+    /// Whether a request may auto-create missing topics, if the settings allow it.
     var mayCreate = true
     private(set) var isRequested = true
     var isInFlight = false
-    /// No request before this moment.
+    /// The earliest time for the next request.
     private(set) var notBefore: ClientInstant?
-    /// When what is known gets too old.
+    /// When the cached metadata expires.
     private(set) var staleAt: ClientInstant?
     private var failures = 0
-    /// Since when there has been none to be got, though it was wanted.
+    /// Since when a refresh has been due without succeeding.
     private(set) var wantingSince: ClientInstant?
 
-    /// Asks for metadata soon.
+    /// Requests a refresh, subject to the backoff.
     mutating func request() { isRequested = true }
-    /// Adds a topic to those that are asked for.
+    /// Adds a topic to those requested.
     mutating func add(_ topic: String) { if topics.insert(topic).inserted { requestNow() } }
-    /// Asks for these topics and no others.
+    /// Replaces the requested topics.
     mutating func replace(_ wanted: UTF8Set) {
         if !wanted.isSubset(of: topics) { requestNow() }
         topics = wanted
     }
-    /// Asks for these no more.
+    /// Stops requesting these topics.
     mutating func remove(_ unwanted: UTF8Set) { topics = topics.subtracting(unwanted) }
 
     private mutating func requestNow() {
@@ -42,7 +42,7 @@ struct MetadataRefresh {
         wantingSince = nil
         isRequested = !isComplete
         failures = isComplete ? 0 : failures + 1
-        // Even a good answer is not asked for again at once: what it lacks takes time to happen.
+        // Back off even after a successful response, because missing metadata takes time to appear.
         notBefore = now + settings.retryBackoff
         staleAt = now + settings.metadataMaxAge
     }
@@ -58,7 +58,7 @@ struct MetadataRefresh {
                 settings.retryBackoff, settings.retryBackoffMax, failures: failures, using: &random)
     }
 
-    /// Whether metadata that is due has been wanted in vain for `limit`; then it counts anew.
+    /// Returns whether a due refresh has not succeeded for `limit`, and if so restarts the count.
     mutating func isStuck(_ limit: Duration, _ now: ClientInstant) -> Bool {
         guard let since = wantingSince else {
             wantingSince = now
@@ -70,7 +70,7 @@ struct MetadataRefresh {
     }
 
     func isDue(_ now: ClientInstant) -> Bool {
-        // A failure is waited out however old the metadata is.
+        // The backoff applies even if the metadata has expired.
         guard !isInFlight, notBefore.map({ $0 <= now }) ?? true else { return false }
         return isRequested || staleAt.map { $0 <= now } ?? false
     }
@@ -141,7 +141,7 @@ extension Network {
 
     // MARK: Controllers
 
-    /// Asks which controllers there are (KIP-919).
+    /// Requests the list of controllers (KIP-919).
     private mutating func askControllers(at key: NodeKey, _ now: ClientInstant) {
         guard let version = version(of: .describeCluster, key), version >= 1 else {
             return decline(key, .unsupportedRequest(.describeCluster, broker: "\(key)"), now: now)

@@ -2,12 +2,12 @@ import KafkaConnection
 package import KafkaProtocol
 import KafkaWire
 
-/// The connections of one client, without the sockets: who is connected, which versions they
-/// speak, what is in flight, and the metadata that tells whom to ask.
+/// The connection state of one client, without sockets: connected nodes, their API versions,
+/// in-flight requests, and the metadata for routing.
 ///
-/// A role (producer, consumer) sends requests with a tag of its own and finds their ends in
-/// `completions`. Every request ends exactly once: with the answer's frame, or with
-/// `disconnected` when its connection ends or it times out, which ends its connection too.
+/// A role (producer, consumer) tags each request and reads its outcome from `completions`. Every
+/// request completes exactly once: with the response frame, or with `disconnected` if its
+/// connection closes or it times out. A timeout also closes the connection.
 package struct Network<Tag> {
     let settings: NetworkSettings
     /// `connections.max.idle.ms`; `nil` for no limit.
@@ -16,25 +16,25 @@ package struct Network<Tag> {
     var metadata = ClusterMetadata()
     var refresh = MetadataRefresh()
     package var telemetry: ClientTelemetry
-    /// Levels of the cluster's features, as of the latest that a broker has told (KIP-584).
+    /// The newest feature levels that any broker has reported (KIP-584).
     private(set) var features = ClusterFeatures()
     var nodes: [NodeKey: NetworkNode<Tag>] = [:]
     private var owners: [ConnectionID: NodeKey] = [:]
     private var nextConnection: UInt64 = 1
     var effects: [ConnectionEffect] = []
-    /// What is counted for `takeMeasures`.
+    /// The measures accumulated for `takeMeasures`.
     var measures = ClientMeasures()
-    /// How often a connection could not be made, or ended before all had been agreed on.
+    /// The number of connections that failed, or closed before their setup completed.
     private(set) var failedConnections = 0
-    /// How often a broker or its connection was refused for want of trust.
+    /// The number of connections closed because of a security failure or an unusable node.
     var refusals = 0
-    /// Ends of requests that the role has not looked at.
+    /// The completed requests that the role has not taken yet.
     package private(set) var completions: [Completion<Tag>] = []
 
     package init(_ kind: ClientKind, _ settings: NetworkSettings, seed: UInt64) {
         self.settings = settings
         let idle = settings.connectionMaxIdle ?? .seconds(kind == .admin ? 300 : 540)
-        // One that is just ready must have time to be used.
+        // Use at least 1 ms, so that a new connection can be used before it counts as idle.
         maxIdle = idle < .zero ? nil : max(idle, .milliseconds(1))
         telemetry = ClientTelemetry(kind, isEnabled: settings.pushesMetrics)
         random = SplitMix64(seed: seed)
@@ -59,8 +59,8 @@ package struct Network<Tag> {
         }
     }
 
-    /// Makes the nodes those of the metadata. Bootstrap connections end once nothing waits for
-    /// them; brokers that moved or are gone are let go.
+    /// Synchronizes `nodes` with the metadata. Closes the bootstrap connections that have no
+    /// request in flight, and those to brokers that have moved or are gone.
     mutating func adoptBrokers(now: ClientInstant) {
         guard !metadata.brokers.isEmpty else { return }
         for key in nodes.keys.sorted() {
@@ -84,7 +84,8 @@ package struct Network<Tag> {
         nodes[key] = nil
     }
 
-    /// Whether a request to `key` could go out now. Begins to connect if there is no connection.
+    /// Returns whether a request can be sent to `key` now. Starts connecting if there is no
+    /// connection.
     mutating func isReady(_ key: NodeKey, now: ClientInstant) -> Bool {
         guard let node = nodes[key] else { return false }
         switch node.state {
@@ -98,10 +99,11 @@ package struct Network<Tag> {
         }
     }
 
-    /// Requests to `key` that wait for their answers.
+    /// Returns the number of in-flight requests to `key`.
     func inFlightCount(_ key: NodeKey) -> Int { nodes[key]?.inFlight.count ?? 0 }
 
-    /// The highest version of a request that `key`, which must be ready, serves too.
+    /// Returns the highest version of `api` that both the client and the node support. The node
+    /// must be ready.
     package func version(of api: APIKey, _ key: NodeKey, atMost limit: Int16 = .max) -> Int16? {
         let versions = api.validVersions
         guard limit >= versions.lowerBound else { return nil }
@@ -109,9 +111,9 @@ package struct Network<Tag> {
             of: api, in: versions.lowerBound...min(limit, versions.upperBound))
     }
 
-    /// The least busy node that is ready; begins to connect to one when there is none.
+    /// Returns the least loaded ready node, or starts connecting to one if none is ready.
     ///
-    /// When every known broker fails, the bootstrap servers are known again (KIP-899).
+    /// If every known broker is failing, the bootstrap servers are added again (KIP-899).
     mutating func anyReady(now: ClientInstant) -> NodeKey? {
         let keys = generalNodes
         var best: NodeKey?
@@ -129,18 +131,18 @@ package struct Network<Tag> {
         return nil
     }
 
-    /// Nodes that take whatever requests.
+    /// The nodes that accept any request, which excludes the coordinator connections.
     var generalNodes: [NodeKey] {
         nodes.keys.filter { if case .coordinator = $0 { false } else { true } }.sorted()
     }
 
-    /// Whether the last attempt to reach the node failed.
+    /// Returns whether the last attempt to reach the node failed.
     func isFailing(_ key: NodeKey) -> Bool {
         guard let node = nodes[key] else { return true }
         return node.failures > 0 && node.connection == nil
     }
 
-    /// Why there is no broker to ask, as far as that is known.
+    /// The reason why no broker is available, if known.
     var trouble: String? {
         let keys = generalNodes
         guard !keys.contains(where: { nodes[$0]?.isSound == true }) else { return nil }
@@ -150,8 +152,8 @@ package struct Network<Tag> {
         return nil
     }
 
-    /// Why none of the brokers can be connected to, if the last attempt failed after the first
-    /// `count` that did, and so did those to all others.
+    /// Returns the reason why no broker is reachable, if all are failing and an attempt has failed
+    /// since `failedConnections` was `count`.
     func unreachable(after count: Int) -> String? {
         guard failedConnections > count, generalNodes.allSatisfy({ isFailing($0) }) else {
             return nil
@@ -159,18 +161,18 @@ package struct Network<Tag> {
         return trouble
     }
 
-    /// The same for one of them.
+    /// Like `unreachable(after:)`, for one node.
     func unreachable(_ key: NodeKey, after count: Int) -> String? {
         guard failedConnections > count, isFailing(key) else { return nil }
         return nodes[key]?.trouble
     }
 
-    /// That `what` did not end in time.
+    /// Returns a timeout error for `what`, including any known connection problem.
     func timedOut(_ what: String) -> ClientError {
         .timedOut(trouble.map { "\(what); \($0)" } ?? what)
     }
 
-    /// Takes note of where a coordinator listens.
+    /// Records a coordinator's address.
     mutating func learnCoordinator(_ id: BrokerID, at address: BrokerAddress, now: ClientInstant) {
         let key = NodeKey.coordinator(id)
         if let node = nodes[key] {
@@ -195,7 +197,7 @@ package struct Network<Tag> {
         effects.append(.connect(id, address))
     }
 
-    /// Keeps silent towards `key` for as long as its answer asks (KIP-219).
+    /// Stops sending to `key` for the throttle time in its response (KIP-219).
     mutating func honourThrottle<R: KafkaResponse>(
         _ answer: R, of key: NodeKey, _ now: ClientInstant
     ) {
@@ -206,7 +208,7 @@ package struct Network<Tag> {
         nodes[key]?.throttledUntil = now + pause
     }
 
-    /// The answer to a role's request; what it says of quotas is honoured.
+    /// Decodes the response to a role's request, and honors its throttle time.
     package mutating func answer<R: KafkaRequest>(
         _ completion: Completion<Tag>, _: R.Type, _ now: ClientInstant
     ) throws(ClientError) -> R.Response {
@@ -215,20 +217,20 @@ package struct Network<Tag> {
         return answer
     }
 
-    /// Ends all connections; what was in flight ends with `reason`.
+    /// Closes all connections. In-flight requests fail with `disconnected`.
     package mutating func close(now: ClientInstant) {
         for key in nodes.keys.sorted() { end(key, reason: "the client is closed", now: now) }
     }
 
     // MARK: Requests
 
-    /// Sends a request to a node that is ready.
+    /// Sends a request to a ready node.
     ///
     /// - Parameters:
-    ///   - payloads: record bytes that the request names as `external` by their index.
-    ///   - isAnswered: `false` for a request that has no answer (acks=0): it ends at once, with an
-    ///     empty frame.
-    ///   - timeout: beyond that of the settings, for what the broker itself waits.
+    ///   - payloads: the record bytes that the request refers to by index as `external`.
+    ///   - isAnswered: `false` for a request without a response (acks=0), which completes
+    ///     immediately with an empty frame.
+    ///   - timeout: how long the broker may delay its response, in addition to the request timeout.
     package mutating func send<R: KafkaRequest>(
         _ request: R, version: Int16, to key: NodeKey, _ tag: Tag, payloads: [[UInt8]] = [],
         isAnswered: Bool = true, timeout: Duration = .zero, now: ClientInstant
@@ -264,7 +266,7 @@ package struct Network<Tag> {
             deadline: purpose == nil ? nil : deadline, now)
     }
 
-    /// Asks what the connection itself wants to know.
+    /// Sends one of the connection's setup requests.
     mutating func ask(
         _ question: NetworkNode<Tag>.Dialogue.Question, of key: NodeKey,
         timeout: Duration, _ now: ClientInstant
@@ -344,13 +346,13 @@ package struct Network<Tag> {
         }
     }
 
-    /// Ends the connection for a fault of the other side.
+    /// Closes the connection because of a failure of the peer.
     mutating func fail(_ key: NodeKey, reason: String, now: ClientInstant) {
         if let id = nodes[key]?.connection { effects.append(.close(id)) }
         drop(key, reason: reason, now: now)
     }
 
-    /// The connection is gone: what was in flight ends, and the next attempt waits a little.
+    /// Handles a lost connection: fails its in-flight requests and starts the reconnect backoff.
     private mutating func drop(_ key: NodeKey, reason: String, now: ClientInstant) {
         if let id = nodes[key]?.connection { owners[id] = nil }
         let wasReady = nodes[key]?.isReady == true
@@ -372,7 +374,7 @@ package struct Network<Tag> {
         for request in waiting { finish(request, key, reason, now) }
     }
 
-    /// Ends a connection that nobody needs.
+    /// Closes a connection that is no longer needed.
     private mutating func end(_ key: NodeKey, reason: String, now: ClientInstant) {
         guard let node = nodes[key], let id = node.connection else { return }
         owners[id] = nil
@@ -396,7 +398,7 @@ package struct Network<Tag> {
         }
     }
 
-    /// Ends connections whose time is up, and asks for metadata when that is due.
+    /// Closes timed-out and idle connections, and refreshes the metadata if that is due.
     package mutating func advance(now: ClientInstant) {
         var late: [NodeKey] = []
         var idle: [NodeKey] = []
@@ -417,15 +419,15 @@ package struct Network<Tag> {
         advanceTelemetry(now)
     }
 
-    /// When the connection ends unless it is used before.
+    /// Returns when the connection will be closed as idle, unless it is used first.
     private func idleEnd(of node: NetworkNode<Tag>) -> ClientInstant? {
         guard let maxIdle, let since = node.idleSince else { return nil }
         return since + maxIdle
     }
 
-    /// When `advance` has something to do, or a node may be tried again.
+    /// Returns the next time at which `advance` has work or a node may be retried.
     package func nextWake(now: ClientInstant) -> ClientInstant? {
-        // What is due and was not done waits for a node; that has moments of its own.
+        // An overdue refresh is waiting for a node, whose own deadlines cause the wakeup.
         var wake = refresh.nextWake.flatMap { $0 > now ? $0 : nil }
         wake = earlier(wake, telemetry.nextWake(after: now))
         for node in nodes.values {
@@ -437,12 +439,12 @@ package struct Network<Tag> {
         return wake
     }
 
-    /// Takes what a broker says of the cluster's features, unless something newer is known.
+    /// Applies the features that a broker reported, unless newer ones are known.
     mutating func learn(_ told: ClusterFeatures) {
         if told.epoch >= features.epoch { features = told }
     }
 
-    /// All has been agreed on: requests may go.
+    /// Marks the connection as ready for requests, once its setup has completed.
     mutating func becomeReady(_ key: NodeKey) {
         guard let id = nodes[key]?.connection else { return }
         nodes[key]?.state = .ready(id)
@@ -452,7 +454,7 @@ package struct Network<Tag> {
         nodes[key]?.retryAt = nil
     }
 
-    /// Forgets all brokers and begins again with the bootstrap servers (KIP-1102).
+    /// Discards all brokers and restarts from the bootstrap servers (KIP-1102).
     mutating func bootstrapAgain(now: ClientInstant) {
         for key in nodes.keys.sorted() { remove(key, "begins anew", now) }
         addBootstrapNodes()

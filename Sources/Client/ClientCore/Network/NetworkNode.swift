@@ -2,23 +2,22 @@ import KafkaConnection
 import KafkaProtocol
 import KafkaText
 
-/// One broker as a client sees it: the connection to it and what waits for answers.
+/// A client's state for one broker: its connection and in-flight requests.
 ///
-/// States: `idle` (nothing, or waiting for the next attempt) → `connecting` → `negotiating` (the
-/// versions were asked for) → `authenticating`, where the settings ask for it → `ready` → `idle`
-/// after whatever ends the connection. A session that ends goes back from `ready` to
-/// `authenticating`.
+/// The states are `idle` (unused, or in reconnect backoff) → `connecting` → `negotiating`
+/// (ApiVersions in flight) → `authenticating` (only with SASL) → `ready`, and back to `idle` when
+/// the connection closes. An expiring session moves from `ready` to `authenticating`.
 struct NetworkNode<Tag> {
     enum State {
         case idle
         case connecting(ConnectionID, deadline: ClientInstant)
         case negotiating(ConnectionID)
-        /// With a deadline until the credentials are there.
+        /// `deadline` applies only until the credentials have been fetched.
         case authenticating(ConnectionID, deadline: ClientInstant?)
         case ready(ConnectionID)
     }
 
-    /// What a request is for, other than for the connection itself.
+    /// The purpose of a request other than a setup request.
     enum Purpose {
         case metadata(asked: UTF8Set?)
         case telemetry
@@ -30,23 +29,23 @@ struct NetworkNode<Tag> {
 
     var address: BrokerAddress
     var state = State.idle
-    /// What is said on the connection, as long as there is one.
+    /// The connection's protocol state; `nil` while there is no connection.
     var dialogue: Dialogue?
-    /// Connections that could not be made, or ended, in a row.
+    /// The number of consecutive failed or lost connections.
     var failures = 0
-    /// Of these the last ones that ended before all had been agreed on.
+    /// The number of consecutive connections that failed before their setup completed.
     var setupFailures = 0
-    /// How long each step up to `ready` may take, this time.
+    /// The timeout of each setup step in the current attempt.
     var setupTimeout = Duration.zero
-    /// When the connection was made, or last used.
+    /// When the connection was established or last used.
     var lastUsed: ClientInstant?
-    /// Why the last connection could not be made, or ended; until a request is answered again.
+    /// Why the last connection failed or closed. Cleared by the next response.
     var trouble: String?
-    /// No attempt before this moment.
+    /// The end of the reconnect backoff.
     var retryAt: ClientInstant?
-    /// Why the last attempt came to nothing, if that was for want of trust.
+    /// The error of the last attempt, if it was a security failure or the node is unusable.
     var refusal: ClientError?
-    /// The broker asked for silence until then (KIP-219).
+    /// When the broker's throttle time ends (KIP-219).
     var throttledUntil: ClientInstant?
 
     var connection: ConnectionID? {
@@ -58,21 +57,22 @@ struct NetworkNode<Tag> {
         }
     }
     var isReady: Bool { if case .ready = state { true } else { false } }
-    /// A broker that fails each request is ready for a moment between two of them.
+    /// Whether the node is ready and has responded since its last failure. A broker that fails
+    /// every request is briefly ready between failures.
     var isSound: Bool { isReady && trouble == nil }
-    /// Requests that wait for their answers, which come in the same order.
+    /// The in-flight requests, in the order in which their responses arrive.
     var inFlight: [Dialogue.InFlight] { dialogue?.inFlight ?? [] }
     private var answerDeadline: ClientInstant? {
         inFlight.first.map { ClientInstant(nanoseconds: $0.deadline) }
     }
-    /// When the connection must be authenticated again (KIP-368).
+    /// When the connection must be re-authenticated (KIP-368).
     var sessionEnd: ClientInstant? {
         isReady ? dialogue?.renewal.map { ClientInstant(nanoseconds: $0) } : nil
     }
-    /// Since when nobody has used the connection; `nil` while it is in use, or is none.
+    /// Since when the connection has been idle; `nil` if it is in use or not ready.
     var idleSince: ClientInstant? { isReady && inFlight.isEmpty ? lastUsed : nil }
 
-    /// When the connection must be given up unless something comes before.
+    /// When the pending setup step or oldest request times out, which closes the connection.
     var deadline: ClientInstant? {
         switch state {
         case .connecting(_, let deadline): deadline
@@ -81,13 +81,13 @@ struct NetworkNode<Tag> {
         }
     }
 
-    /// A request was answered that is not one of the connection's own.
+    /// Records a response to a request other than a setup request.
     mutating func answered(_ now: ClientInstant) {
         lastUsed = now
         trouble = nil
     }
 
-    /// Forgets the connection and what belonged to it.
+    /// Clears the connection and its protocol state.
     mutating func disconnect() {
         state = .idle
         dialogue = nil

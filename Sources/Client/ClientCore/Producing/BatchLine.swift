@@ -1,7 +1,7 @@
-/// Batches that wait, in order. With small batches there are thousands: adding one, looking at the
-/// first and taking it take constant time.
+/// A FIFO queue of waiting batches. With small batches it holds thousands, so appending, peeking
+/// and removing the first take constant time.
 struct BatchLine: Sequence {
-    /// Nothing in the places of those that have been taken, which are before `head`.
+    /// The slots before `head` belong to removed batches and are `nil`.
     private var places: [ProducerBatch?] = []
     private var head = 0
 
@@ -9,7 +9,7 @@ struct BatchLine: Sequence {
     var isEmpty: Bool { count == 0 }
     var first: ProducerBatch? { isEmpty ? nil : places[head] }
 
-    /// Those at the end that have not been written as bytes, oldest first: sealing goes in order.
+    /// The trailing batches that are not sealed yet, oldest first. Batches are sealed in order.
     var unsealed: some Sequence<ProducerBatch> {
         let sealed = places[head...].lastIndex { $0?.isSealed ?? true }
         return places[(sealed.map { $0 + 1 } ?? head)...].lazy.compactMap(\.self)
@@ -24,7 +24,7 @@ struct BatchLine: Sequence {
     mutating func removeFirst() {
         places[head] = nil
         head += 1
-        // The empty places go when they are half of all, so that each batch is moved once at most.
+        // Compact once half of the slots are empty, which amortizes to at most one move per batch.
         guard head * 2 >= places.count else { return }
         places.removeFirst(head)
         head = 0

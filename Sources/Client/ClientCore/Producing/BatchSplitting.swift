@@ -2,11 +2,11 @@ import KafkaRecords
 import KafkaWire
 
 extension ProducerCore {
-    /// Puts two halves in the place of a batch that is more than its topic takes (KIP-126).
+    /// Replaces a batch that exceeds its topic's size limit with two halves (KIP-126).
     ///
-    /// They have its sequences, so that what was sent behind it stays in order. One that may have
-    /// been written is left whole: the broker would not know its halves again.
-    /// - Returns: whether it could be split.
+    /// The halves keep its sequence numbers, so that later batches stay in order. A batch that may
+    /// already have been written is not split, because the broker could not deduplicate its halves.
+    /// - Returns: whether the batch was split.
     mutating func split(
         _ batch: ProducerBatch, of queue: PartitionQueue, _ error: ClientError, _ now: ClientInstant
     ) -> Bool {
@@ -40,10 +40,11 @@ extension ProducerCore {
 }
 
 extension ProducerBatch {
-    /// The records of a sealed batch in two, sealed too; together they take as much room.
+    /// Splits a sealed batch into two sealed halves, which together reserve as much memory as it
+    /// did.
     fileprivate func halves(_ settings: ProducerSettings) throws -> [ProducerBatch] {
         let bytes = bytes
-        // Bytes have no padding.
+        // Safe because `UInt8` has no padding.
         let records = try unsafe BatchReader.records(bytes.span.bytes, limit: Int(Int32.max))
         let middle = records.count / 2
         let first = try part(records[..<middle], settings)

@@ -1,7 +1,7 @@
 import KafkaWire
 
-/// Gets the end of one record. The core keeps it with the record and hands it back, so that its
-/// shell needs no table of who waits; it never calls it.
+/// The completion callback of one record. The core never calls it, but stores it with the record
+/// and hands it back, so that the shell needs no table of waiters.
 public struct RecordHandler: Sendable {
     public let end: @Sendable (Result<RecordMetadata, ClientError>) -> Void
 
@@ -11,7 +11,7 @@ public struct RecordHandler: Sendable {
     }
 }
 
-/// The records of one batch that were written and that somebody waits for.
+/// The acknowledged records of one batch that have callbacks.
 public struct Deliveries: Sendable {
     let topic: String
     let partition: Int32
@@ -19,7 +19,8 @@ public struct Deliveries: Sendable {
     let appendTime: Int64?
     let waiters: [RecordWaiter]
 
-    /// Tells each where its record was written, in order. For the shell, outside of its lock.
+    /// Calls each callback with its record's metadata, in order. The shell must call it outside its
+    /// lock.
     public func tell() {
         for waiter in waiters {
             let metadata = RecordMetadata(
@@ -30,7 +31,7 @@ public struct Deliveries: Sendable {
     }
 }
 
-/// Who waits for the end of a record, and which of its batch that is.
+/// A record's callback, with the record's timestamp and index in its batch.
 struct RecordWaiter: Sendable {
     var handler: RecordHandler
     var timestamp: Int64

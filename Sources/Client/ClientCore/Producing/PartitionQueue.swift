@@ -1,49 +1,49 @@
 import KafkaRecords
 import KafkaWire
 
-/// What waits to be written to one partition, in order, and where its sequence stands.
+/// The ordered batches of one partition, and its sequence state.
 ///
-/// Batches move from `open` to `waiting` to `unacknowledged`, where they stay, in the order of
-/// their sequences, until they are answered for good; those that must be sent again are in it with
-/// a `retryAt`. Without idempotence the same holds, but for the sequences.
+/// Batches move from `open` to `waiting` to `unacknowledged`, where they stay in sequence order
+/// until they succeed or fail permanently. Batches to retry remain there with a `retryAt`. Without
+/// idempotence the flow is the same, but there are no sequence numbers.
 final class PartitionQueue {
     let topic: String
     let partition: Int32
-    /// Where the metadata of `metadataVersion` says that the partition is led.
+    /// The partition's leader according to the metadata of `metadataVersion`.
     var leader: BrokerID?
     var topicID = KafkaUUID.zero
     var metadataVersion = -1
-    /// The batch that takes records.
+    /// The batch that new records are appended to.
     var open: ProducerBatch?
-    /// Room that the next batch gets from the beginning: what the last one took.
+    /// The initial capacity of the next batch: the size of the previous one.
     private(set) var expectedBytes = 512
-    /// The same, for who waits for its records.
+    /// The initial capacity for the next batch's callbacks: the previous one's count.
     private(set) var expectedWaiters = 0
     /// Full batches that have not been sent.
     var waiting = BatchLine()
-    /// Sent and not ended, oldest first.
+    /// The batches that were sent and have not completed, oldest first.
     var unacknowledged: [ProducerBatch] = []
-    /// How many batches have been sent.
+    /// The number of batches that have been sent.
     private var begun = 0
-    /// Whether the producer's list of queues with work has it.
+    /// Whether the queue is in `ProducerCore.listed`.
     var isListed = false
     /// The producer's id and epoch that the sequences belong to.
     var producerID = ProducerID.none
     var producerEpoch: Int16 = -1
     var nextSequence: Int32 = 0
-    /// The producer that has a batch in the partition, which the broker knows from then on.
+    /// The producer id of the last acknowledged batch, for which the broker therefore has state.
     private var knownProducer = ProducerID.none
-    /// The broker has lost track: the sequence must begin anew in a later epoch, once nothing is
-    /// in flight.
+    /// Whether the broker has lost track of the sequence, which must restart in a new epoch once
+    /// nothing is in flight.
     var needsNewEpoch = false
-    /// The broker does not know the producer, or the batch, any more, and so cannot tell what it
-    /// has written.
+    /// Whether the broker no longer has state for the producer or the batch, and so cannot detect
+    /// duplicates.
     var isForgotten = false
-    /// Its place in the open transaction.
+    /// Whether the partition has been added to the open transaction.
     var enlistment = Enlistment.none
-    /// The last batch that was given up after it had been sent, while it is not known whether the
-    /// broker has it. A later batch that succeeds shows that it has; one that is out of order, that
-    /// it has not.
+    /// The number of the last batch that was abandoned after being sent, while it is unknown
+    /// whether the broker wrote it. A later batch that succeeds proves that it did; an out-of-order
+    /// error proves that it did not.
     private(set) var gap: UInt64?
 
     init(topic: String, partition: Int32) {
@@ -54,36 +54,37 @@ final class PartitionQueue {
     /// Whether the partition takes part in the producer's transaction.
     enum Enlistment {
         case none
-        /// The coordinator is to be told before the first batch is sent.
+        /// AddPartitionsToTxn must succeed before the first batch is sent.
         case wanted
         case done
     }
 
     var id: TopicPartition { TopicPartition(topic: topic, partition: partition) }
     var isEmpty: Bool { open == nil && waiting.isEmpty && unacknowledged.isEmpty }
-    /// Batches that have not been sent.
+    /// The number of unsent batches.
     var queued: Int { waiting.count + (open == nil ? 0 : 1) }
     var hasInFlight: Bool { unacknowledged.contains(where: \.isInFlight) }
 
-    /// What `next` comes to.
+    /// The result of `next`.
     enum Next {
         case nothing
-        /// Not before then.
+        /// Nothing can be sent before this instant.
         case later(ClientInstant)
         case again(ProducerBatch)
         case first(ProducerBatch)
     }
 
-    /// The batch that may be sent now.
+    /// Returns the batch that may be sent now.
     ///
-    /// A batch is sent again only when it is the oldest that is not acknowledged, and nothing new
-    /// before all that failed has been sent again: so the broker sees each sequence in order. Of a
-    /// producer that it does not know it takes any sequence as the first; so nothing is sent behind
-    /// a first batch, which it may refuse.
+    /// A batch is retried only when it is the oldest unacknowledged one, and no new batch is sent
+    /// until all failed ones have been resent, so the broker sees the sequences in order. A broker
+    /// accepts any first sequence from an unknown producer, so nothing is pipelined behind a first
+    /// batch, which may be rejected.
     /// - Parameters:
-    ///   - hurries: open batches do not linger (flush, no memory).
-    ///   - most: batches that there may be from the oldest unacknowledged one on, also those that
-    ///     were acknowledged before it, as when the partition's leader moves.
+    ///   - hurries: whether open batches skip lingering (during a flush, or when the buffer is
+    ///     full).
+    ///   - most: the maximum number of batches sent from the oldest unacknowledged one on. This
+    ///     includes later ones that were acknowledged first, as after a leader change.
     func next(_ now: ClientInstant, linger: Duration, hurries: Bool, most: Int) -> Next {
         if isBroken { return .nothing }
         if let failed = unacknowledged.first(where: { !$0.isInFlight }) {
@@ -101,7 +102,7 @@ final class PartitionQueue {
         return hurries || due <= now ? .first(open) : .later(due)
     }
 
-    /// The open batch takes no more records.
+    /// Closes the open batch to new records.
     func close(_ batch: ProducerBatch) {
         waiting.append(batch)
         open = nil
@@ -109,7 +110,7 @@ final class PartitionQueue {
         expectedWaiters = batch.waiters.count
     }
 
-    /// Moves `batch`, which is the first that waits, to those in flight.
+    /// Moves `batch`, which must be the first waiting one, to `unacknowledged`.
     func begin(_ batch: ProducerBatch) {
         precondition(waiting.first === batch, "batches are sent in order")
         waiting.removeFirst()
@@ -118,26 +119,26 @@ final class PartitionQueue {
         unacknowledged.append(batch)
     }
 
-    /// The batch, which is out of the queue, was given up.
+    /// Records that a batch, already removed from the queue, was abandoned.
     func giveUp(_ batch: ProducerBatch) {
         if batch.sequence != nil { gap = max(gap ?? 0, batch.number) }
     }
-    /// The batch, which is out of the queue, was written.
+    /// Records that a batch, already removed from the queue, was acknowledged.
     func succeeded(_ batch: ProducerBatch) {
         knownProducer = producerID
         if let gap, batch.number > gap { self.gap = nil }
     }
-    /// Whether the sequence can only go on in another epoch. What was sent before a gap is sent
-    /// again as it was, since it may have been written.
+    /// Whether the sequence can continue only in a new epoch. Batches already sent when a gap
+    /// arises are first retried unchanged, because they may have been written.
     var isBroken: Bool { needsNewEpoch || (gap != nil && unacknowledged.isEmpty) }
-    /// The sequence has begun anew, or will with the next batch.
+    /// Clears the gap state, because the sequence has restarted or will with the next batch.
     func forgetGap() {
         gap = nil
         needsNewEpoch = false
         isForgotten = false
     }
 
-    /// Takes out a batch that has ended.
+    /// Removes a completed batch.
     func remove(_ batch: ProducerBatch) {
         if let place = unacknowledged.firstIndex(where: { $0 === batch }) {
             unacknowledged.remove(at: place)
@@ -148,10 +149,10 @@ final class PartitionQueue {
         }
     }
 
-    /// The oldest whose records have not ended.
+    /// The oldest batch whose records have not completed.
     var oldestPending: ProducerBatch? {
         unacknowledged.first { !$0.isDone } ?? waiting.first { !$0.isDone } ?? open
     }
-    /// Oldest first.
+    /// All batches, oldest first.
     var all: [ProducerBatch] { unacknowledged + waiting + (open.map { [$0] } ?? []) }
 }

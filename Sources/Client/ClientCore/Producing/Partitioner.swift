@@ -1,6 +1,6 @@
 import KafkaWire
 
-/// 32-bit MurmurHash2 with Kafka's seed: what Kafka's clients partition by.
+/// 32-bit MurmurHash2 with Kafka's seed, which Kafka's clients use for partitioning.
 enum Murmur2 {
     static func hash(_ bytes: [UInt8]) -> UInt32 {
         let multiplier: UInt32 = 0x5BD1_E995
@@ -25,7 +25,7 @@ enum Murmur2 {
     }
 }
 
-/// CRC-32 as of zlib: what librdkafka's `consistent` partitioners hash keys by.
+/// zlib's CRC-32, which librdkafka's `consistent` partitioners use to hash keys.
 enum CRC32 {
     private static let table: [UInt32] = (0..<256).map { index in
         (0..<8).reduce(UInt32(index)) { value, _ in
@@ -39,7 +39,7 @@ enum CRC32 {
 }
 
 extension Partitioning {
-    /// The partition of `count` that the key stands for; `nil` when any will do.
+    /// Returns the key's partition among `count`, or `nil` if any partition may be used.
     package func partition(of key: [UInt8]?, count: Int) -> Int32? {
         guard let key else { return nil }
         switch self {
@@ -51,19 +51,19 @@ extension Partitioning {
 }
 
 extension ProducerSettings {
-    /// The partition that a record's key stands for; `nil` when any will do.
+    /// Returns the partition for a record's key, or `nil` if any partition may be used.
     func partition(of key: [UInt8]?, count: Int) -> Int32? {
         ignoresKeys ? nil : partitioning.partition(of: key, count: count)
     }
 }
 
-/// Chooses for records that may go anywhere: stays with a partition for a batch's worth of bytes,
-/// then moves on, to shorter queues more often (KIP-794).
+/// The sticky partitioner, for records that may go to any partition. It stays on one partition for
+/// a batch's worth of bytes, then switches, preferring shorter queues (KIP-794).
 struct StickyPartition {
     private(set) var current: Int32?
     private var bytes = 0
 
-    /// The partition to use now, among those that are `available`, each with its queue's length.
+    /// Chooses the next partition from `available`, weighted toward shorter queues.
     mutating func choose(
         from available: [(partition: Int32, queued: Int)], using random: inout SplitMix64
     ) -> Int32 {
@@ -80,7 +80,8 @@ struct StickyPartition {
         return available[index].partition
     }
 
-    /// Counts what went to the current partition; past `limit` bytes another will be chosen.
+    /// Counts the bytes appended to the current partition. After `limit` bytes, another partition
+    /// is chosen.
     mutating func count(_ size: Int, limit: Int) {
         bytes += size
         if bytes >= limit { current = nil }

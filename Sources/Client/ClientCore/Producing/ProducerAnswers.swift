@@ -75,14 +75,14 @@ extension ProducerCore {
         refused(batch, of: queue, .broker(error, message: message), now)
     }
 
-    /// Sends the batch again, or gives it up.
+    /// Handles a failed attempt by splitting, retrying or failing the batch.
     private mutating func refused(
         _ batch: ProducerBatch, of queue: PartitionQueue, _ error: ClientError,
         _ now: ClientInstant
     ) {
         if error.mayHaveWritten { batch.mayBeWritten = true }
         guard !batch.isDone else {
-            // Nobody waits for it any more, and whether it was written is not known.
+            // The batch's records have already failed, and it is unknown whether it was written.
             queue.remove(batch)
             giveUp(batch, of: queue)
             return
@@ -98,14 +98,14 @@ extension ProducerCore {
         batch.retryAt = now + (pause(after: error) ?? network.retryPause(batch.attempts))
     }
 
-    /// The batch, which is out of the queue, will not be sent again.
+    /// Abandons a batch that was removed from the queue and will not be retried.
     mutating func giveUp(_ batch: ProducerBatch, of queue: PartitionQueue) {
         queue.giveUp(batch)
         if batch.sequence != nil { transaction?.needsNewEpoch = true }
     }
 
-    /// Whether the batch may yet be written. A sequence that the broker does not expect is only
-    /// the follow-up of an earlier batch's failure, unless the batch is the oldest.
+    /// Returns whether the batch may be retried. Unless it is the oldest, a sequence error is only
+    /// a consequence of an earlier batch's failure.
     private func canRetry(
         _ batch: ProducerBatch, of queue: PartitionQueue, _ error: ClientError
     ) -> Bool {
@@ -115,18 +115,20 @@ extension ProducerCore {
         let isOldest = queue.unacknowledged.first === batch
         switch error.kafkaError {
         case .outOfOrderSequenceNumber, .unknownProducerID, .invalidProducerEpoch:
-            // The epoch of a transaction is its coordinator's to raise, once it has ended.
+            // Only the coordinator bumps a transactional producer's epoch, after the transaction
+            // ends.
             if transaction != nil { return !isOldest }
             if isOldest {
                 queue.needsNewEpoch = true
-                // Behind a gap it is the gap that the broker lacks.
+                // After a gap, an out-of-order error means only that the abandoned batch is
+                // missing.
                 if error.kafkaError == .unknownProducerID || queue.gap == nil {
                     queue.isForgotten = true
                 }
             }
             return true
         default:
-            // The answer of a broker that cannot be read says nothing: it may have been written.
+            // A malformed response leaves the outcome unknown: the batch may have been written.
             if case .malformedResponse = error { return true }
             return error.isRetriable
         }
@@ -141,7 +143,7 @@ extension ProducerCore {
         end(batch, of: queue, .success((offset, stamp)))
     }
 
-    /// Tells the end of all records of the batch.
+    /// Completes all records of the batch with `result`.
     mutating func end(
         _ batch: ProducerBatch, of queue: PartitionQueue,
         _ result: Result<(base: Offset?, stamp: Int64?), ClientError>
@@ -169,7 +171,7 @@ extension ProducerCore {
         }
     }
 
-    /// Gives up what has waited longer than `deliveryTimeout`.
+    /// Fails the batches that have exceeded `deliveryTimeout`.
     mutating func expire(_ now: ClientInstant) {
         for queue in listed {
             let oldest = queue.oldestPending
@@ -179,7 +181,7 @@ extension ProducerCore {
                 var reason = "delivery.timeout.ms is over for \(batch.count) records of \(queue.id)"
                 if let refusal = network.refusal { reason += "; \(refusal)" }
                 end(batch, of: queue, .failure(.timedOut(reason)))
-                // One in flight keeps its place until it is answered.
+                // A batch in flight stays in the queue until its request completes.
                 guard !batch.isInFlight else { continue }
                 queue.remove(batch)
                 giveUp(batch, of: queue)
@@ -189,7 +191,7 @@ extension ProducerCore {
 }
 
 extension ClientError {
-    /// Whether a batch that ended so may be in the log nonetheless.
+    /// Whether a batch that failed with this error may still have been written.
     fileprivate var mayHaveWritten: Bool {
         switch kafkaError {
         case .requestTimedOut, .notEnoughReplicasAfterAppend, .networkException,

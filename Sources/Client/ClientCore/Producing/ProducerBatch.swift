@@ -1,40 +1,41 @@
 import KafkaRecords
 import KafkaWire
 
-/// Records of one partition that travel together.
+/// A batch of records for one partition.
 ///
-/// It is open while records are added, sealed once it has been written as bytes, and done once its
-/// records have succeeded or failed, which they do once. Its sequence never changes after it has
-/// been sent, unless the whole partition begins anew in another epoch.
+/// It is open while records are appended, sealed once it has been encoded, and done once its
+/// records have succeeded or failed, which happens exactly once. Its sequence never changes after
+/// it has been sent, unless the whole partition restarts in a new epoch.
 ///
-/// Once it takes no more records, sealing may go on while others enter the producer's core: they
+/// Once it is closed, it may be sealed while other threads use the producer's core, because they
 /// touch neither the builder nor the bytes.
 final class ProducerBatch: ClientWork {
-    /// Batches count up over the whole producer.
+    /// A number that increases across all of the producer's batches.
     let number: UInt64
     let created: ClientInstant
-    /// Bytes that it takes of `buffer.memory`.
+    /// The bytes that the batch counts against `buffer.memory`.
     var reserved = 0
     private(set) var count: Int32 = 0
-    /// Who waits for a record of it, in order.
+    /// The callbacks of its records, in order.
     private(set) var waiters: [RecordWaiter] = []
     private var builder: RecordBatchBuilder?
     private(set) var bytes: [UInt8] = []
-    /// Why it could not be written as bytes.
+    /// The error that occurred while encoding the batch.
     private var sealError: ClientError?
-    /// Whether `assign` follows, which computes the CRC.
+    /// Whether `assign` will be called, which computes the CRC.
     private let isNumbered: Bool
     /// The first record's sequence; `nil` before the first attempt and without idempotence.
     private(set) var sequence: Int32?
-    /// How many batches of the partition were sent before it.
+    /// The number of the partition's batches that were sent before this one.
     var place = 0
     var attempts = 0
-    /// Set while it waits to be sent again.
+    /// When to retry; set only while the batch is waiting for a retry.
     var retryAt: ClientInstant?
     var isInFlight = false
-    /// Its records have ended, though an answer may still come.
+    /// Whether its records have completed. A response may still arrive afterwards.
     var isDone = false
-    /// An attempt ended without a refusal: the broker may have written it.
+    /// Whether an attempt ended without a definite rejection, so that the broker may have written
+    /// the batch.
     var mayBeWritten = false
 
     init(
@@ -50,7 +51,7 @@ final class ProducerBatch: ClientWork {
         waiters.reserveCapacity(queue.expectedWaiters)
     }
 
-    /// A part of a batch that was too large.
+    /// Creates one part of a batch that was split for being too large.
     init(
         number: UInt64, created: ClientInstant, _ settings: ProducerSettings,
         waiters: [RecordWaiter]
@@ -64,10 +65,10 @@ final class ProducerBatch: ClientWork {
                 compression: settings.compression, compressionLevel: settings.compressionLevel))
     }
 
-    /// Bytes of the batch: as sent once it is sealed, uncompressed before.
+    /// The batch's size in bytes: as sent once it is sealed, and uncompressed before that.
     var size: Int { bytes.isEmpty ? reserved : bytes.count }
 
-    /// Adds a record; gives the bytes that it takes.
+    /// Appends a record, and returns the bytes that it adds.
     func append(_ record: ProducerRecord, timestamp: Int64, handler: RecordHandler?) -> Int {
         builder?.append(
             timestamp: timestamp, key: record.key, value: record.value, headers: record.headers)
@@ -80,7 +81,7 @@ final class ProducerBatch: ClientWork {
         return reserved - before
     }
 
-    /// Adds a record whose waiter the batch has already.
+    /// Appends a record whose callback is already in `waiters`.
     func append(_ record: Record) {
         builder?.append(
             timestamp: record.timestamp, key: record.key, value: record.value,
@@ -88,7 +89,7 @@ final class ProducerBatch: ClientWork {
         count += 1
     }
 
-    /// Writes the batch; no record can be added any more.
+    /// Encodes the batch. No records can be appended afterwards.
     func seal() throws(ClientError) {
         run()
         if let sealError { throw sealError }
@@ -103,10 +104,10 @@ final class ProducerBatch: ClientWork {
         }
     }
 
-    /// Gives the sealed batch its place in the producer's sequence.
+    /// Sets the sealed batch's producer id, epoch and base sequence.
     func assign(_ id: ProducerID, epoch: Int16, sequence: Int32, isTransactional: Bool) {
         self.sequence = sequence
-        // Taken out and put back, so that it is changed where it is.
+        // Move the array out and back, so that it is mutated in place without a copy.
         var taken = bytes
         bytes = []
         taken.setProducer(id, epoch, sequence, isTransactional)
@@ -115,12 +116,12 @@ final class ProducerBatch: ClientWork {
 }
 
 extension [UInt8] {
-    /// Makes the batch that the bytes are one of this producer.
+    /// Sets the producer fields in the header of the encoded batch.
     fileprivate mutating func setProducer(
         _ id: ProducerID, _ epoch: Int16, _ sequence: Int32, _ isTransactional: Bool
     ) {
         var span = mutableSpan
-        // Bytes have no padding, and any value of one is valid.
+        // Safe because `UInt8` has no padding and every bit pattern is valid.
         var raw = unsafe span.mutableBytes
         RecordBatchHeader.setProducer(
             id, epoch: epoch, baseSequence: sequence, isTransactional: isTransactional, in: &raw)

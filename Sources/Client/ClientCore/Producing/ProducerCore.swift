@@ -3,35 +3,37 @@ import KafkaRecords
 import KafkaText
 public import KafkaWire
 
-/// A producer without its sockets, threads and clock: records and the time go in, requests and
-/// the ends of records come out.
+/// The state machine of a producer, without sockets, threads or a clock. It takes records and the
+/// time as input, and produces requests and record results.
 ///
-/// Promises, while idempotence is on: a record is written at most once, and the records of a
-/// partition in the order of their `append`, whatever is retried; an epoch of the producer begins
-/// anew where the broker has lost track (KIP-360). Each record ends exactly once, at the latest
-/// `deliveryTimeout` after its batch was begun.
+/// With idempotence, a record is written at most once, and a partition's records are written in
+/// `append` order despite retries. The producer bumps its epoch if the broker loses track of it
+/// (KIP-360). Each record succeeds or fails exactly once, at most `deliveryTimeout` after its batch
+/// was created.
 public struct ProducerCore: ClientMachine {
-    /// What a producer tells its user.
+    /// The events that the core emits to its shell.
     public enum Output: Sendable {
-        /// Records with handlers were written.
+        /// Records that have callbacks were acknowledged.
         case delivered(Deliveries)
-        /// All `count` records of a batch failed; `handlers` are of those that have any.
+        /// All `count` records of a batch failed. `handlers` are the callbacks of those that have
+        /// one.
         case failed(ClientError, TopicPartition, count: Int, handlers: [RecordHandler])
-        /// A wait for room or for a topic has ended: `append` again, unless there is an error.
+        /// A wait for buffer space or topic metadata has ended. Retry the `append` unless there is
+        /// an error.
         case resumed(UInt64, ClientError?)
-        /// All that was appended before this `flush` has ended.
+        /// All records appended before this `flush` have completed.
         case flushed(UInt64)
-        /// A call that concerns transactions has ended.
+        /// A transaction call has completed.
         case transaction(UInt64, ClientError?)
     }
 
-    /// What became of an `append`.
+    /// The result of an `append`.
     public enum AppendOutcome: Sendable {
-        /// The record waits to be sent. When it `wakes`, the shell calls `advance` soon.
+        /// The record is buffered. If `wakes` is true, the shell must call `advance` soon.
         case appended(wakes: Bool)
-        /// There is no room: `waitForRoom`, then again.
+        /// The buffer is full. Call `waitForRoom`, then retry.
         case full
-        /// Nothing is known of the topic: `waitForTopic`, then again.
+        /// The topic's metadata is unknown. Call `waitForTopic`, then retry.
         case topicUnknown
         /// The record cannot be sent.
         case refused(ClientError)
@@ -59,9 +61,10 @@ public struct ProducerCore: ClientMachine {
     public let settings: ProducerSettings
     var network: Network<Tag>
     var topics: UTF8Dictionary<TopicQueues> = [:]
-    /// The topic of the last record: most go to the same.
+    /// The topic of the last record, cached because most records go to the same topic.
     var recent: TopicQueues?
-    /// Queues with work, in the order in which they got it; `drain` begins with another each time.
+    /// The queues with pending batches, in the order in which they were listed. `drain` starts at a
+    /// different one each time.
     var listed: [PartitionQueue] = []
     var firstListed = 0
     var identity = Identity.needed(notBefore: nil)
@@ -70,14 +73,14 @@ public struct ProducerCore: ClientMachine {
     var nextRequest: UInt64 = 0
     private var nextBatch: UInt64 = 0
     var waits = ProducerWaits()
-    /// For a producer with a transactional id.
+    /// `nil` unless the producer has a transactional id.
     let transaction: TransactionState?
     var outputs: [Output] = []
-    /// Bytes of records that have not ended.
+    /// The size in bytes of the records that have not completed.
     public internal(set) var bufferedBytes = 0
-    /// Batches that have not ended.
+    /// The number of batches that have not completed.
     var incomplete = 0
-    /// Why nothing more can be sent.
+    /// The fatal error that prevents further sends.
     var fatal: ClientError?
     public internal(set) var nextWake: ClientInstant?
 
@@ -102,12 +105,13 @@ public struct ProducerCore: ClientMachine {
 
     // MARK: Records
 
-    /// Adds a record to what is to be sent.
+    /// Appends a record to its partition's open batch.
     ///
     /// - Parameters:
-    ///   - handler: comes out with `delivered` or `failed`; `nil` when nobody waits.
-    ///   - timestamp: the time of day, for a record that has none, in ms since the epoch.
-    ///   - now: asked for when a batch begins.
+    ///   - handler: returned in the `delivered` or `failed` output; `nil` for no callback.
+    ///   - timestamp: the wall-clock time in ms since the epoch, used if the record has no
+    ///     timestamp.
+    ///   - now: evaluated only when a new batch is created.
     public mutating func append(
         _ record: ProducerRecord, handler: RecordHandler?, timestamp: Int64,
         now: @autoclosure () -> ClientInstant
@@ -180,7 +184,7 @@ public struct ProducerCore: ClientMachine {
 
     // MARK: Waits
 
-    /// Has `resumed` told once a record of this size has room, or `maxBlock` is over.
+    /// Emits `resumed` once the buffer has space for the record, or `maxBlock` expires.
     public mutating func waitForRoom(
         _ record: ProducerRecord, waiter: UInt64, now: ClientInstant
     ) {
@@ -188,10 +192,11 @@ public struct ProducerCore: ClientMachine {
             .init(waiter: waiter, size: record.estimatedSize, deadline: now + settings.maxBlock))
     }
 
-    /// Has `resumed` told once the topic is known, cannot be used, or `maxBlock` is over.
+    /// Emits `resumed` once the topic's metadata is known, the topic turns out to be unusable, or
+    /// `maxBlock` expires.
     public mutating func waitForTopic(_ topic: String, waiter: UInt64, now: ClientInstant) {
         want(topic)
-        // What was refused before may be allowed by now: only a new answer counts.
+        // A cached error may be outdated, so wait for a fresh response.
         if network.metadata.topics[topic]?.error != nil { network.metadata.forget([topic]) }
         network.refresh.request()
         waits.topics.append(
@@ -200,24 +205,25 @@ public struct ProducerCore: ClientMachine {
                 refusals: network.refusals))
     }
 
-    /// Has `flushed` told once all that was appended so far has ended. Batches no longer linger.
+    /// Emits `flushed` once all records appended so far have completed. Batches do not linger in
+    /// the meantime.
     public mutating func flush(waiter: UInt64) {
         guard fatal == nil else { return outputs.append(.flushed(waiter)) }
         waits.flushes.append(.init(waiter: waiter, before: nextBatch, remaining: incomplete))
     }
 
-    /// Partitions of a topic, once `waitForTopic` has ended well.
+    /// Returns a topic's partition count, which is known once `waitForTopic` has succeeded.
     public func partitionCount(of topic: String) -> Int? {
         network.metadata.topics[topic].flatMap { $0.error == nil ? $0.partitions.count : nil }
     }
 
-    /// Why nothing more can be sent; `nil` while it can.
+    /// The fatal error that prevents further sends; `nil` while the producer is usable.
     public var failure: ClientError? { fatal }
 
-    /// Ends it all at once: what has not ended fails as `closed`.
+    /// Shuts down immediately. Incomplete records and calls fail with `closed`.
     public mutating func shutDown(now: ClientInstant) { fail(.closed, now: now) }
 
-    /// Nothing more can be sent: everything that waits fails with `error`.
+    /// Fails the producer permanently, along with all pending records and calls.
     mutating func fail(_ error: ClientError, now: ClientInstant) {
         guard fatal == nil else { return }
         fatal = error
@@ -243,7 +249,7 @@ public struct ProducerCore: ClientMachine {
 }
 
 extension ProducerSettings {
-    /// The largest `estimatedSize` of a record that is taken.
+    /// The maximum accepted `estimatedSize` of a record.
     package var largestRecord: Int {
         min(maxRequestSize, bufferMemory) - RecordBatchHeader.byteCount
     }

@@ -3,7 +3,7 @@ import KafkaRecords
 import KafkaWire
 
 extension PartitionQueue {
-    /// Gives `batch` the next sequence numbers.
+    /// Assigns the next sequence numbers to `batch`.
     func number(_ batch: ProducerBatch, isTransactional: Bool) {
         batch.assign(
             producerID, epoch: producerEpoch, sequence: nextSequence,
@@ -11,7 +11,7 @@ extension PartitionQueue {
         nextSequence = RecordBatchHeader.sequence(nextSequence, plus: batch.count)
     }
 
-    /// Begins anew in another epoch: all that is not acknowledged gets new numbers, in order.
+    /// Restarts the sequence in a new epoch, and renumbers all unacknowledged batches in order.
     func begin(_ id: ProducerID, epoch: Int16) {
         precondition(!hasInFlight, "a batch in flight keeps its sequence")
         producerID = id
@@ -23,14 +23,15 @@ extension PartitionQueue {
 }
 
 extension ProducerCore {
-    /// Whether batches may be numbered; an idempotent producer without an id asks for one.
+    /// Returns whether batches can be given sequence numbers. An idempotent producer without an id
+    /// requests one.
     mutating func ensureIdentity(_ now: ClientInstant) -> Bool {
         guard settings.isIdempotent else { return true }
         switch identity {
         case .known: return true
         case .asked: return false
         case .needed(let notBefore):
-            // The id of a transactional producer comes from its coordinator.
+            // A transactional producer gets its id from its coordinator.
             guard transaction == nil, !listed.isEmpty, notBefore.map({ $0 <= now }) ?? true,
                 let node = network.anyReady(now: now)
             else { return false }
@@ -59,9 +60,9 @@ extension ProducerCore {
         }
     }
 
-    /// Moves queues whose sequence is broken to a new epoch of the producer, once nothing of them
-    /// is in flight. The epoch of an idempotent producer is its own to raise (KIP-360); that of a
-    /// transactional one changes between transactions only.
+    /// Moves queues with a broken sequence to a new producer epoch, once they have nothing in
+    /// flight. An idempotent producer bumps its own epoch (KIP-360); a transactional producer's
+    /// epoch changes only between transactions.
     mutating func renewEpochs(_ now: ClientInstant) {
         guard transaction == nil else { return }
         for queue in listed where queue.isBroken && !queue.hasInFlight {
@@ -80,8 +81,8 @@ extension ProducerCore {
         }
     }
 
-    /// Gives up batches that the broker may have written before it lost track of the producer: in
-    /// another epoch they would be written again.
+    /// Fails the batches that the broker may have written before it lost the producer's state.
+    /// Retrying them in a new epoch could duplicate them.
     private mutating func dropWhatMayBeWritten(_ queue: PartitionQueue) {
         for batch in queue.unacknowledged where batch.mayBeWritten {
             queue.remove(batch)

@@ -8,7 +8,7 @@ extension ProducerCore {
 
     public mutating func advance(now: ClientInstant) {
         guard fatal == nil else { return }
-        // An answer may free a place for the next request, and that may fail at once.
+        // Loop, because a response may free a slot for another request, which may fail immediately.
         repeat {
             forgetIdleTopics(now)
             network.advance(now: now)
@@ -32,7 +32,7 @@ extension ProducerCore {
         scheduleWake(now)
     }
 
-    /// Batches that are to be written as bytes: compressing and copying them takes long.
+    /// Returns the batches to seal, because compressing and copying them is expensive.
     public mutating func takeWork(now: ClientInstant) -> [any ClientWork] {
         guard fatal == nil else { return [] }
         var work: [ProducerBatch] = []
@@ -45,14 +45,15 @@ extension ProducerCore {
         return work
     }
 
-    /// Whether the queue's leader could take a batch now.
+    /// Returns whether a batch can be sent to the queue's leader now.
     private mutating func isReady(_ queue: PartitionQueue, _ now: ClientInstant) -> Bool {
         if settings.isIdempotent { guard case .known = identity else { return false } }
         guard transaction?.maySend(queue) ?? true, let leader = queue.leader else { return false }
         return network.isReady(.broker(leader), now: now)
     }
 
-    /// Sends one request to each leader that can take one; whether there was any.
+    /// Sends one Produce request to each ready leader with due batches. Returns whether any was
+    /// sent.
     private mutating func drain(_ now: ClientInstant) -> Bool {
         guard ensureIdentity(now) else { return false }
         var loads: [(leader: BrokerID, size: Int, batches: [(PartitionQueue, ProducerBatch)])] = []
@@ -70,7 +71,7 @@ extension ProducerCore {
             }
             let place = loads.firstIndex { $0.leader == leader }
             if let place {
-                // At least one batch goes, however large.
+                // The first batch is always sent, regardless of its size.
                 guard loads[place].size + batch.size <= settings.maxRequestSize else { continue }
                 loads[place].size += batch.size
                 loads[place].batches.append((queue, batch))
@@ -79,7 +80,7 @@ extension ProducerCore {
             }
         }
         for load in loads {
-            // A request that cannot be sent is the end, also of the connections.
+            // A request that cannot be sent is fatal, and closes the connections too.
             guard fatal == nil else { return false }
             send(load.batches, to: load.leader, now)
         }
@@ -100,15 +101,15 @@ extension ProducerCore {
         return queue.next(
             now, linger: settings.linger,
             hurries: waits.hurry || transaction?.isCommitting ?? false,
-            // Of what failed without an answer the broker must know again what it has written,
-            // also when the oldest is on its way once more.
+            // The broker must be able to deduplicate every batch with an unknown outcome, even
+            // while the oldest is being retried.
             most: settings.isIdempotent ? min(inFlight, Self.knownAgain) : inFlight)
     }
 
-    /// A broker knows the last five batches of a producer in a partition again (KIP-98).
+    /// A broker can deduplicate a producer's last five batches in a partition (KIP-98).
     private static let knownAgain = 5
 
-    /// Writes the batch as bytes; one that cannot be written fails.
+    /// Encodes the batch, or fails it if that is impossible. Returns whether it was encoded.
     private mutating func seal(_ batch: ProducerBatch, of queue: PartitionQueue) -> Bool {
         if queue.open === batch { queue.close(batch) }
         do throws(ClientError) {
@@ -127,7 +128,7 @@ extension ProducerCore {
     ) {
         let usesNames = batches.contains { $0.queue.topicID == .zero }
         var limit: Int16 = usesNames ? 12 : .max
-        // From version 12 on the broker adds partitions to transactions.
+        // From version 12 on, the broker adds partitions to transactions implicitly.
         if let transaction, !transaction.raisesEpochs { limit = 11 }
         guard let version = network.version(of: .produce, .broker(leader), atMost: limit) else {
             return fail(.unsupportedRequest(.produce, broker: "broker \(leader)"), now: now)
@@ -167,7 +168,7 @@ extension ProducerCore {
         }
     }
 
-    /// Marks the batch as in flight, and numbers it if it goes for the first time.
+    /// Marks the batch as in flight, and assigns its sequence on the first attempt.
     private func begin(_ batch: ProducerBatch, of queue: PartitionQueue) {
         batch.attempts += 1
         batch.retryAt = nil

@@ -1,75 +1,79 @@
 public import KafkaRecords
 
-/// When a producer takes a record for written (`acks`).
+/// The acknowledgement that a producer requires for a record to count as written (`acks`).
 public enum Acks: Int16, Sendable {
-    /// Nobody answers: records may be lost, and their offsets are not known.
+    /// The broker sends no response. Records may be lost, and their offsets are unknown.
     case none = 0
-    /// The leader has written it.
+    /// The leader has written the record.
     case leader = 1
-    /// All in-sync replicas have it.
+    /// All in-sync replicas have the record.
     case all = -1
 }
 
-/// How a record's partition is chosen when the record names none.
+/// How the partition is chosen for a record that does not specify one.
 public enum Partitioning: String, Sendable {
-    /// Kafka's own: murmur2 of the key; without a key, one partition at a time, the less busy the
-    /// more often (KIP-480, KIP-794).
+    /// Kafka's default: murmur2 of the key. Records without a key stick to one partition at a time,
+    /// preferring less busy ones (KIP-480, KIP-794).
     case murmur2 = "murmur2_random"
-    /// That of librdkafka: CRC-32 of the key; without a key (or with an empty one), as above.
+    /// librdkafka's default: CRC-32 of the key. Records with no key or an empty key are treated as
+    /// in `murmur2`.
     case crc32 = "consistent_random"
 }
 
-/// How a producer works; names, units and defaults are Kafka's.
+/// The settings of a producer, with Kafka's names, units and defaults.
 public struct ProducerSettings: Sendable {
     public var network: NetworkSettings
     public var acks = Acks.all
-    /// `enable.idempotence`: no duplicate and no change of order through retries. Needs `acks` all,
-    /// retries, and at most 5 requests in flight. Until it is set, it is on where `acks` and
+    /// `enable.idempotence`: prevents retries from duplicating or reordering records. It requires
+    /// `acks=all`, retries, and at most 5 requests in flight. By default it is on if `acks` and
     /// `retries` allow it.
     public var isIdempotent: Bool {
         get { givenIdempotence ?? (acks == .all && retries > 0) }
         set { givenIdempotence = newValue }
     }
     private var givenIdempotence: Bool?
-    /// `batch.size`: bytes of records, uncompressed, at which a batch is sent.
+    /// `batch.size`: the uncompressed size in bytes at which a batch is full and is sent.
     public var batchSize = 16_384
     /// `linger.ms`: how long a batch waits to fill up.
     public var linger = Duration.milliseconds(5)
-    /// `buffer.memory`: bytes of records that may wait; then `send` waits.
+    /// `buffer.memory`: the maximum bytes of buffered records. `send` waits when the buffer is
+    /// full.
     public var bufferMemory = 32 << 20
-    /// `max.request.size`: bytes of one request, and of one record.
+    /// `max.request.size`: the maximum size in bytes of a request, and so of a record.
     public var maxRequestSize = 1 << 20
-    /// `max.block.ms`: how long `send` waits for room or for the topic's metadata.
+    /// `max.block.ms`: how long `send` waits for buffer space or for the topic's metadata.
     public var maxBlock = Duration.seconds(60)
-    /// `delivery.timeout.ms`: after it a record has failed, whatever was tried. 2 minutes until it
-    /// is set, or `linger` and `network.requestTimeout` together where those are longer.
+    /// `delivery.timeout.ms`: the time after which a record fails, including retries. It defaults
+    /// to 2 minutes or `linger` plus `network.requestTimeout`, whichever is longer.
     public var deliveryTimeout: Duration {
         get { givenDeliveryTimeout ?? max(.seconds(120), linger + network.requestTimeout) }
         set { givenDeliveryTimeout = newValue }
     }
     private var givenDeliveryTimeout: Duration?
-    /// `metadata.max.idle.ms`: a topic that no record was sent to for so long is forgotten, so that
-    /// asking for it does not create it anew once it has been deleted.
+    /// `metadata.max.idle.ms`: a topic is dropped from the metadata after no record was sent to it
+    /// for this long, so that a refresh does not recreate it after deletion.
     public var metadataMaxIdle = Duration.seconds(300)
-    /// `retries`: a batch that was sent so many times more has failed; `deliveryTimeout` says more.
+    /// `retries`: the maximum number of retries of a batch. `deliveryTimeout` is usually the
+    /// effective limit.
     public var retries = Int.max
     /// `compression.type`
     public var compression = CompressionType.none
-    /// `compression.TYPE.level`; `nil` for the type's own.
+    /// `compression.TYPE.level`; `nil` for the codec's default.
     public var compressionLevel: Int?
     public var partitioning = Partitioning.murmur2
-    /// `partitioner.ignore.keys`: whether records with a key go wherever those without one do.
+    /// `partitioner.ignore.keys`: whether records with a key are partitioned like those without
+    /// one.
     public var ignoresKeys = false
-    /// `transactional.id`: makes the producer transactional. Of several producers with the same
-    /// id only the last to begin goes on (KIP-98). Needs idempotence.
+    /// `transactional.id`: makes the producer transactional. The last producer to initialize with
+    /// an id fences the earlier ones (KIP-98). It requires idempotence.
     public var transactionalID: String?
-    /// `transaction.timeout.ms`: the coordinator aborts a transaction that is open for so long,
-    /// and its producer is fenced.
+    /// `transaction.timeout.ms`: the coordinator aborts a transaction that is open for this long,
+    /// and fences its producer.
     public var transactionTimeout = Duration.seconds(60)
 
     public init(network: NetworkSettings) { self.network = network }
 
-    /// - Throws: `invalidSetting` for what is out of range or contradicts another setting.
+    /// - Throws: `invalidSetting` for a setting that is out of range or contradicts another.
     public func validate() throws(ClientError) {
         try validateIdempotence()
         if batchSize < 0 { throw refuse("batch.size", batchSize, "must not be negative") }
@@ -94,7 +98,7 @@ public struct ProducerSettings: Sendable {
         }
     }
 
-    /// What idempotence needs, and transactions need it.
+    /// Validates the requirements of idempotence, which transactions also need.
     private func validateIdempotence() throws(ClientError) {
         if let transactionalID {
             if transactionalID.isEmpty {

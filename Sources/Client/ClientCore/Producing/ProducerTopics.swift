@@ -2,9 +2,9 @@ import KafkaProtocol
 import KafkaText
 import KafkaWire
 
-/// Which topics a producer knows: those that records are sent to.
+/// Tracks the metadata of the topics that the producer sends to.
 extension ProducerCore {
-    /// The queues of a topic, once its partitions are known.
+    /// Returns a topic's queues, or `nil` until its partitions are known.
     @inline(__always)
     mutating func queues(of name: String) -> TopicQueues? {
         if let recent, recent.name.hasSameBytes(as: name) { return recent }
@@ -23,7 +23,7 @@ extension ProducerCore {
         return topic
     }
 
-    /// Has the topic's metadata asked for.
+    /// Adds the topic to the metadata requests.
     @discardableResult
     mutating func want(_ name: String) -> TopicQueues {
         let topic = topics[name] ?? TopicQueues(name: name)
@@ -34,9 +34,8 @@ extension ProducerCore {
         return topic
     }
 
-    /// Before metadata is asked for: forgets topics that nobody sends to any more, and has none of
-    /// the others created but for who waits for it. To ask for a topic that was deleted would
-    /// otherwise create it anew.
+    /// Runs before a metadata refresh. Drops idle topics, and allows auto-creation only while a
+    /// topic in use is missing. Otherwise a refresh would recreate deleted topics.
     mutating func forgetIdleTopics(_ now: ClientInstant) {
         guard network.refresh.isDue(now) else { return }
         let awaited = UTF8Set(waits.topics.map(\.topic))
@@ -48,7 +47,7 @@ extension ProducerCore {
             topic.lastUsed = lastUsed
             let known = network.metadata.topics[name]
             let isThere = known != nil && known?.error == nil
-            // What is not there is asked for again and again.
+            // A missing topic is requested repeatedly, so it expires sooner.
             let limit = isThere ? settings.metadataMaxIdle : settings.network.retryBackoffMax
             if lastUsed + min(limit, settings.metadataMaxIdle) < now {
                 idle.insert(name)

@@ -1,6 +1,6 @@
 import KafkaProtocol
 
-/// Who waits for what of a producer, in order.
+/// The callers that are waiting for buffer space, topic metadata or a flush, in order.
 struct ProducerWaits {
     struct Room {
         var waiter: UInt64
@@ -11,10 +11,11 @@ struct ProducerWaits {
         var waiter: UInt64
         var topic: String
         var deadline: ClientInstant
-        /// Those that the client had seen before.
+        /// The value of `Network.refusals` when the wait started.
         var refusals: Int
     }
-    /// Waits for batches numbered below `before`, of which `remaining` have not ended.
+    /// A flush, which waits for the batches numbered below `before`; `remaining` of them have not
+    /// completed.
     struct Flush {
         var waiter: UInt64
         var before: UInt64
@@ -34,14 +35,14 @@ struct ProducerWaits {
         }
     }
 
-    /// There is one more of that number.
+    /// Records that a split has added another batch with this number.
     mutating func batchSplit(_ number: UInt64) {
         for index in flushes.indices where number < flushes[index].before {
             flushes[index].remaining += 1
         }
     }
 
-    /// Those that need wait no longer.
+    /// Removes the waits that have finished or timed out, and returns their outputs.
     mutating func resume(
         free: Int, isEmpty: Bool, _ metadata: ClusterMetadata,
         refusal: (error: ClientError, count: Int)?, trouble: String?, now: ClientInstant

@@ -1,11 +1,11 @@
 import KafkaWire
 
-/// The queues of one topic's partitions, and which of them records without a key go to.
+/// The partition queues of one topic, and its sticky partition for records without a key.
 final class TopicQueues {
     enum Stage {
-        /// Its metadata is not asked for. The queues, if any, keep their sequences.
+        /// The topic's metadata is not requested. Its queues, if any, keep their sequence numbers.
         case forgotten
-        /// Its metadata is asked for, and nothing is known.
+        /// The topic's metadata is requested but not known yet.
         case awaited
         /// Records can be added.
         case open
@@ -13,8 +13,8 @@ final class TopicQueues {
 
     let name: String
     var stage = Stage.forgotten
-    /// When the last batch was begun, or somebody asked for the topic; `nil` for since metadata was
-    /// last asked for.
+    /// When the last batch was created or the topic was last awaited; `nil` if it was requested
+    /// since the last metadata refresh.
     var lastUsed: ClientInstant?
     private(set) var partitions: [PartitionQueue] = []
     var sticky = StickyPartition()
@@ -23,7 +23,7 @@ final class TopicQueues {
 
     init(name: String) { self.name = name }
 
-    /// Follows the metadata: partitions may come, leaders may move.
+    /// Applies new metadata: added partitions and leader changes.
     func follow(_ metadata: ClusterMetadata) {
         guard metadata.version != metadataVersion else { return }
         metadataVersion = metadata.version
@@ -45,7 +45,7 @@ final class TopicQueues {
         }
     }
 
-    /// Leaves out partitions that the topic had before it was made anew.
+    /// Removes the partitions that the topic no longer has after being recreated.
     private func dropPartitions(from count: Int) {
         guard partitions.count > count else { return }
         for queue in partitions[count...] { queue.leader = nil }
@@ -53,10 +53,11 @@ final class TopicQueues {
         sticky = StickyPartition()
     }
 
-    /// Whether all records that were added have ended.
+    /// Whether all appended records have completed.
     var isEmpty: Bool { partitions.allSatisfy(\.isEmpty) }
 
-    /// The queue for a record; `nil` for a partition that the topic does not have.
+    /// Returns the queue for a record, or `nil` if the record names a partition that does not
+    /// exist.
     func queue(
         for record: ProducerRecord, _ settings: ProducerSettings,
         using random: inout SplitMix64

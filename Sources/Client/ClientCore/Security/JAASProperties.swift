@@ -1,9 +1,9 @@
 import KafkaSecurity
 
-/// `sasl.jaas.config` of a client.
+/// Parses a client's `sasl.jaas.config`.
 extension JAASEntry {
-    /// `nil` where the properties have none.
-    /// - Throws: `invalidSetting`; the value is left out of it, for it has the password.
+    /// Returns `nil` if the property is not set.
+    /// - Throws: `invalidSetting`, which omits the value because it contains the password.
     init?(_ given: ClientProperties) throws(ClientError) {
         guard let text = given[Self.key] else { return nil }
         guard let entry = JAASEntry(text) else {

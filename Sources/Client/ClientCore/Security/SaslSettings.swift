@@ -1,6 +1,6 @@
 public import KafkaSecurity
 
-/// How a client proves who it is: `sasl.mechanism` with what it takes.
+/// A client's SASL mechanism (`sasl.mechanism`) and its credentials.
 public enum SaslSettings: Sendable {
     case plain(username: String, password: Secret)
     case scram(ScramHash, username: String, password: Secret)
@@ -16,27 +16,28 @@ public enum SaslSettings: Sendable {
     }
 }
 
-/// Where tokens come from. It is asked for one before each authentication and each
-/// re-authentication (KIP-368), and may give the same as long as that is good.
+/// A provider of OAuth tokens. It is called before each authentication and re-authentication
+/// (KIP-368), and may return the same token for as long as that is valid.
 public struct OAuthTokenSource: Sendable {
-    /// Takes what comes of the question.
+    /// The callback that receives the token or an error.
     public typealias Answer = @Sendable (Result<OAuthToken, ClientError>) -> Void
 
-    /// Calls the answer once, from whatever thread, and does not block.
+    /// Requests a token. It must not block, and must call the callback exactly once, on any thread.
     public let ask: @Sendable (@escaping Answer) -> Void
 
     public init(_ ask: @escaping @Sendable (@escaping Answer) -> Void) { self.ask = ask }
 }
 
-/// Why a connection is not safe to use, or could not be made so.
+/// The reason why a connection could not be secured.
 public enum SecurityFailure: Error, Equatable, Sendable {
-    /// The broker's certificate is not vouched for by whom the settings trust, or is out of date.
+    /// The broker's certificate is not signed by a trusted authority, or has expired.
     case untrustedCertificate(String)
-    /// The broker's certificate is for another name.
+    /// The broker's certificate does not match its host name.
     case wrongHostName(String)
-    /// TLS cannot be agreed on: another protocol, no version in common, no client certificate.
+    /// The TLS handshake failed, for example because the peer does not use TLS, there is no common
+    /// version, or a client certificate is missing.
     case tls(String)
-    /// The broker did not show that it knows the password, or what it says makes no sense.
+    /// The broker failed to prove that it knows the password, or sent an invalid challenge.
     case brokerNotProven(String)
     /// There are no credentials, or they cannot be sent.
     case noCredentials(String)
@@ -55,7 +56,7 @@ extension SecurityFailure: CustomStringConvertible {
 }
 
 extension ClientError {
-    /// What an authentication that failed is told as.
+    /// Converts a SASL failure to a client error.
     init(_ error: SaslError) {
         self =
             switch error {

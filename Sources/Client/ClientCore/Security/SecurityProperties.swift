@@ -2,10 +2,10 @@ import KafkaSecurity
 import KafkaText
 
 extension NetworkSettings {
-    /// Takes `security.protocol`, `ssl.*` and `sasl.*`.
+    /// Applies `security.protocol`, `ssl.*` and `sasl.*`.
     ///
-    /// - Throws: `invalidSetting` also for what Kafka's Java client has and this one has not:
-    ///   GSSAPI, login modules of one's own.
+    /// - Throws: `invalidSetting`, including for features of Kafka's Java client that this one
+    ///   lacks: GSSAPI and custom login modules.
     mutating func applySecurity(_ properties: [String: String]) throws(ClientError) {
         let given = ClientProperties(values: properties)
         let name = given["security.protocol"]?.uppercased()
@@ -42,7 +42,7 @@ extension TLSSettings {
             given, "ssl.keystore.location", inline: "ssl.keystore.certificate.chain")
         {
             certificateChain = chain
-            // One file has the key as well.
+            // Without `ssl.keystore.key`, the store also contains the private key.
             privateKey = given["ssl.keystore.key"].map { .text(Secret($0)) } ?? chain
         }
         if let password = given["ssl.key.password"] { keyPassword = Secret(password) }
@@ -78,7 +78,8 @@ extension TLSSettings {
         }
     }
 
-    /// The content of a file decides what it is, not `ssl.*store.type`.
+    /// Returns the inline or file source of a store. A file's format is detected from its content,
+    /// not from `ssl.*store.type`.
     private static func store(
         _ given: ClientProperties, _ location: String, inline: String
     ) -> PEM? {
@@ -87,7 +88,8 @@ extension TLSSettings {
 }
 
 extension SaslSettings {
-    /// - Parameter known: what the code has set; the only way to a source of tokens.
+    /// - Parameter known: the settings made in code, which are the only way to provide a token
+    ///   source.
     fileprivate init(_ given: ClientProperties, known: SaslSettings?) throws(ClientError) {
         let name = given["sasl.mechanism"] ?? known?.mechanism.rawValue ?? "GSSAPI"
         let all = SaslMechanism.allCases.map(\.rawValue).joined(separator: ", ")

@@ -1,32 +1,33 @@
 public import KafkaSecurity
 
-/// How a client's connections are encrypted, and whom it trusts; keys and certificates are PEM.
+/// A client's TLS settings: its trust store, key store and protocol options.
 public struct TLSSettings: Sendable {
-    /// PEM in memory, or a file that is read when the client is made: PEM, PKCS12 or JKS, as its
-    /// content says.
+    /// PEM text in memory, or a file that is read when the client is created. A file may be PEM,
+    /// PKCS12 or JKS; the format is detected from its content.
     public enum PEM: Sendable {
         case text(Secret)
         case file(String)
     }
 
-    /// `ssl.truststore.*`: the certificates of who may vouch for a broker; `nil` for those that
-    /// the system trusts.
+    /// `ssl.truststore.*`: the CA certificates for verifying brokers; `nil` for the system's trust
+    /// roots.
     public var trusted: PEM?
-    /// `ssl.truststore.password`: of a PKCS12 or JKS store.
+    /// `ssl.truststore.password`: the password of a PKCS12 or JKS trust store.
     public var trustedPassword: Secret?
-    /// `ssl.keystore.*`: this client's own certificate and those that vouch for it, for brokers
-    /// that ask for one.
+    /// `ssl.keystore.*`: this client's certificate chain, for brokers that request a client
+    /// certificate.
     public var certificateChain: PEM?
-    /// The private key of `certificateChain`; `nil` when that has it, too.
+    /// The private key of `certificateChain`; `nil` if that store contains the key too.
     public var privateKey: PEM?
-    /// `ssl.keystore.password`: of a PKCS12 or JKS store.
+    /// `ssl.keystore.password`: the password of a PKCS12 or JKS key store.
     public var keyStorePassword: Secret?
     /// `ssl.key.password`
     public var keyPassword: Secret?
-    /// `ssl.endpoint.identification.algorithm`: whether a broker's certificate must be for the name
-    /// that it was connected to by. Without, whoever has any trusted certificate can pose as it.
+    /// `ssl.endpoint.identification.algorithm`: whether a broker's certificate must match the host
+    /// name that the client connected to. If it is off, the holder of any trusted certificate can
+    /// impersonate the broker.
     public var verifiesHostName = true
-    /// Whether TLS 1.2 is accepted beside TLS 1.3.
+    /// Whether TLS 1.2 may be used.
     public var allowsTLS12 = true
     /// Whether TLS 1.3 may be used.
     public var allowsTLS13 = true

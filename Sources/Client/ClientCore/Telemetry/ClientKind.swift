@@ -1,4 +1,4 @@
-/// What a client is for; its metrics are named after it.
+/// The type of a client, which prefixes its metric names.
 public enum ClientKind: String, Sendable {
     case producer
     case consumer

@@ -1,19 +1,20 @@
-/// A number that a client has measured, under the names that Kafka's clients have.
+/// A client metric, named as in Kafka's clients.
 public struct ClientMetric: Sendable, Equatable {
-    /// `producer-metrics`, `consumer-fetch-manager-metrics` and the like.
+    /// The metric group, such as `producer-metrics` or `consumer-fetch-manager-metrics`.
     public var group: String
-    /// `record-send-rate` and the like.
+    /// The metric name, such as `record-send-rate`.
     public var name: String
-    /// `client-id`, and `node-id` where there is one for each broker.
+    /// `client-id`, plus `node-id` for a per-broker metric.
     public var tags: [String: String]
     public var value: Double
 }
 
 extension ClientMetric {
-    /// Groups of metrics, by how their names begin in pushes.
+    /// The metric groups, by the prefix of their names in pushes.
     private static let subgroups = ["node", "fetch.manager", "coordinator"]
 
-    /// - Parameter prefix: the part of the series' name that says what kind of client it is of.
+    /// - Parameter prefix: the leading part of the series' name, which identifies the kind of
+    ///   client.
     init(_ series: MetricSeries, prefix: String, _ kind: ClientKind, clientID: String) {
         let name = series.name.dropFirst(prefix.count)
         let subgroup = Self.subgroups.first { name.hasPrefix("\($0).") }

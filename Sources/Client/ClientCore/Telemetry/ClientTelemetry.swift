@@ -2,20 +2,21 @@ import KafkaProtocol
 import KafkaRecords
 public import KafkaWire
 
-/// A client's metrics for its cluster (KIP-714): what the cluster has subscribed to, when it is
-/// pushed, and who waits for the id that the cluster has given the client.
+/// The state of pushing a client's metrics to its cluster (KIP-714): the subscription, the push
+/// schedule, and the callers waiting for the client instance id.
 ///
-/// States: `unsubscribed` → `asking` → `subscribed` → `pushing` → `subscribed` …, back to
-/// `unsubscribed` when the subscription has changed or nothing is asked for, and `over` after the
-/// last push or when the cluster wants no more of it.
+/// The states are `unsubscribed` → `asking` → `subscribed` → `pushing` → `subscribed` and so on. It
+/// returns to `unsubscribed` if the subscription has changed or is empty, and ends in `over` after
+/// the final push or if the cluster rejects telemetry.
 public struct ClientTelemetry: Sendable {
-    /// Between two attempts, where no broker has said otherwise.
+    /// The interval between attempts if no broker has specified one.
     static let defaultInterval = Duration.seconds(300)
-    /// However often a broker wants to be told.
+    /// The minimum push interval, even if a broker requests a shorter one.
     static let shortestInterval = Duration.milliseconds(100)
 
     enum State: Sendable, Equatable {
-        /// A subscription is asked for at that moment, or as soon as a broker can be asked.
+        /// The subscription is requested at `askAt` or, if that is `nil`, as soon as a broker is
+        /// ready.
         case unsubscribed(askAt: ClientInstant?)
         case asking
         case subscribed(pushAt: ClientInstant)
@@ -23,14 +24,14 @@ public struct ClientTelemetry: Sendable {
         case over
     }
 
-    /// What a broker has subscribed to.
+    /// A broker's telemetry subscription.
     struct Subscription: Sendable, Equatable {
         var id: Int32
         var interval: Duration
         var compression: CompressionType
         var maxBytes: Int
         var isDelta: Bool
-        /// Beginnings of the names that are wanted.
+        /// The requested metric name prefixes.
         var prefixes: [String]
 
         func wants(_ name: String) -> Bool { prefixes.contains { name.hasPrefix($0) } }
@@ -44,16 +45,16 @@ public struct ClientTelemetry: Sendable {
     private(set) var state: State
     private(set) var subscription: Subscription?
     private(set) var instanceID: KafkaUUID?
-    /// What has been counted so far.
+    /// The metrics accumulated so far.
     var ledger: MetricLedger
-    /// What the metrics are of (`group_id` and the like).
+    /// The resource labels, such as `group_id`.
     var labels: [String: String] = [:]
-    /// The node that was last asked; the same one is asked again while it is connected.
+    /// The node of the last request, which is reused while it is connected.
     var node: NodeKey?
     private var refused: Set<CompressionType> = []
     private var waits: [Wait] = []
     private var answers: [(id: UInt64, result: Result<KafkaUUID, ClientError>)] = []
-    /// Why there will be no id.
+    /// The permanent error for which no instance id can be obtained.
     private var failure: ClientError?
 
     init(_ kind: ClientKind, isEnabled: Bool) {
@@ -64,7 +65,7 @@ public struct ClientTelemetry: Sendable {
 
     // MARK: What the shell asks
 
-    /// Has `takeAnswers` tell the id that the cluster knows this client by.
+    /// Registers a wait for the client instance id. `takeAnswers` returns the result.
     public mutating func waitForInstanceID(_ id: UInt64, until deadline: ClientInstant) {
         if let instanceID {
             answers.append((id, .success(instanceID)))
@@ -75,14 +76,14 @@ public struct ClientTelemetry: Sendable {
         }
     }
 
-    /// The ends of waits since the last call.
+    /// Returns the results of the waits that have completed since the last call.
     public mutating func takeAnswers() -> [(id: UInt64, result: Result<KafkaUUID, ClientError>)] {
         defer { answers = [] }
         return answers
     }
 
-    /// The client is about to end: what has been counted is pushed a last time, if anybody wants
-    /// it. Whether there is anything to wait for.
+    /// Starts shutdown by scheduling a final push, if there is a subscription. Returns whether
+    /// there is a push to wait for.
     public mutating func finish(now: ClientInstant) -> Bool {
         endWaits(.closed)
         switch state {
@@ -99,12 +100,12 @@ public struct ClientTelemetry: Sendable {
         }
     }
 
-    /// Whether a last push has not ended.
+    /// Whether the final push is still pending.
     public private(set) var isFinishing = false
 
     // MARK: The clock
 
-    /// What is due; `nil` for nothing.
+    /// Returns the request that is due, if any.
     func due(_ now: ClientInstant) -> Request? {
         switch state {
         case .unsubscribed(let moment): moment.map { $0 <= now } ?? true ? .subscription : nil
@@ -121,7 +122,7 @@ public struct ClientTelemetry: Sendable {
         waits.removeAll { $0.deadline <= now }
     }
 
-    /// When there is something to do next, if it is not due already.
+    /// Returns the next time at which there is work, other than a request that is already due.
     func nextWake(after now: ClientInstant) -> ClientInstant? {
         var wake = waits.map(\.deadline).min()
         switch state {
@@ -147,13 +148,14 @@ public struct ClientTelemetry: Sendable {
         }
     }
 
-    /// No broker that can be asked serves it; perhaps one does later.
+    /// Handles a broker that does not support telemetry. The request is retried later, in case
+    /// another does.
     mutating func isNotServed(_ node: NodeKey, now: ClientInstant) {
         endWaits(.unsupportedRequest(.getTelemetrySubscriptions, broker: "\(node)"))
         pauseOrEnd(Self.defaultInterval, now)
     }
 
-    /// Takes in what a broker subscribes to.
+    /// Handles a GetTelemetrySubscriptions response.
     mutating func take(
         _ answer: GetTelemetrySubscriptionsResponse, pause: Duration, now: ClientInstant,
         using random: inout SplitMix64
@@ -171,7 +173,7 @@ public struct ClientTelemetry: Sendable {
             compression: accepted.first { !refused.contains($0) } ?? .none,
             maxBytes: answer.telemetryMaxBytes > 0 ? Int(answer.telemetryMaxBytes) : .max,
             isDelta: answer.deltaTemporality,
-            // All is wanted under "*" or nothing's name.
+            // Both "*" and the empty string request all metrics.
             prefixes: answer.requestedMetrics.map { $0 == "*" ? "" : $0 })
         if let subscription, subscription.isDelta != fresh.isDelta { ledger.startAnew(now) }
         subscription = fresh
@@ -183,13 +185,13 @@ public struct ClientTelemetry: Sendable {
         if fresh.prefixes.isEmpty {
             state = .unsubscribed(askAt: now + .nanoseconds(interval))
         } else {
-            // The first push is spread, for many clients may have begun at the same time.
+            // Add jitter to the first push, because many clients may have started at the same time.
             let spread = Int64.random(in: interval / 2...interval + interval / 2, using: &random)
             state = .subscribed(pushAt: now + .nanoseconds(spread))
         }
     }
 
-    /// Takes in what became of a push.
+    /// Handles a PushTelemetry response.
     mutating func take(_ answer: PushTelemetryResponse, pause: Duration, now: ClientInstant) {
         guard case .pushing(let isLast) = state else { return }
         if isLast { return finished() }
@@ -198,7 +200,7 @@ public struct ClientTelemetry: Sendable {
         state = .subscribed(pushAt: isFinishing ? now : now + interval)
     }
 
-    /// The request has not been answered.
+    /// Handles a request that got no response.
     mutating func failed(now: ClientInstant) {
         node = nil
         switch state {
@@ -222,7 +224,7 @@ public struct ClientTelemetry: Sendable {
         }
     }
 
-    /// Asks for a subscription after a pause.
+    /// Requests the subscription again after `pause`, or ends telemetry during shutdown.
     private mutating func pauseOrEnd(_ pause: Duration, _ now: ClientInstant) {
         if isFinishing { return finished() }
         state = .unsubscribed(askAt: now + pause)
@@ -233,7 +235,7 @@ public struct ClientTelemetry: Sendable {
         isFinishing = false
     }
 
-    /// There is no more to it.
+    /// Stops telemetry permanently with `error`.
     mutating func end(_ error: ClientError) {
         endWaits(error)
         failure = error

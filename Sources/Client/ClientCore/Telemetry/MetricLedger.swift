@@ -1,10 +1,10 @@
 import KafkaProtocol
 import KafkaWire
 
-/// Adds up what a client has measured, for pushes: totals since the client began, and averages and
+/// Accumulates a client's metrics for pushes: totals since the client started, and averages and
 /// maxima since the last push. Names are those of Kafka's clients (KIP-714).
 struct MetricLedger: Sendable {
-    /// Several samples, in the unit of their metric.
+    /// The count, sum and maximum of samples, in their metric's unit.
     struct Samples: Sendable, Equatable {
         private(set) var count = 0
         private(set) var sum = 0.0
@@ -19,7 +19,7 @@ struct MetricLedger: Sendable {
         }
     }
 
-    /// What samples are of: a metric, of a broker where it has one for each.
+    /// Identifies a sampled metric and, for a per-broker metric, the broker.
     struct SampleKey: Hashable, Comparable, Sendable {
         var name: String
         var node: String?
@@ -30,32 +30,32 @@ struct MetricLedger: Sendable {
     }
 
     private let kind: ClientKind
-    /// Whether anybody wants more than totals.
+    /// Whether averages and maxima are needed in addition to totals.
     var keepsSamples = false
     private var totals: [String: Int] = [:]
-    /// Totals that Kafka's clients tell no rate of.
+    /// Totals for which Kafka's clients report no rate.
     private static let withoutRate: Set = ["coordinator.rebalance.latency"]
-    /// Samples that they tell no maximum of.
+    /// Sampled metrics for which Kafka's clients report no maximum.
     private static let withoutMaximum: Set = ["poll.idle.ratio"]
     private var gauges: [String: Int] = [:]
     private var samples: [SampleKey: Samples] = [:]
-    /// Totals as of the last push that was taken, and its time; `nil` before the first.
+    /// The totals and time of the last accepted push; `nil` before the first.
     private var before: (totals: [String: Int], time: ClientInstant)?
-    /// What the push that is under way has of it.
+    /// The totals and time of the push in flight.
     private var inPush: (totals: [String: Int], time: ClientInstant)?
-    /// When counting began, and what is to be added to a moment for the time of day.
+    /// When counting began; `epochOffset` converts a monotonic instant to wall-clock time.
     private var began = ClientInstant(nanoseconds: 0)
     private var epochOffset: Int64 = 0
     private var hasBegun = false
 
-    /// What the next push would have.
+    /// The series for the next push.
     private(set) var series: [MetricSeries] = []
 
     init(_ kind: ClientKind) { self.kind = kind }
 
-    /// Takes in measures: the counters add up, the rest is as of now.
+    /// Records measures: counters are added, and gauges are replaced.
     ///
-    /// - Parameter timestamp: the time of day, in ms since the epoch.
+    /// - Parameter timestamp: the wall-clock time, in ms since the epoch.
     mutating func note(_ measures: ClientMeasures, timestamp: Int64, _ now: ClientInstant) {
         epochOffset = timestamp.saturatingProduct(1_000_000) &- now.nanoseconds
         if !hasBegun { began = now }
@@ -65,14 +65,14 @@ struct MetricLedger: Sendable {
         if keepsSamples { sample(measures) }
     }
 
-    /// All totals count as told, and averages begin anew.
+    /// Marks all totals as pushed, and resets the averages.
     mutating func startAnew(_ now: ClientInstant) {
         before = (totals, now)
         inPush = nil
         samples = [:]
     }
 
-    /// Makes `series` what there is to push, with what has not been taken in yet.
+    /// Computes `series` for a push, including `measures`, which have not been recorded yet.
     mutating func notePush(of measures: ClientMeasures, _ now: ClientInstant) {
         var all = self
         all.count(measures)
@@ -81,8 +81,8 @@ struct MetricLedger: Sendable {
         inPush = (all.totals, now)
     }
 
-    /// All metrics as of now. Averages and maxima are those of what has come since the first time
-    /// that anybody asked, and since the last push.
+    /// Returns the current metrics. Averages and maxima cover the time since they were first
+    /// requested or since the last push, whichever is later.
     mutating func metrics(
         with measures: ClientMeasures, clientID: String, _ now: ClientInstant
     ) -> [ClientMetric] {
@@ -93,7 +93,7 @@ struct MetricLedger: Sendable {
         return all.collect(now).map { ClientMetric($0, prefix: prefix, kind, clientID: clientID) }
     }
 
-    /// The push has been taken.
+    /// Records that the broker accepted the push.
     mutating func pushed() {
         before = inPush
         inPush = nil

@@ -1,11 +1,11 @@
 import KafkaWire
 
-/// One number of a metric at one moment.
+/// One data point of a metric.
 struct MetricSeries: Sendable, Equatable {
     enum Kind: Sendable, Equatable {
         case gauge(Double)
-        /// What only grows: all of it, and what has come since the last push; each with the moment
-        /// at which that began, in nanoseconds since the epoch.
+        /// A monotonic sum: the total, and the delta since the last push, each with its start time
+        /// in nanoseconds since the epoch.
         case sum(total: Double, since: Int64, delta: Double, sinceLast: Int64)
     }
 
@@ -18,10 +18,10 @@ struct MetricSeries: Sendable, Equatable {
 
 /// OpenTelemetry's `MetricsData` (metrics/v1), written as protobuf.
 struct MetricsData {
-    /// Attributes of the resource that all of it is of.
+    /// The attributes of the resource that all series belong to.
     var resource: [String: String]
     var series: [MetricSeries]
-    /// Whether sums are told as what has come since the last time.
+    /// Whether sums use delta temporality instead of cumulative.
     var isDelta: Bool
 
     func encoded() -> [UInt8] {

@@ -3,7 +3,7 @@ import KafkaRecords
 import KafkaWire
 
 extension Network {
-    /// Asks for a subscription, or pushes what is subscribed to, when that is due.
+    /// Requests the telemetry subscription, or pushes the subscribed metrics, when either is due.
     mutating func advanceTelemetry(_ now: ClientInstant) {
         telemetry.endLateWaits(now)
         if telemetry.isFinishing, !nodes.values.contains(where: { $0.isReady }) {
@@ -32,7 +32,8 @@ extension Network {
         }
     }
 
-    /// The node that was asked before, while it is there: it knows the subscription.
+    /// Returns the node for telemetry requests. The previous node is preferred while it is
+    /// connected, because it knows the subscription.
     private mutating func telemetryNode(_ now: ClientInstant) -> NodeKey? {
         if let node = telemetry.node, nodes[node]?.isReady == true {
             return isReady(node, now: now) ? node : nil
@@ -54,11 +55,11 @@ extension Network {
                     resource: telemetry.labels, series: series, isDelta: subscription.isDelta
                 ).encoded()
             do throws(CompressionError) {
-                // Bytes have no padding.
+                // Safe because `UInt8` has no padding.
                 payload = try Compression.compress(unsafe payload.span.bytes, as: compression)
             } catch { compression = .none }
             guard payload.count > subscription.maxBytes, !series.isEmpty else { break }
-            // What does not fit is left out, the last of it first.
+            // The payload is too large, so drop the second half of the series.
             series.removeLast(series.count - series.count / 2)
         }
         return PushTelemetryRequest(

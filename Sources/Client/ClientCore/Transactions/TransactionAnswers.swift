@@ -1,7 +1,7 @@
 import KafkaProtocol
 import KafkaWire
 
-/// What comes back from the coordinators of a transaction.
+/// Handles the responses of the transaction and group coordinators.
 extension ProducerCore {
     mutating func takeCoordinator(_ completion: Completion<Tag>, _ now: ClientInstant) {
         guard let transaction else { return }
@@ -34,7 +34,7 @@ extension ProducerCore {
         } catch {
             identity = .needed(notBefore: nil)
             if error.kafkaError == .invalidProducerIDMapping, transaction.previous != nil {
-                // The coordinator has forgotten the producer: it begins as a new one.
+                // The coordinator no longer knows the producer id, so request a new one.
                 transaction.previous = nil
                 return
             }
@@ -90,7 +90,7 @@ extension ProducerCore {
             guard error.losesCoordinator || error.isRetriable else {
                 return offsetsFailed(waiter, error, transaction, now)
             }
-            // It is the group's coordinator that is lost, not the transaction's.
+            // The error concerns the group coordinator, not the transaction coordinator.
             if error.losesCoordinator,
                 let index = transaction.offsets.firstIndex(where: { $0.waiter == waiter })
             {
@@ -116,7 +116,8 @@ extension ProducerCore {
             switch error.kafkaError {
             case .producerFenced, .invalidProducerEpoch: fail(fencing(error), now: now)
             case .invalidTxnState, .invalidProducerIDMapping, .transactionAbortable:
-                // The coordinator has no such transaction to commit; to abort it is to go on.
+                // The coordinator has no such transaction. A commit fails, while an abort can
+                // complete locally.
                 if commits { return doomEnd(error, transaction) }
                 transaction.needsNewEpoch = true
                 finish(transaction, nil)
@@ -125,10 +126,11 @@ extension ProducerCore {
         }
     }
 
-    /// A commit did not come about: what remains is to abort.
+    /// Fails a commit, after which the transaction can only be aborted.
     private mutating func doomEnd(_ error: ClientError, _ transaction: TransactionState) {
         guard let wait = transaction.ending else {
-            // Whoever committed was told that it took too long, and does not come again.
+            // The commit's caller already got a timeout and will not call again, so abort
+            // automatically.
             transaction.phase = .ending(commits: false)
             return
         }
@@ -139,7 +141,7 @@ extension ProducerCore {
 
     // MARK: Errors
 
-    /// The answer of a step, which is over.
+    /// Decodes the response to a coordinator request, and marks the step as finished.
     private mutating func answer<R: KafkaRequest>(
         _ completion: Completion<Tag>, _ type: R.Type, _ now: ClientInstant
     ) throws(ClientError) -> R.Response {
@@ -149,7 +151,8 @@ extension ProducerCore {
         return answer
     }
 
-    /// Whether the step is tried again, at the coordinator where it is then.
+    /// Schedules a retry if `error` is retriable, rediscovering the coordinator if needed. Returns
+    /// whether it did.
     private mutating func retry(
         _ error: ClientError, _ transaction: TransactionState, _ now: ClientInstant
     ) -> Bool {
@@ -166,8 +169,8 @@ extension ProducerCore {
         transaction.delay(now) { pause ?? network.retryPause($0) }
     }
 
-    /// A shorter pause than usual, where the cause is known to pass soon: the end of the last
-    /// transaction is being written to its partitions.
+    /// Returns a shorter backoff for `CONCURRENT_TRANSACTIONS`, which clears as soon as the
+    /// previous transaction's markers are written; `nil` for other errors.
     func pause(after error: ClientError) -> Duration? {
         guard error.kafkaError == .concurrentTransactions else { return nil }
         return settings.network.retryBackoff / 5
@@ -199,14 +202,14 @@ extension ProducerCore {
         doom(transaction, error)
     }
 
-    /// The transaction can only be aborted now.
+    /// Marks the transaction as failed, so that it can only be aborted.
     mutating func doom(_ transaction: TransactionState, _ error: ClientError) {
         let wasCommitting = transaction.isCommitting
         transaction.doom(error)
         if wasCommitting { doomEnd(error, transaction) }
     }
 
-    /// What it means that the producer's epoch has passed.
+    /// Converts `PRODUCER_FENCED` to a `fenced` error that explains the possible causes.
     private func fencing(_ error: ClientError) -> ClientError {
         guard error.kafkaError == .producerFenced else { return error }
         return .fenced(

@@ -1,9 +1,9 @@
 public import KafkaWire
 
-/// What the user does with transactions. Each call ends with the output `transaction`.
+/// The transaction API. Each call completes with a `transaction` output.
 extension ProducerCore {
-    /// Gets the producer ready for transactions: fences earlier producers with the same
-    /// transactional id, and ends what they left open.
+    /// Initializes transactions: fences earlier producers with the same transactional id, and
+    /// completes any transaction that they left open.
     public mutating func prepareTransactions(waiter: UInt64, now: ClientInstant) {
         guard let transaction = sound(waiter) else { return }
         switch transaction.phase {
@@ -12,7 +12,8 @@ extension ProducerCore {
         }
     }
 
-    /// Opens a transaction, once the producer is ready and the one before has ended.
+    /// Begins a transaction, once the producer is initialized and the previous transaction has
+    /// ended.
     public mutating func beginTransaction(waiter: UInt64, now: ClientInstant) {
         guard let transaction = sound(waiter) else { return }
         if transaction.isOpen {
@@ -31,7 +32,8 @@ extension ProducerCore {
                 refusals: network.refusals))
     }
 
-    /// Commits offsets of a group if and when the open transaction is committed.
+    /// Adds a group's offsets to the open transaction, so that they are committed only if it
+    /// commits.
     public mutating func sendOffsets(
         _ offsets: [TopicPartition: CommittedOffset], of group: ConsumerGroupMetadata,
         waiter: UInt64, now: ClientInstant
@@ -49,8 +51,9 @@ extension ProducerCore {
 
     /// Commits or aborts the open transaction.
     ///
-    /// A commit waits for all its records, and fails when one of them does: abort it then. An end
-    /// that is not known within `maxBlock` is told as `timedOut`, and may yet come about.
+    /// A commit waits for all of the transaction's records and fails if any of them fails; the
+    /// caller must then abort. If the outcome is unknown after `maxBlock`, the call fails with
+    /// `timedOut`, but the operation may still complete.
     public mutating func endTransaction(commits: Bool, waiter: UInt64, now: ClientInstant) {
         guard let transaction = sound(waiter) else { return }
         switch transaction.phase {
@@ -67,7 +70,8 @@ extension ProducerCore {
     /// Whether a transaction is open.
     public var isInTransaction: Bool { transaction?.isOpen ?? false }
 
-    /// The state, if transactions are possible at all; tells `waiter` otherwise.
+    /// Returns the transaction state, or fails `waiter` if the producer has failed or is not
+    /// transactional.
     private mutating func sound(_ waiter: UInt64) -> TransactionState? {
         if let fatal {
             outputs.append(.transaction(waiter, fatal))

@@ -2,13 +2,13 @@ import KafkaProtocol
 import KafkaText
 import KafkaWire
 
-/// Where a transactional producer stands.
+/// The state of a transactional producer.
 ///
-/// `unprepared` (no id, or one of an epoch that is spent) → `ready` → `open` → `ending` → `ready`.
-/// What goes wrong makes an open transaction `doomed`: it can only be aborted. After an abort that
-/// leaves sequences in doubt, an older cluster (transaction version 1) has the producer
-/// `unprepared` again, for a new epoch; a newer one raises the epoch with each end (KIP-890).
-/// One request to the coordinators is under way at a time.
+/// The phases are `unprepared` (no producer id, or an unusable epoch) → `ready` → `open` → `ending`
+/// → `ready`. An error makes an open transaction `doomed`, so that it can only be aborted. If an
+/// abort leaves sequence numbers in doubt, the producer returns to `unprepared` to get a new epoch
+/// under transaction version 1; newer clusters bump the epoch at the end of every transaction
+/// (KIP-890). At most one coordinator request is in flight.
 final class TransactionState {
     enum Phase {
         case unprepared
@@ -18,17 +18,17 @@ final class TransactionState {
         case ending(commits: Bool)
     }
 
-    /// Who waits for the transaction to come to some point.
+    /// A caller that is waiting for the transaction to reach a phase.
     struct Wait {
         var waiter: UInt64
         var deadline: ClientInstant
-        /// Whether a transaction is to be opened then.
+        /// Whether to begin a transaction once the producer is ready.
         var opens = false
-        /// Refusals that the client had seen before.
+        /// The value of `Network.refusals` when the wait started.
         var refusals = 0
     }
 
-    /// Offsets that are to be committed with the transaction.
+    /// Offsets to commit with the transaction.
     struct Offsets {
         var waiter: UInt64
         var deadline: ClientInstant
@@ -40,25 +40,26 @@ final class TransactionState {
     let id: String
     var phase = Phase.unprepared
     var coordinator: CoordinatorLookup
-    /// How this transaction is made known to the coordinator and ended (`ClusterFeatures`).
+    /// Whether this transaction uses the KIP-890 protocol to add partitions and to end
+    /// (`ClusterFeatures`).
     var raisesEpochs = false
     var participants: [PartitionQueue] = []
     var offsets: [Offsets] = []
-    /// Groups that the coordinator has been told of.
+    /// The groups that were added with AddOffsetsToTxn.
     var groups: UTF8Set = []
     /// Whether the coordinator may know of the transaction.
     var hasBegun = false
-    /// Whether sequences are in doubt: nothing more can be written in this epoch.
+    /// Whether sequence numbers are in doubt, so that nothing more can be written in this epoch.
     var needsNewEpoch = false
-    /// The id and epoch to go on from, when the producer is to be given another epoch.
+    /// The producer id and epoch to send when requesting an epoch bump.
     var previous: (id: ProducerID, epoch: Int16)?
-    /// Whether a request to a coordinator is under way.
+    /// Whether a coordinator request is in flight.
     var isBusy = false
     private(set) var notBefore: ClientInstant?
     private var failures = 0
-    /// For `ready`, in order.
+    /// The callers that are waiting for `ready`, in order.
     var beginnings: [Wait] = []
-    /// For the end; `nil` when nobody waits for it any more.
+    /// The caller that is waiting for the commit or abort; `nil` if it is no longer waiting.
     var ending: Wait?
 
     init(id: String) {
@@ -74,7 +75,7 @@ final class TransactionState {
         }
     }
     var isCommitting: Bool { if case .ending(commits: true) = phase { true } else { false } }
-    /// Whether what has not been sent will not be.
+    /// Whether unsent records must be dropped.
     var isLost: Bool {
         switch phase {
         case .doomed, .ending(commits: false): true
@@ -88,7 +89,7 @@ final class TransactionState {
         }
     }
 
-    /// Why a record cannot be taken now.
+    /// The error with which a new record is rejected; `nil` if the transaction is open.
     var refusal: ClientError? {
         switch phase {
         case .open: nil
@@ -99,20 +100,20 @@ final class TransactionState {
 
     func enlist(_ queue: PartitionQueue) {
         guard queue.enlistment == .none else { return }
-        // The broker that gets the records tells the coordinator by itself (KIP-890).
+        // With KIP-890, the partition's leader adds the partition to the transaction itself.
         queue.enlistment = raisesEpochs ? .done : .wanted
         participants.append(queue)
     }
 
     func maySend(_ queue: PartitionQueue) -> Bool { isSound && queue.enlistment == .done }
 
-    /// Something of the transaction has failed.
+    /// Marks the transaction as failed, unless it has already failed or is being aborted.
     func doom(_ error: ClientError) { if isSound { phase = .doomed(error) } }
 
     func isDue(_ now: ClientInstant) -> Bool {
         !isBusy && (notBefore.map { $0 <= now } ?? true)
     }
-    /// The coordinator has not done it yet: once more after `pause` of the failures in a row.
+    /// Delays the retry of a step by `pause`, which receives the number of consecutive failures.
     func delay(_ now: ClientInstant, _ pause: (Int) -> Duration) {
         failures += 1
         notBefore = now + pause(failures)
@@ -122,7 +123,7 @@ final class TransactionState {
         notBefore = nil
     }
 
-    /// Forgets the transaction, which has ended.
+    /// Resets the state after the transaction has ended.
     func clear() {
         for queue in participants {
             queue.enlistment = .none
@@ -134,7 +135,7 @@ final class TransactionState {
         hasBegun = false
     }
 
-    /// When there is something to do that no answer brings.
+    /// Returns the next deadline or end of a backoff.
     func nextWake(_ now: ClientInstant) -> ClientInstant? {
         var moments = [notBefore, coordinator.notBefore, ending?.deadline]
         moments += beginnings.map(\.deadline)

@@ -1,7 +1,7 @@
 import KafkaProtocol
 import KafkaWire
 
-/// What a transaction asks of its coordinators, one request at a time.
+/// Sends a transaction's coordinator requests, one at a time.
 extension ProducerCore {
     mutating func advanceTransaction(_ now: ClientInstant) {
         guard let transaction else { return }
@@ -19,7 +19,7 @@ extension ProducerCore {
         case .ending(commits: true):
             if enlist(transaction, now), incomplete == 0 { end(transaction, commits: true, now) }
         case .ending(commits: false):
-            // What is in flight could still be written after the abort.
+            // Wait for in-flight batches, which could otherwise be written after the abort.
             if incomplete == 0, sent.isEmpty { end(transaction, commits: false, now) }
         }
     }
@@ -56,7 +56,7 @@ extension ProducerCore {
         }
     }
 
-    /// Fails the records of a transaction that will not be committed, as far as they are here.
+    /// Fails the offsets and the batches not in flight of a transaction that will not commit.
     private mutating func dropUnsent(_ transaction: TransactionState) {
         var error = ClientError.transactionAborted
         if case .doomed(let cause) = transaction.phase { error = cause }
@@ -73,7 +73,7 @@ extension ProducerCore {
 
     // MARK: Requests
 
-    /// The coordinator, for a request that goes out now.
+    /// Returns the transaction coordinator if it is ready for a request.
     private mutating func ready(
         _ transaction: TransactionState, _ now: ClientInstant
     ) -> NodeKey? {
@@ -106,7 +106,7 @@ extension ProducerCore {
         }
     }
 
-    /// Tells the coordinator of partitions and groups; whether all is told.
+    /// Adds pending partitions and offsets to the transaction. Returns whether none remain.
     private mutating func enlist(_ transaction: TransactionState, _ now: ClientInstant) -> Bool {
         guard case .known(let id, let epoch) = identity else { return false }
         let wanted = transaction.participants.filter { $0.enlistment == .wanted }
@@ -135,7 +135,7 @@ extension ProducerCore {
     ) {
         guard let node = ready(transaction, now) else { return }
         transaction.hasBegun = true
-        // From version 4 on it is for brokers, which add partitions of many transactions.
+        // Versions 4 and later are for brokers, which batch many transactions.
         request(.addPartitionsToTxn, node, atMost: 3, .addPartitions(queues), now) { _ in
             AddPartitionsToTxnRequest(
                 v3AndBelowTransactionalID: transaction.id, v3AndBelowProducerID: id.rawValue,
@@ -195,8 +195,8 @@ extension ProducerCore {
         }
     }
 
-    /// The transaction is over; `successor` is the producer that goes on, if the coordinator named
-    /// one.
+    /// Completes the transaction. `successor` is the next producer id and epoch, if the coordinator
+    /// returned them.
     mutating func finish(
         _ transaction: TransactionState, _ successor: (id: ProducerID, epoch: Int16)?
     ) {
