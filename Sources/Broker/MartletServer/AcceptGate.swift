@@ -3,9 +3,10 @@ import HTTPListening
 import NIOConcurrencyHelpers
 import NIOCore
 
-/// The connections of all listeners, and the listeners that wait for one to end.
+/// Counts the connections of all listeners, and tracks the listeners that are waiting for a
+/// connection to close.
 final class OpenConnections: @unchecked Sendable {
-    // Sendable: everything is reached only with `lock` held.
+    // Sendable: all state is guarded by `lock`.
     private let lock = NIOLock()
     private var counts = ConnectionCounts()
     private var waiting: [@Sendable () -> Void] = []
@@ -13,12 +14,12 @@ final class OpenConnections: @unchecked Sendable {
     private let clock = Clock()
     private let budget = ConnectionBudget.shared
 
-    /// Where the limits in force for a listener are read.
+    /// Sets the function that returns a listener's current connection limits.
     func follow(_ limits: @escaping @Sendable (String) -> ConnectionLimits) {
         lock.withLock { readLimits = limits }
     }
 
-    /// Counts a connection until it ends; what is to become of it.
+    /// Counts a connection until it closes, and returns whether it is admitted.
     func accepted(_ channel: any Channel, on listener: String) -> ConnectionCounts.Admission {
         let address = channel.remoteAddress?.ipAddress ?? "unknown"
         let admission = lock.withLock {
@@ -36,13 +37,14 @@ final class OpenConnections: @unchecked Sendable {
         return admission
     }
 
-    /// Counts a connection's file descriptor. Returns false if it is one of the reserve.
+    /// Counts a connection's file descriptor. Returns `false` if it would use up a reserved
+    /// descriptor.
     func hasDescriptor(for channel: any Channel, on listener: String) -> Bool {
         budget.admit(channel, isProtected: lock.withLock { readLimits(listener).isProtected })
     }
 
-    /// Whether a listener may accept one more; if another has to end first, `again` runs once that
-    /// may have happened.
+    /// Returns whether a listener may accept another connection. If one must close first, `again`
+    /// is called after the next close.
     func room(
         on listener: String, _ again: @escaping @Sendable () -> Void
     ) -> ConnectionCounts.Room {
@@ -55,12 +57,13 @@ final class OpenConnections: @unchecked Sendable {
     }
 }
 
-/// On a listener's channel: accepts no more while there are `max.connections`, no faster than
-/// `max.connection.creation.rate`, and closes connections beyond the limits of their address
-/// or beyond the `ConnectionBudget`. After a failed `accept`, NIO pauses the listener for a second.
+/// A handler on a listener's channel that enforces the connection limits. It stops accepting at
+/// `max.connections`, throttles to `max.connection.creation.rate`, and closes connections that
+/// exceed their per-address limits or the `ConnectionBudget`. After a failed `accept`, NIO pauses
+/// the listener for a second.
 ///
-/// The next connection is taken once the event loop of the last one has had its turn with it, so
-/// that a loop serves its clients between any two that are new.
+/// The next connection is accepted only after the previous one's event loop has processed it, so
+/// that a loop serves its existing clients between any two new connections.
 final class AcceptGate: ChannelDuplexHandler {
     typealias InboundIn = any Channel
     typealias InboundOut = any Channel
@@ -84,7 +87,7 @@ final class AcceptGate: ChannelDuplexHandler {
             return
         }
         let channel = context.channel
-        // A listener that is closed has no event loop to count on.
+        // The event loop of a closed listener may already have shut down.
         let again: @Sendable () -> Void = {
             if channel.isActive { channel.eventLoop.execute { channel.read() } }
         }
@@ -111,7 +114,7 @@ final class AcceptGate: ChannelDuplexHandler {
             resumeAfterTurn(of: channel, context)
         case .tooMany: log.refuse(channel, "max.connections.per.ip")
         case .tooFast(let pause):
-            // Not at once, or it would be back at once.
+            // Delay the close, or the client would reconnect immediately.
             channel.eventLoop.scheduleTask(in: .nanoseconds(pause)) { [log] in
                 log.refuse(channel, "connection_creation_rate")
             }
@@ -134,7 +137,7 @@ final class AcceptGate: ChannelDuplexHandler {
 }
 
 extension EventLog {
-    /// Closes a connection that was not let in.
+    /// Logs and closes a rejected connection.
     fileprivate func refuse(_ channel: any Channel, _ limit: String) {
         let address = channel.remoteAddress?.ipAddress ?? "unknown"
         report(.connection(.refused(address: address, limit: limit)))

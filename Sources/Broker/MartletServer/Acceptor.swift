@@ -5,15 +5,15 @@ import NIOConcurrencyHelpers
 import NIOCore
 import NIOPosix
 
-/// Where a listener binds.
+/// The address that a listener binds to.
 public struct Binding: Sendable, Equatable {
     /// The listener's name (`PLAINTEXT`).
     public var name: String
-    /// The address to bind; empty for all.
+    /// The address to bind; empty for all interfaces.
     public var host: String
-    /// The port; 0 for a free one.
+    /// The port; 0 selects a free port.
     public var port: Int
-    /// Which APIs it serves: those of brokers or those of controllers.
+    /// The APIs that the listener serves: broker or controller APIs.
     public var serves: APIListeners
     public init(name: String, host: String, port: Int, serves: APIListeners = .broker) {
         self.serves = serves
@@ -22,19 +22,20 @@ public struct Binding: Sendable, Equatable {
         self.port = port
     }
 
-    /// Whether only this machine reaches it.
+    /// Whether the listener is reachable only from this machine.
     var isLoopback: Bool { host == "localhost" || host == "::1" || host.hasPrefix("127.") }
 
-    /// The address as the system takes it.
+    /// The address passed to the operating system.
     var boundHost: String { host.isEmpty ? "0.0.0.0" : host }
 }
 
-/// Binds listeners and gives each connection to the shell of its event loop.
+/// Binds listeners and hands each connection to the `LoopShell` of its event loop.
 ///
-/// Connections are taken in on a thread of its own that yields to the event loops: clients that are
-/// connected do not wait for crowds that connect.
+/// Connections are accepted on a dedicated thread with a lower priority than the event loops, so
+/// that a connection storm does not delay connected clients.
 final class Acceptor: @unchecked Sendable {
-    // Sendable: `loops` is set once, by `open`, before any channel accepts; `nextID` is guarded.
+    // Sendable: `loops` is set once, by `open`, before any channel accepts; `nextID` is guarded by
+    // `lock`.
     private let acceptGroup: MultiThreadedEventLoopGroup
     private let group: MultiThreadedEventLoopGroup
     private let frameLimit: Int
@@ -48,12 +49,12 @@ final class Acceptor: @unchecked Sendable {
     private let lock = NIOLock()
     private var nextID: UInt64 = 1
 
-    /// Bytes taken from a socket in one wake: one fat producer must not cost the others their
-    /// latency, and memory that has become short is noticed before more is taken. A connection
-    /// keeps a buffer of what it needs: 2 KiB at first, twice as much whenever a read fills it.
+    /// Limits the bytes read from a socket per wakeup, so that one busy producer does not add
+    /// latency for other clients and memory pressure is noticed before more is read. A connection's
+    /// buffer starts at 2 KiB and doubles whenever a read fills it.
     private static let reading = AdaptiveRecvByteBufferAllocator(
         minimum: 2048, initial: 2048, maximum: 131_072)
-    /// Of the thread that accepts (`nice`).
+    /// The `nice` increment of the accepting thread.
     private static let niceness: Int32 = 5
 
     /// - Parameter acceptGroup: one thread, which outlives the event loops of `group`.
@@ -73,7 +74,7 @@ final class Acceptor: @unchecked Sendable {
         acceptGroup.next().askForScheduling(nicerBy: Self.niceness, log: log)
     }
 
-    /// Connections may come from now on.
+    /// Attaches the acceptor to the node's event loops. Connections may be accepted from then on.
     func open(_ node: NodeShell) {
         for loop in node.loops { loops[ObjectIdentifier(loop.eventLoop)] = loop }
         connections.follow { [unowned node, brokerListeners] name in
@@ -82,7 +83,7 @@ final class Acceptor: @unchecked Sendable {
         }
     }
 
-    /// Binds a listener that does not accept yet.
+    /// Binds a listener without accepting connections yet.
     func bind(_ binding: Binding) throws -> any Channel {
         var bootstrap = ServerBootstrap(group: acceptGroup, childGroup: group)
             .serverChannelInitializer { [connections, log] channel in
@@ -91,7 +92,7 @@ final class Acceptor: @unchecked Sendable {
                         AcceptGate(binding.name, connections, log))
                 }
             }
-            // So that `max.connections` is met to the one.
+            // Accept one connection at a time, so that `max.connections` is enforced exactly.
             .serverChannelOption(.maxMessagesPerRead, value: 1)
             .serverChannelOption(.backlog, value: 1024)
             .serverChannelOption(.socketOption(.so_reuseaddr), value: 1)
@@ -115,14 +116,14 @@ final class Acceptor: @unchecked Sendable {
         }
     }
 
-    /// Why a listener could not be bound, and what to do.
+    /// Returns an error that explains why a listener could not be bound and how to fix it.
     static func refusal(of binding: Binding, _ error: any Error) -> NodeError {
         NodeError(
             "cannot listen on \(binding.boundHost):\(binding.port) (listener \(binding.name)): "
                 + "\(error.reason); stop what uses the port or set another in listeners")
     }
 
-    /// Lets connections in on a listener that is bound.
+    /// Starts accepting connections on a bound listener.
     func accept(on channel: any Channel) {
         channel.setOption(ChannelOptions.autoRead, value: true).cascade(to: nil)
     }

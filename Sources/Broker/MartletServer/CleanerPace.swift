@@ -1,19 +1,19 @@
-/// Keeps all cleaners together to `log.cleaner.io.max.bytes.per.second`, which may change while one
-/// waits.
+/// Throttles the combined I/O of all cleaners to `log.cleaner.io.max.bytes.per.second`. The limit
+/// may change while a cleaner is waiting.
 final class CleanerPace: @unchecked Sendable {
-    // Sendable: everything is reached only with `condition` held.
+    // Sendable: all state is guarded by `condition`.
     private let condition = TimedCondition()
     private let clock = Clock()
     private let rate: @Sendable () -> Double
-    /// Bytes that were read and written and not yet waited for.
+    /// Bytes read or written for which the throttle delay has not elapsed yet.
     private var owed = 0.0
     private var lastNs: Int64 = 0
     private var isStopped = false
 
-    /// - Parameter rate: bytes a second, as they are in force.
+    /// - Parameter rate: returns the current limit in bytes per second.
     init(rate: @escaping @Sendable () -> Double) { self.rate = rate }
 
-    /// Takes note of bytes that were read or written; returns when there may be more.
+    /// Records bytes that were read or written, and blocks until the rate allows more.
     func use(_ bytes: Int) {
         guard bytes > 0 else { return }
         condition.lock()
@@ -22,7 +22,7 @@ final class CleanerPace: @unchecked Sendable {
         owed += Double(bytes)
         while !isStopped, owed > 0 {
             let seconds = owed / max(1, rate())
-            // Less than a thread can be woken for; the next step makes up for it.
+            // The delay is too short to sleep for, so it carries over to the next call.
             guard seconds > Self.shortestPause else { return }
             let pause = min(seconds, Self.longestPause)
             condition.wait(until: clock.now.monotonicNs + Int64(pause * 1e9))
@@ -30,7 +30,7 @@ final class CleanerPace: @unchecked Sendable {
         }
     }
 
-    /// Lets all go on that wait, and nobody wait any more.
+    /// Wakes all waiting threads and disables throttling.
     func stop() {
         condition.lock()
         isStopped = true
@@ -38,7 +38,7 @@ final class CleanerPace: @unchecked Sendable {
         condition.broadcast()
     }
 
-    /// Pays for the time that has passed.
+    /// Reduces `owed` by the bytes that the elapsed time allows.
     private func settle() {
         let now = clock.now.monotonicNs
         owed = max(0, owed - Double(now - lastNs) / 1e9 * max(1, rate()))
@@ -46,6 +46,6 @@ final class CleanerPace: @unchecked Sendable {
     }
 
     private static let shortestPause = 0.001
-    /// How late a new rate may be noticed, in seconds.
+    /// The maximum delay before a rate change is noticed, in seconds.
     private static let longestPause = 0.5
 }

@@ -2,10 +2,11 @@ import BrokerCore
 import KafkaConfig
 import NIOCore
 
-/// The node's cleaners: as many as `log.cleaner.threads` says, each with a thread and a share of
-/// the logs. One that is done looks again a second later; another number takes over once all are.
+/// Runs `log.cleaner.threads` log cleaners, each with its own thread and share of the logs. An idle
+/// cleaner checks for work again after a second. A new thread count takes effect once all cleaners
+/// are idle.
 final class CleanerThreads: @unchecked Sendable {
-    // Sendable: all that changes is reached on `eventLoop` only.
+    // Sendable: mutable state is accessed only on `eventLoop`.
     private let shell: NodeShell
     private let surroundings: NodeSurroundings
     private let eventLoop: any EventLoop
@@ -24,15 +25,15 @@ final class CleanerThreads: @unchecked Sendable {
         }
     }
 
-    /// How many threads there are.
+    /// The number of cleaner threads.
     var count: Int { threads.count }
 
-    /// Starts a round of each cleaner that has none under way and is due; on the event loop.
+    /// Starts a round for each idle cleaner that is due. Must be called on the event loop.
     func startRounds() {
         let view = shell.view
         let wanted = Int(view.controller.brokerConfigs.number("log.cleaner.threads"))
         if wanted != cleaners.count {
-            // Another share may hold what is being cleaned.
+            // Resizing could assign a log that is being cleaned to another cleaner.
             guard busy.isEmpty else { return }
             threads.resize(to: wanted)
             cleaners = (0..<wanted).map { makeCleaner(CleanerShare(index: $0, of: wanted)) }
@@ -57,7 +58,7 @@ final class CleanerThreads: @unchecked Sendable {
             pace: { [pace] in pace.use($0) })
     }
 
-    /// Returns once all that was begun is done.
+    /// Stops the cleaners and waits for the rounds in progress.
     func stop() throws {
         pace.stop()
         try threads.stop()

@@ -3,17 +3,18 @@ import HTTPListening
 import NIOConcurrencyHelpers
 import NIOCore
 
-/// The listeners of clients: the ports are held from the start, and listen once the node serves.
+/// The client listeners. Their ports are reserved at startup, but accept connections only once the
+/// node is ready to serve.
 ///
-/// A node that does not know its metadata yet would tell clients of topics without leaders, or
-/// make some anew that there are. As long as that is so, it refuses connections: a client goes on
-/// to the next node of its list, where one that was let in and not answered would wait.
+/// A node that has not loaded its metadata would report topics without leaders, or recreate
+/// existing topics. Until then it rejects connections, so that a client tries its next bootstrap
+/// server instead of waiting for a response.
 final class ClientListeners: @unchecked Sendable {
-    // Sendable: `state` and `actions` are reached only with `condition` held.
+    // Sendable: `state` and `actions` are guarded by `condition`.
     private enum State {
         case held([BoundSocket])
         case open([any Channel])
-        /// The node stops, or has failed for the reason.
+        /// The node is stopping, or has failed for the given reason.
         case closed(String)
     }
     private let acceptor: Acceptor
@@ -22,7 +23,7 @@ final class ClientListeners: @unchecked Sendable {
     private var state: State
     private var actions: [@Sendable () -> Void] = []
 
-    /// Takes the ports; those of `bindings` that were free ones are in `ports`.
+    /// Reserves the ports. `ports` has the ones chosen for bindings with port 0.
     init(_ bindings: [Binding], _ acceptor: Acceptor) throws(NodeError) {
         var held: [BoundSocket] = []
         var bindings = bindings
@@ -44,9 +45,9 @@ final class ClientListeners: @unchecked Sendable {
     /// The ports in the order of the bindings.
     var ports: [Int] { bindings.map(\.port) }
 
-    /// Lets clients in; nothing once the node stops.
+    /// Starts accepting clients. Does nothing if the node is stopping.
     ///
-    /// - Throws: `NodeError` when another process has come to listen on a port.
+    /// - Throws: `NodeError` if another process has started listening on one of the ports.
     func open() throws {
         condition.lock()
         guard case .held(let ports) = state else { return condition.unlock() }
@@ -74,7 +75,7 @@ final class ClientListeners: @unchecked Sendable {
         return false
     }
 
-    /// Runs `action` once clients can connect, at once where they can.
+    /// Runs `action` once clients can connect, or immediately if they already can.
     func whenOpen(_ action: @escaping @Sendable () -> Void) {
         condition.lock()
         if case .open = state {
@@ -86,16 +87,16 @@ final class ClientListeners: @unchecked Sendable {
         }
     }
 
-    /// Returns once clients can connect.
+    /// Blocks until clients can connect.
     ///
-    /// - Throws: `NodeError` when it does not come to that.
+    /// - Throws: `NodeError` if the node stops or fails first.
     func waitUntilOpen() throws(NodeError) {
         condition.lock(whenValue: true)
         defer { condition.unlock() }
         if case .closed(let reason) = state { throw NodeError(reason) }
     }
 
-    /// Lets nobody in any more.
+    /// Stops accepting clients.
     func close(_ reason: String = "the node stops") throws {
         condition.lock()
         let last = state
@@ -105,7 +106,7 @@ final class ClientListeners: @unchecked Sendable {
         for channel in channels { try channel.close().wait() }
     }
 
-    /// The node has failed: whoever waits for it learns why.
+    /// Records that the node has failed, so that `waitUntilOpen` throws with `reason`.
     func nodeFailed(_ reason: String) {
         condition.lock()
         if case .held = state { state = .closed(reason) }

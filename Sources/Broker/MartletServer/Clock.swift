@@ -1,7 +1,7 @@
 import BrokerCore
 import Glibc
 
-/// The machine's clocks.
+/// The system's wall and monotonic clocks.
 struct Clock: Sendable {
     var now: ClockReading {
         ClockReading(
@@ -12,7 +12,7 @@ struct Clock: Sendable {
 
     var monotonicMs: Int64 { Self.nanoseconds(CLOCK_MONOTONIC) / 1_000_000 }
 
-    /// Processor time that the calling thread has had, in ns.
+    /// The CPU time used by the calling thread, in ns.
     static var threadTime: Int64 { nanoseconds(CLOCK_THREAD_CPUTIME_ID) }
     var monotonicNs: Int64 { Self.nanoseconds(CLOCK_MONOTONIC) }
 

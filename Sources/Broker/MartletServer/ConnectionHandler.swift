@@ -4,7 +4,8 @@ import KafkaWire
 import LogStorage
 import NIOCore
 
-/// One client connection: bytes to frames, answers to bytes and file regions. Decides nothing.
+/// Handles the I/O of one client connection: splits incoming bytes into frames, and writes
+/// responses as bytes and file regions. It contains no broker logic.
 final class ConnectionHandler: ChannelInboundHandler, ChannelOutboundHandler {
     typealias InboundIn = ByteBuffer
     typealias OutboundIn = IOData
@@ -22,31 +23,33 @@ final class ConnectionHandler: ChannelInboundHandler, ChannelOutboundHandler {
     private var pauses: Pauses = []
     private var wantsRead = false
     private var hasUnflushed = false
-    /// Small answers that leave in one write; its room is used again once they have left.
+    /// Coalesces small responses into one write. The buffer is reused once they have been sent.
     private var joined = ByteBuffer()
     private static let mostJoined = 65_536
-    /// Records of up to so many bytes are copied into their answer: `sendfile` would cost two more
-    /// calls and a packet. No more than `mostCopied` of one answer, which stay in memory.
+    /// Record slices up to this size in bytes are copied into the response, because `sendfile`
+    /// would cost two more system calls and a packet. `mostCopied` limits the bytes copied per
+    /// response, since they stay in memory.
     private static let largestCopy = 16_384
     private static let mostCopied = 262_144
-    /// Writes that the channel has and the socket has not taken yet.
+    /// The number of writes queued in the channel that the socket has not accepted yet.
     private var queued = 0
     private var isClosing = false
-    /// Bytes that the connection was last said to hold, and what of it its requests and its large
-    /// answers are.
+    /// The memory last reported to the budget, and the parts held by requests and large responses,
+    /// in bytes.
     private var toldBytes = 0
     private var requestBytes = 0
     private var answerBytes = 0
     private var usedSinceSweep = true
     private var isAwaitingSweep = false
-    /// So much room for answers is not worth a sweep.
+    /// A response buffer up to this size is not worth a sweep.
     private static let keptJoined = 1024
     private var slices = SlicesInFlight()
-    /// Frames are being handed out, and the buffer is not to be touched otherwise.
+    /// Whether frames are being delivered, during which `buffer` must not be accessed otherwise.
     private var isReading = false
     private var hasLoggedIn = false
 
-    /// - Parameter firstFrameLimit: bytes of a frame until the client has logged in.
+    /// - Parameter firstFrameLimit: the maximum frame size in bytes until the client has
+    ///   authenticated.
     init(
         id: ConnectionID, listener: String, serves: APIListeners, loop: LoopShell,
         socket: PlainSocket?, frameLimit: Int, firstFrameLimit: Int? = nil
@@ -101,15 +104,15 @@ final class ConnectionHandler: ChannelInboundHandler, ChannelOutboundHandler {
         isReading = true
         do {
             try bytes.withUnsafeReadableBytes { raw throws(FrameBuffer.Fault) in
-                // Nobody looks at what was read once this returns, so it may be changed.
+                // The read buffer is not used after this call, so it is safe to mutate in place.
                 try buffer.add(UnsafeMutableRawBufferPointer(mutating: raw)) { take(&$0, $1) }
             }
-            // A read that has filled its buffer has left more behind.
+            // A read that filled its buffer probably left more data in the socket.
             if let socket, bytes.writableBytes == 0, pauses.isEmpty, !isClosing {
                 try buffer.complete(by: socket.read) { take(&$0, $1) }
             }
         } catch {
-            // The requests before it are answered.
+            // Respond to the requests that preceded the malformed frame.
             loop.drain()
             loop.log.connectionClosed(id, "malformed frame: \(error)")
             close()
@@ -119,7 +122,7 @@ final class ConnectionHandler: ChannelInboundHandler, ChannelOutboundHandler {
         if buffer.capacity > 0 { awaitSweep() }
     }
 
-    /// Whether to go on.
+    /// Passes a frame to the loop. Returns whether to continue reading.
     private func take(_ frame: inout MutableRawSpan, _ isFollowed: Bool) -> Bool {
         loop.received(&frame, on: self, isFollowed: isFollowed)
         return !isClosing
@@ -130,13 +133,13 @@ final class ConnectionHandler: ChannelInboundHandler, ChannelOutboundHandler {
     /// Why reading is suspended.
     struct Pauses: OptionSet {
         let rawValue: UInt8
-        /// More answers wait to be sent than the client takes.
+        /// The client is not reading its responses fast enough.
         static let unsentAnswers = Pauses(rawValue: 1)
-        /// The client has more unanswered requests than it may have.
+        /// The client has too many requests in flight.
         static let outstanding = Pauses(rawValue: 2)
-        /// Memory is short.
+        /// The memory budget is exhausted.
         static let memory = Pauses(rawValue: 4)
-        /// The client is beyond a quota.
+        /// The client has exceeded a quota.
         static let quota = Pauses(rawValue: 8)
 
         init(rawValue: UInt8) { self.rawValue = rawValue }
@@ -152,7 +155,7 @@ final class ConnectionHandler: ChannelInboundHandler, ChannelOutboundHandler {
         if pauses.isEmpty { context.read() } else { wantsRead = true }
     }
 
-    /// Takes in no more until `resume`: the client feels it as TCP back-pressure.
+    /// Stops reading until `resume` is called, which applies TCP back-pressure to the client.
     func pause(_ reason: Pauses) {
         pauses.insert(reason)
         if reason == .memory { tellMemory() }
@@ -170,12 +173,12 @@ final class ConnectionHandler: ChannelInboundHandler, ChannelOutboundHandler {
         context.fireChannelWritabilityChanged()
     }
 
-    /// Lets frames be as large as those of clients that need not log in.
+    /// Raises the frame size limit to the normal maximum after authentication.
     func loggedIn() { hasLoggedIn = true }
 
     // MARK: Memory
 
-    /// The connection's unanswered requests hold so many bytes.
+    /// Records the bytes held by the connection's in-flight requests.
     func requestsHold(_ bytes: Int) {
         requestBytes = bytes
         tellMemory()
@@ -191,14 +194,15 @@ final class ConnectionHandler: ChannelInboundHandler, ChannelOutboundHandler {
         loop.holds(id, bytes)
     }
 
-    /// Only connections with buffers are swept: thousands of others would hold up the loop.
+    /// Registers the connection for the next sweep. Only connections with buffers are swept,
+    /// because visiting thousands of others would stall the loop.
     private func awaitSweep() {
         guard !isAwaitingSweep else { return }
         isAwaitingSweep = true
         loop.sweepLater(id)
     }
 
-    /// Gives back the buffers of a connection that has sent nothing since the last sweep.
+    /// Releases the buffers if the client has sent nothing since the last sweep.
     func sweep() {
         isAwaitingSweep = false
         guard !usedSinceSweep else {
@@ -212,7 +216,8 @@ final class ConnectionHandler: ChannelInboundHandler, ChannelOutboundHandler {
 
     // MARK: Out
 
-    /// Queues an answer, or what follows its last large records; `flush` sends that.
+    /// Queues a response for `flush`. Everything up to its last large record slice may be sent
+    /// immediately.
     func send(_ response: OutgoingResponse) {
         guard let context, !isClosing else { return }
         hasUnflushed = true
@@ -261,7 +266,8 @@ final class ConnectionHandler: ChannelInboundHandler, ChannelOutboundHandler {
         joined.moveReaderIndex(to: joined.writerIndex)
     }
 
-    /// Past the channel, which must have nothing queued; whether the socket took all.
+    /// Writes `joined` directly to the socket, bypassing the channel, which must have nothing
+    /// queued. Returns whether the socket accepted all of it.
     private func sendJoined(to socket: PlainSocket, isFollowed: Bool = false) -> Bool {
         joined.readWithUnsafeReadableBytes {
             $0.isEmpty ? 0 : socket.write($0, isFollowed: isFollowed)
@@ -269,7 +275,8 @@ final class ConnectionHandler: ChannelInboundHandler, ChannelOutboundHandler {
         return joined.readableBytes == 0
     }
 
-    /// A large answer counts as held memory until it has left.
+    /// Writes `out` to the channel. A large response counts against the memory budget until it has
+    /// been sent.
     private func writeCounted(_ out: ByteBuffer, _ context: ChannelHandlerContext) {
         let count = out.readableBytes > MemoryBudget.smallBytes ? out.readableBytes : 0
         guard count > 0 || socket != nil else {
@@ -283,7 +290,8 @@ final class ConnectionHandler: ChannelInboundHandler, ChannelOutboundHandler {
         }
     }
 
-    /// Sends the slice with `sendfile`; the slice keeps its file open until the bytes have left.
+    /// Sends the slice with `sendfile`. The slice keeps its file open until the bytes have been
+    /// sent.
     private func writeFile(_ slice: FileSlice, _ context: ChannelHandlerContext) {
         guard let descriptor = slice.file.descriptor else { return join(slice, context) }
         var sent = 0
@@ -309,7 +317,7 @@ final class ConnectionHandler: ChannelInboundHandler, ChannelOutboundHandler {
         }
     }
 
-    /// - Parameter ended: called once the data have left, or the connection has closed.
+    /// - Parameter ended: called once the data has been sent or the connection has closed.
     private func enqueue(
         _ data: IOData, _ context: ChannelHandlerContext, ended: @escaping () -> Void
     ) {
@@ -322,13 +330,14 @@ final class ConnectionHandler: ChannelInboundHandler, ChannelOutboundHandler {
         context.write(wrapOutboundOut(data), promise: sent)
     }
 
-    /// Whether records wait for the client to read them. Ends the connection if they are gone.
+    /// Returns whether record slices are still waiting to be sent. Closes the connection if they
+    /// have been truncated.
     func checkSlices() -> Bool {
         if slices.isCut { breakOff() }
         return !slices.isEmpty
     }
 
-    /// Closes at once, amid an answer that cannot be completed.
+    /// Closes the connection immediately, because a partly sent response cannot be completed.
     private func breakOff() {
         guard !isClosing, let context else { return }
         isClosing = true
@@ -336,7 +345,7 @@ final class ConnectionHandler: ChannelInboundHandler, ChannelOutboundHandler {
         context.close(mode: .all, promise: nil)
     }
 
-    /// Sends what was queued.
+    /// Sends the queued responses.
     func flush() {
         guard hasUnflushed, let context else { return }
         hasUnflushed = false
@@ -346,10 +355,11 @@ final class ConnectionHandler: ChannelInboundHandler, ChannelOutboundHandler {
         context.flush()
     }
 
-    /// How long a client may take to read its last answers.
+    /// How long a client may take to read its last responses before the connection closes.
     private static let linger = TimeAmount.seconds(1)
 
-    /// Takes in no more, and closes once what was sent has left or the client does not take it.
+    /// Stops reading, and closes the connection once the pending writes complete or `linger`
+    /// expires.
     func close() {
         guard !isClosing, let context else { return }
         isClosing = true
@@ -362,7 +372,7 @@ final class ConnectionHandler: ChannelInboundHandler, ChannelOutboundHandler {
         context.eventLoop.assumeIsolated().scheduleTask(in: Self.linger) {
             context.close(mode: .all, promise: nil)
         }
-        // An empty write leaves after all that was written before.
+        // An empty write completes after all earlier writes.
         context.writeAndFlush(wrapOutboundOut(.byteBuffer(ByteBuffer())), promise: sent)
     }
 }

@@ -1,12 +1,12 @@
 import Foundation
 import KafkaConfig
 
-/// What a node allows its connections.
+/// The memory and socket buffer limits of a node's connections.
 public struct ConnectionSettings: Sendable {
-    /// `martlet.memory.max`, or `queued.max.request.bytes` when that is less: bytes.
+    /// The smaller of `martlet.memory.max` and `queued.max.request.bytes`, in bytes.
     public var memoryMax: Int = Int(clamping: ProcessInfo.processInfo.physicalMemory / 4)
-    /// `socket.send.buffer.bytes` and `socket.receive.buffer.bytes` when they are set; else the
-    /// system chooses, and adapts to each connection.
+    /// `socket.send.buffer.bytes` and `socket.receive.buffer.bytes`, if set. With `nil`, the
+    /// operating system tunes the buffer for each connection.
     public var sendBufferBytes: Int?
     public var receiveBufferBytes: Int?
 

@@ -5,16 +5,16 @@ import KafkaProtocol
 import KafkaWire
 import Replication
 
-/// Runs the node's controller: one thread, one thing after another, and its timers.
+/// Runs the node's controller and its timers serially on one thread.
 final class ControllerThread: @unchecked Sendable {
-    // Sendable: `queue` and `stopping` are reached only with `condition` held; `controller` is used
-    // on this thread alone.
+    // Sendable: `queue` and `stopping` are guarded by `condition`; `controller` is used only on
+    // this thread.
     private let condition = TimedCondition()
     private var queue: [@Sendable (NodeController) -> Void] = []
     private var stopping = false
     private let controller: NodeController
     private let clock = Clock()
-    /// Who waits for the node to have left the cluster, and since when (monotonic ms).
+    /// The caller that is waiting for controlled shutdown, and when it started (monotonic ms).
     private var departure: (done: DispatchSemaphore, begun: Int64)?
     private let carryOut: @Sendable (NodeController.Effects) -> Void
 
@@ -30,7 +30,7 @@ final class ControllerThread: @unchecked Sendable {
         }
     }
 
-    /// Runs `work` after what was submitted before.
+    /// Runs `work` after all previously submitted work.
     func submit(_ work: @escaping @Sendable (NodeController) -> Void) {
         condition.lock()
         queue.append(work)
@@ -38,8 +38,8 @@ final class ControllerThread: @unchecked Sendable {
         condition.unlock()
     }
 
-    /// Hands over what the node leads; returns once it has, or has given up hope: after half a
-    /// minute, or a few seconds without a controller.
+    /// Hands over the node's leaderships, and blocks until that completes or times out: after 30
+    /// seconds, or after a few seconds without contact with a controller.
     func leave() {
         let done = DispatchSemaphore(value: 0)
         submit { [self] controller in
@@ -49,7 +49,7 @@ final class ControllerThread: @unchecked Sendable {
         done.wait()
     }
 
-    /// Ends the thread after what was submitted before.
+    /// Stops the thread after all previously submitted work.
     func stop() {
         condition.lock()
         stopping = true
@@ -60,7 +60,7 @@ final class ControllerThread: @unchecked Sendable {
     private static let departureMs: Int64 = 30_000
     private static let lonelyMs: Int64 = 3000
 
-    /// Tells who waits that the node has left, or that it will not come to that.
+    /// Wakes the caller of `leave` if controlled shutdown has completed or timed out.
     private func checkDeparture() {
         guard let departure else { return }
         let now = clock.monotonicMs
@@ -79,7 +79,7 @@ final class ControllerThread: @unchecked Sendable {
                 work(controller)
                 carryOut(controller.takeEffects())
             }
-            // What was heard meanwhile counts before what was not heard in time.
+            // Messages received in the meantime are processed before timeouts fire.
             guard let due = controller.nextDeadline, due <= clock.monotonicMs else { continue }
             controller.timersDue()
             carryOut(controller.takeEffects())
@@ -87,13 +87,14 @@ final class ControllerThread: @unchecked Sendable {
     }
 
     private var nextDeadline: Int64? {
-        // Whoever waits for the end of a departure is not kept for long after it.
+        // Poll during controlled shutdown, so that `leave` returns soon after it ends.
         let look = departure == nil ? Int64.max : clock.monotonicMs + 100
         let next = min(controller.nextDeadline ?? .max, look)
         return next == .max ? nil : next
     }
 
-    /// What was submitted; nothing once it is `deadline` (monotonic ms), `nil` at the end.
+    /// Waits for submitted work. Returns an empty array at `deadline` (monotonic ms), and `nil`
+    /// when the thread must stop.
     private func nextRound(until deadline: Int64?) -> [@Sendable (NodeController) -> Void]? {
         condition.lock()
         defer { condition.unlock() }

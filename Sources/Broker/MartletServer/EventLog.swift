@@ -3,19 +3,19 @@ import BrokerMetrics
 import Logging
 import NIOConcurrencyHelpers
 
-/// Writes the node's events to its log: those of a level that is asked for, and of a flood a few.
+/// Writes the node's events to its log, filtered by level and rate-limited.
 final class EventLog: @unchecked Sendable {
-    // Sendable: `filter` is reached only with `lock` held.
+    // Sendable: `filter` is guarded by `lock`.
     private let lock = NIOLock()
     private var filter = EventFilter()
     private let logger: Logger
     private let clock = Clock()
-    /// Whether the log is for programs, which want each field by its name.
+    /// Whether the log is machine-readable, in which case every field is emitted by name.
     private let isStructured: Bool
-    /// From which level on events are written.
+    /// The minimum level of logged events, per component.
     let levels: LogLevels
 
-    /// - Parameter logger: its level is that of all components until one gets its own.
+    /// - Parameter logger: its level is the default for components that have no level of their own.
     init(_ logger: Logger, isStructured: Bool) {
         levels = LogLevels(EventLevels(EventLevel(logger.logLevel)), lock: PartitionMutex())
         var logger = logger
@@ -24,7 +24,7 @@ final class EventLog: @unchecked Sendable {
         self.isStructured = isStructured
     }
 
-    /// Reports an event; from any thread.
+    /// Logs an event. May be called from any thread.
     func report(_ event: NodeEvent) {
         let words = event.words
         let levels = levels.value
@@ -34,7 +34,7 @@ final class EventLog: @unchecked Sendable {
         if isStructured {
             metadata = ["event": "\(words.name)", "component": "\(words.component.rawValue)"]
         }
-        // A person has read them in the text.
+        // A plain-text log omits the fields that already appear in the message.
         for field in words.fields where isStructured || !words.text.contains(field.value) {
             metadata[field.name] = "\(field.value)"
         }
@@ -42,12 +42,12 @@ final class EventLog: @unchecked Sendable {
         logger.log(level: Logger.Level(words.level), "\(words.text)", metadata: metadata)
     }
 
-    /// The connection is closed because of what the client sent.
+    /// Logs that a connection is closed because of the client's behavior.
     func connectionClosed(_ id: ConnectionID, _ reason: String) {
         report(.connection(.closed(id.rawValue, reason: reason)))
     }
 
-    /// The connection failed below us.
+    /// Logs a transport-level failure of a connection.
     func connectionError(_ id: ConnectionID, _ reason: String) {
         report(.connection(.failed(id.rawValue, reason: reason)))
     }

@@ -5,15 +5,16 @@ import LogStorage
 import NIOConcurrencyHelpers
 import Replication
 
-/// Syncs the partitions of one log directory: group commit, one `fdatasync` for all that wait.
+/// Flushes the partitions of one log directory with group commit: one `fdatasync` serves all
+/// waiting requests.
 ///
-/// While one round syncs, requests gather for the next; so the busier the node, the more requests
-/// one sync answers.
+/// Requests that arrive during a round are batched into the next, so the busier the node, the more
+/// requests each sync completes.
 final class FlushThread: @unchecked Sendable {
-    // Sendable: `schedule`, `wakesAt` and `stopping` are reached only with `condition` held.
+    // Sendable: `schedule`, `wakesAt` and `stopping` are guarded by `condition`.
     private let condition = TimedCondition()
     private var schedule: FlushSchedule
-    /// The instant at which the thread looks again by itself; `nil` while it is at work.
+    /// When the thread will next wake up without a signal; `nil` while it is running.
     private var wakesAt: Int64?
     private var stopping = false
     private let ended = ConditionLock(value: false)
@@ -32,25 +33,25 @@ final class FlushThread: @unchecked Sendable {
         self.wake = wake
         self.failed = failed
         Thread.detachNewThread { [self] in
-            // The system learns only of a name that is given to a running thread.
+            // The name reaches the operating system only if it is set on a running thread.
             Thread.current.name = name
             run()
         }
     }
 
-    /// Asks for a sync of all that is in the partition's log now.
+    /// Requests a flush of everything currently in the partition's log.
     func request(_ cell: PartitionCell, _ urgency: FlushUrgency) {
         condition.lock()
         schedule.want(cell, urgency, now: clock.now.monotonicNs)
         let isLate = wakesAt.map { (schedule.nextDue ?? .max) < $0 } ?? false
-        // One signal is enough: the thread is on its way from here on.
+        // One signal is enough, so treat the thread as running from now on.
         if isLate { wakesAt = nil }
         condition.unlock()
-        // With the lock free, the thread that wakes does not run into it.
+        // Signal after unlocking, so that the woken thread does not block on the lock.
         if isLate { condition.signal() }
     }
 
-    /// Ends the thread; returns once a round that runs has ended.
+    /// Stops the thread and waits for the round in progress.
     func stop() {
         condition.lock()
         stopping = true
@@ -89,8 +90,8 @@ final class FlushThread: @unchecked Sendable {
     }
 
     private func flush(_ cells: [PartitionCell]) {
-        // With the writes of all files under way, each sync waits for less, and the first one
-        // commits what the file system's journal holds of the others.
+        // Start writeback for all files first. Each sync then waits less, and the first one also
+        // commits the other files' entries in the file system's journal.
         if cells.count > 1 { for cell in cells { cell.locked { $0.beginFlush() }?.startWriting() } }
         for cell in cells { flush(cell) }
     }

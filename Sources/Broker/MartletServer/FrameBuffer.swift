@@ -1,15 +1,15 @@
-/// The frame of one connection that has begun and is not whole yet: owned, reused, capped. Frames
-/// that come in one piece never get here.
+/// An owned, reusable, size-limited buffer for a connection's partially received frame. Frames that
+/// arrive in one read bypass it.
 ///
-/// It grows only as bytes arrive, never by what a length prefix claims.
+/// It grows only as bytes arrive, never according to the length prefix.
 struct FrameBuffer: ~Copyable {
     private var memory: UnsafeMutableRawBufferPointer
     private var used = 0
-    /// The largest frame in bytes, without its length prefix.
+    /// The maximum frame size in bytes, excluding the length prefix.
     var limit: Int
-    /// What a connection keeps between frames; a larger buffer is given back once it is empty.
+    /// The maximum capacity kept between frames. A larger buffer is freed once it is empty.
     private static let keptBytes = 2 << 20
-    /// Fewer bytes are cheaper to copy than to read by a call of their own.
+    /// Below this size, copying is cheaper than a separate `read` call.
     private static let leastRead = 16_384
 
     init(limit: Int) {
@@ -25,11 +25,11 @@ struct FrameBuffer: ~Copyable {
         case badLength(Int32, limit: Int)
     }
 
-    /// Takes a frame, which it may change in place, and whether more bytes came with it; returns
-    /// whether to go on.
+    /// Receives a frame, which it may modify in place, and whether more bytes followed it. Returns
+    /// whether to continue.
     typealias Taker = (inout MutableRawSpan, _ isFollowed: Bool) -> Bool
 
-    /// Hands every frame that `bytes` have or complete to `body`.
+    /// Calls `body` with every frame that `bytes` contains or completes.
     mutating func add(_ bytes: UnsafeMutableRawBufferPointer, _ body: Taker) throws(Fault) {
         var rest = bytes
         while !rest.isEmpty {
@@ -47,8 +47,8 @@ struct FrameBuffer: ~Copyable {
         }
     }
 
-    /// Has `read` put more of a large frame where it belongs, which saves a copy; it says how many
-    /// bytes it had. Only room that is there already is used.
+    /// Calls `read` to read more of a large frame directly into the buffer, which saves a copy.
+    /// `read` returns the number of bytes read. The buffer does not grow.
     mutating func complete(
         by read: (UnsafeMutableRawBufferPointer) -> Int, _ body: Taker
     ) throws(Fault) {
@@ -57,14 +57,14 @@ struct FrameBuffer: ~Copyable {
         _ = try took(read(room(count)), isFollowed: false, body)
     }
 
-    /// Bytes of the frame that `bytes` begin with, its length included.
+    /// Returns the size of the frame at the start of `bytes`, including the length prefix.
     private func size(of bytes: UnsafeMutableRawBufferPointer) throws(Fault) -> Int {
         let length = Int32(bigEndian: bytes.loadUnaligned(as: Int32.self))
         guard length > 0, Int(length) <= limit else { throw .badLength(length, limit: limit) }
         return 4 + Int(length)
     }
 
-    /// Bytes to the end of the length, or of the frame.
+    /// The number of bytes needed to complete the length prefix or, once that is known, the frame.
     private var missing: Int {
         get throws(Fault) { try (used < 4 ? 4 : size(of: memory)) - used }
     }
@@ -73,7 +73,8 @@ struct FrameBuffer: ~Copyable {
         UnsafeMutableRawBufferPointer(rebasing: memory[used..<used + count])
     }
 
-    /// Notes bytes that were put into `room`; whether to go on.
+    /// Records that `count` bytes were written to `room`, and delivers the frame if it is complete.
+    /// Returns whether to continue.
     private mutating func took(
         _ count: Int, isFollowed: Bool, _ body: Taker
     ) throws(Fault) -> Bool {
@@ -86,7 +87,7 @@ struct FrameBuffer: ~Copyable {
         return goesOn
     }
 
-    /// Gives the memory back; only while empty.
+    /// Frees the memory if the buffer is empty.
     mutating func release() {
         guard used == 0 else { return }
         memory.deallocate()
@@ -96,7 +97,8 @@ struct FrameBuffer: ~Copyable {
     private mutating func reserve(_ count: Int) {
         let needed = used + count
         guard needed > memory.count else { return }
-        // No more than the frame takes that has begun: a connection's memory counts.
+        // Do not grow beyond the current frame's size, because the capacity counts against the
+        // memory budget.
         let whole =
             used >= 4 ? 4 + Int(Int32(bigEndian: memory.loadUnaligned(as: Int32.self))) : limit
         let size = max(needed, min(memory.count * 2, whole), 16_384)

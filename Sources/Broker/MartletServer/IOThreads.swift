@@ -2,12 +2,12 @@ import NIOConcurrencyHelpers
 import NIOCore
 import NIOPosix
 
-/// Threads for slow work, whose number may change while they run (`num.io.threads`).
+/// A resizable thread pool for blocking work (`num.io.threads`).
 ///
-/// Another number means other threads: what waits for the old ones goes to the new, and what the
-/// old ones have in hand comes to its end.
+/// Resizing replaces the threads: queued work moves to the new pool, and running work finishes on
+/// the old one.
 final class IOThreads: @unchecked Sendable {
-    // Sendable: everything is reached only with `condition` held.
+    // Sendable: all state is guarded by `condition`.
     private let condition = ConditionLock(value: true)
     private var pool: NIOThreadPool
     private var retiring = 0
@@ -20,10 +20,11 @@ final class IOThreads: @unchecked Sendable {
         pool.start()
     }
 
-    /// How many there are.
+    /// The number of threads.
     var count: Int { locked { size } }
 
-    /// Runs `work` on one of the threads; as `cancelled`, on some thread, once they are stopped.
+    /// Runs `work` on one of the threads. After `stop`, it is called with `cancelled` on an
+    /// arbitrary thread.
     func submit(_ work: @escaping @Sendable (NIOThreadPool.WorkItemState) -> Void) {
         let pool = locked { self.pool }
         pool.submit { [self] state in
@@ -32,7 +33,7 @@ final class IOThreads: @unchecked Sendable {
         }
     }
 
-    /// Runs `work` on one of the threads; fails once they are stopped.
+    /// Runs `work` on one of the threads. The future fails if the pool has stopped.
     func runIfActive<Result: Sendable>(
         eventLoop: any EventLoop, _ work: @escaping @Sendable () -> Result
     ) -> EventLoopFuture<Result> {
@@ -44,7 +45,7 @@ final class IOThreads: @unchecked Sendable {
         return promise.futureResult
     }
 
-    /// Goes over to another number of threads.
+    /// Changes the number of threads.
     func resize(to count: Int) {
         condition.lock()
         guard !isStopped, count != size else { return condition.unlock() }
@@ -61,7 +62,7 @@ final class IOThreads: @unchecked Sendable {
         }
     }
 
-    /// Returns once all that was begun is done.
+    /// Stops the pool and waits for running work to finish.
     func stop() throws {
         condition.lock()
         isStopped = true

@@ -1,10 +1,10 @@
 import BrokerCore
 import KafkaConfig
 
-/// The broker keys of Kafka that have an effect in this version; the others that are set are named
-/// in one warning at the start.
+/// The Kafka broker configs that this version implements. Any other configs that are set are listed
+/// in one warning at startup.
 public enum ImplementedKeys {
-    /// Keys by name.
+    /// The names of the implemented configs.
     public static let all: Set<String> = {
         var keys = Set(own + cluster)
         for definition in TopicConfigs.all where !withoutEffect.contains(definition.name) {
@@ -101,7 +101,7 @@ public enum ImplementedKeys {
         "martlet.unauthenticated.connections.max",
     ]
 
-    /// Keys that take effect where there are several nodes.
+    /// Configs that apply only to a cluster of several nodes.
     private static let cluster = [
         "broker.session.timeout.ms", "broker.heartbeat.interval.ms",
         "initial.broker.registration.timeout.ms", "security.inter.broker.protocol",
@@ -112,7 +112,7 @@ public enum ImplementedKeys {
         "unclean.leader.election.interval.ms", "martlet.fast.failover.ms",
     ]
 
-    /// Topic keys that this version takes, keeps and describes, but does not act on.
+    /// Topic configs that this version accepts, stores and describes, but does not act on.
     private static let withoutEffect: Set<String> = [
         "preallocate", "local.retention.ms", "local.retention.bytes", "remote.copy.lag.ms",
         "remote.copy.lag.bytes", "flush.messages", "flush.ms",
@@ -120,13 +120,13 @@ public enum ImplementedKeys {
 }
 
 extension ImplementedKeys {
-    /// Keys that restrict what users may do. To pass them over would grant what they forbid.
+    /// Configs that restrict what users may do. Ignoring them would allow what they forbid.
     private static let restrictions = [
         "create.topic.policy.class.name",
         "alter.config.policy.class.name", "client.quota.callback.class",
     ]
 
-    /// - Throws: `NodeError` when one of them is set, as none is served yet.
+    /// - Throws: `NodeError` if one of the `restrictions` is set, because none is supported yet.
     static func checkRestrictions(_ config: BrokerConfig) throws(NodeError) {
         for key in restrictions {
             guard let name = config.text(key), !name.isEmpty else { continue }

@@ -6,7 +6,8 @@ import LogStorage
 import NIOCore
 import Replication
 
-/// The shell of one event loop: carries out what its `BrokerLoop` asks for. Decides nothing.
+/// The I/O shell of one event loop. It executes the effects of its `BrokerLoop` and contains no
+/// broker logic.
 ///
 /// Everything here runs on the event loop's thread.
 final class LoopShell: @unchecked Sendable {
@@ -22,18 +23,19 @@ final class LoopShell: @unchecked Sendable {
     private var timer: Scheduled<Void>?
     private var timerInstant = Int64.max
     private var isDraining = false
-    /// What is being carried out.
+    /// The effects being executed.
     private var effects: [LoopEffect] = []
-    /// When the last bytes came. The clock is read again for requests in them that are timed.
+    /// When the last bytes arrived. The clock is read again for each timed request in them.
     private var arrival = ClockReading(wallMs: 0, monotonicNs: 0)
     private var isArrivalFresh = false
     private var lastReader: ConnectionID?
-    /// Since when the answers of this wake wait for each other (monotonic, ns).
+    /// When this wakeup started to batch responses (monotonic ns).
     private var gatheringSince: Int64?
     private static let longestGatheringNs: Int64 = 500_000
     private var isWatchingSlices = false
     private let peers: PeerShell
-    /// A thread that wakes takes the core from one with longer slices than its own (ADR 22).
+    /// A short scheduler time slice lets a waking loop preempt a thread with a longer slice (ADR
+    /// 22).
     private static let sliceNs: UInt64 = 100_000
 
     init(
@@ -64,11 +66,11 @@ final class LoopShell: @unchecked Sendable {
         core.connected(
             handler.id, listener: listener, serves: serves, clientAddress: clientAddress,
             now: clock.now)
-        // Others may have to make room.
+        // The new connection may evict others.
         drain()
     }
 
-    /// The client's certificate says who it is.
+    /// Sets the connection's principal from the client's certificate.
     func identified(_ handler: ConnectionHandler, as principal: Principal) {
         core.identified(handler.id, as: principal)
     }
@@ -80,7 +82,7 @@ final class LoopShell: @unchecked Sendable {
         drain()
     }
 
-    /// Bytes came in.
+    /// Records that bytes have arrived on a connection.
     func heard(from handler: ConnectionHandler) {
         arrival = clock.now
         isArrivalFresh = true
@@ -88,7 +90,7 @@ final class LoopShell: @unchecked Sendable {
     }
 
     func received(_ frame: inout MutableRawSpan, on handler: ConnectionHandler, isFollowed: Bool) {
-        // What comes in one read comes at one time, as far as records' timestamps go.
+        // Frames from one read share the wall-clock time that is used for record timestamps.
         if !isArrivalFresh, core.wantsInstant { arrival.monotonicNs = clock.monotonicNs }
         isArrivalFresh = false
         core.received(
@@ -96,9 +98,11 @@ final class LoopShell: @unchecked Sendable {
         if !core.awaitsNextFrame { carryOut() }
     }
 
-    /// The first read of a wake is answered at once, the others together at its end (ADR 23).
+    /// Sends the responses to the first read of a wakeup immediately, and batches the rest until
+    /// the wakeup ends (ADR 23).
     func readEnded(on handler: ConnectionHandler) {
-        // A wake reads a connection once. Twice in a row it is alone, or about to close.
+        // A wakeup reads each connection once. Two reads in a row mean that it is the only active
+        // connection, or is about to close.
         guard handler.id != lastReader else { return drain() }
         lastReader = handler.id
         if let since = gatheringSince {
@@ -107,7 +111,7 @@ final class LoopShell: @unchecked Sendable {
                 return
             }
         } else {
-            // Tasks run once all that woke the loop is read.
+            // Tasks run after all ready sockets have been read.
             eventLoop.execute { [self] in
                 gatheringSince = nil
                 drain()
@@ -119,7 +123,8 @@ final class LoopShell: @unchecked Sendable {
 
     // MARK: Events of others
 
-    /// Runs `event` on the loop's thread, unless the loop is about to end; from any thread.
+    /// Runs `event` on the loop's thread, unless the loop is shutting down. May be called from any
+    /// thread.
     func submit(_ event: @escaping @Sendable (BrokerLoop, ClockReading) -> Void) {
         execute { [self] in
             event(core, clock.now)
@@ -139,17 +144,18 @@ final class LoopShell: @unchecked Sendable {
 
     var isMemoryShort: Bool { node.memory.isShort }
 
-    /// The connection holds so many bytes now.
+    /// Reports the bytes that a connection currently holds to the memory budget.
     func holds(_ connection: ConnectionID, _ bytes: Int) {
         node.memory.holds(connection, bytes, on: self)
     }
 
-    /// Does what the memory budget says; from any thread.
+    /// Executes an order of the memory budget. May be called from any thread.
     func obey(_ order: MemoryBudget.Order) {
         switch order {
         case .pause(let id):
-            // It answers the connection's own `holds`. Any later, the next read would be asked for
-            // already, and another thread's `resume` could overtake it.
+            // A pause results from the connection's own `holds` call and must apply synchronously.
+            // Otherwise the next read would already be requested, and another thread's `resume`
+            // could overtake the pause.
             eventLoop.assertInEventLoop()
             handlers[id]?.pause(.memory)
         case .resume(let id): execute { [self] in handlers[id]?.resume(.memory) }
@@ -161,10 +167,10 @@ final class LoopShell: @unchecked Sendable {
         }
     }
 
-    /// The connection has buffers that the next `sweep` is to look at.
+    /// Registers a connection that has buffers for the next `sweep`.
     func sweepLater(_ connection: ConnectionID) { unswept.append(connection) }
 
-    /// Gives back what connections keep that are not used; from any thread.
+    /// Releases the buffers of idle connections. May be called from any thread.
     func sweep() {
         execute { [self] in
             let due = unswept
@@ -173,7 +179,7 @@ final class LoopShell: @unchecked Sendable {
         }
     }
 
-    /// Tells what the loop has counted; from any thread.
+    /// Reports the loop's metrics to `fold`. May be called from any thread.
     func report(to fold: NodeFold) {
         execute { [self] in fold.take(core.report(now: clock.monotonicNs)) }
     }
@@ -184,7 +190,7 @@ final class LoopShell: @unchecked Sendable {
 
     // MARK: Effects
 
-    /// Carries out all effects, sends what was queued, sets the timer.
+    /// Executes all effects, flushes the queued responses and schedules the timer.
     func drain() {
         carryOut()
         guard !isDraining else { return }
@@ -219,7 +225,7 @@ final class LoopShell: @unchecked Sendable {
         switch effect {
         case .send(let id, let response):
             guard let handler = handlers[id] else { return }
-            // Records may leave at once, which counts as sending.
+            // Records may be written to the socket immediately, which counts as send time.
             if core.isTiming, !response.slices.isEmpty { core.worked(until: clock.monotonicNs) }
             handler.send(response)
             if unflushed.last !== handler { unflushed.append(handler) }
@@ -254,10 +260,10 @@ final class LoopShell: @unchecked Sendable {
         }
     }
 
-    /// How long a connection may try to send records that are gone.
+    /// How long a connection may keep trying to send records that have been truncated.
     private static let sliceCheck = TimeAmount.milliseconds(250)
 
-    /// Looks after the records that clients have yet to read, for as long as there are any.
+    /// Periodically checks unsent record slices for truncation, for as long as there are any.
     private func watchSlices() {
         guard !isWatchingSlices else { return }
         isWatchingSlices = true

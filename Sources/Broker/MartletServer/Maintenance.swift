@@ -4,7 +4,7 @@ import LogStorage
 import NIOCore
 import NIOPosix
 
-/// How often a node does what it does by the clock; Kafka's keys and defaults.
+/// The intervals of a node's periodic tasks, with Kafka's config names and defaults.
 public struct MaintenanceIntervals: Sendable {
     /// `replica.high.watermark.checkpoint.interval.ms`
     public var highWatermarks = TimeAmount.seconds(5)
@@ -14,25 +14,26 @@ public struct MaintenanceIntervals: Sendable {
     public var logStartOffsets = TimeAmount.seconds(60)
     /// `log.retention.check.interval.ms`
     public var retention = TimeAmount.minutes(5)
-    /// How often the lag of followers is looked at.
+    /// How often follower lag is checked.
     public var followers = TimeAmount.seconds(1)
-    /// When the cleaner first looks for work (`log.cleaner.backoff.ms`, which may change later).
+    /// The delay before the cleaner first checks for work (`log.cleaner.backoff.ms`, which may
+    /// change later).
     public var cleaning = TimeAmount.seconds(15)
     /// How often closed segments are synced with `martlet.durability=replicated`.
     public var closedSegments = TimeAmount.seconds(1)
-    /// How often moves of replicas between log directories are carried on.
+    /// How often replica moves between log directories are advanced.
     public var moves = TimeAmount.milliseconds(50)
-    /// How often a node without such moves looks for new ones.
+    /// How often a node with no move in progress checks for new ones.
     var newMoves = TimeAmount.seconds(1)
-    /// How often files that are due are removed.
+    /// How often files that are due for deletion are removed.
     public var deletions = TimeAmount.seconds(1)
-    /// How often files with keys and certificates are looked at.
+    /// How often key and certificate files are checked for changes.
     public var certificates = TimeAmount.seconds(1)
     public init() {}
 }
 
-/// Starts the node's maintenance by the clock, on the I/O pool; one round of a kind at a time.
-/// No thread is woken for what the node has no use for.
+/// Schedules the node's periodic maintenance on the I/O pool, with at most one round of each task
+/// at a time. A task that the node does not need wakes no pool thread.
 final class Maintenance: Sendable {
     private let tasks: [RepeatedTask]
     private let cleaners: CleanerThreads
@@ -106,6 +107,6 @@ final class Maintenance: Sendable {
 
     var cleanerCount: Int { cleaners.count }
 
-    /// Ends the cleaners once the event loops have ended.
+    /// Stops the cleaners. Call it after the event loops have stopped.
     func stopCleaners() throws { try cleaners.stop() }
 }

@@ -3,22 +3,22 @@ import BrokerMetrics
 import NIOConcurrencyHelpers
 import Synchronization
 
-/// The memory budget of the process: connections of all event loops tell it what they hold, and it
-/// tells their loops whom to read from.
+/// The process-wide memory budget. Connections of all event loops report the memory they hold, and
+/// the budget directs their loops to pause or resume reading.
 final class MemoryGate: @unchecked Sendable {
-    // Sendable: everything is reached only with `lock` held.
+    // Sendable: `short` is atomic, and all other state is guarded by `lock`.
     private let lock = NIOLock()
     private var budget: MemoryBudget
     private var owners: [ConnectionID: LoopShell] = [:]
     private let clock = Clock()
     private let short = Atomic(false)
 
-    /// Whether the limit is reached, as of a moment ago.
+    /// Whether the limit has been reached. The value may be slightly stale.
     var isShort: Bool { short.load(ordering: .relaxed) }
 
     init(limit: Int) { budget = MemoryBudget(limit: limit) }
 
-    /// The connection, of `loop`, holds so many bytes now.
+    /// Records the bytes that a connection of `loop` currently holds.
     func holds(_ connection: ConnectionID, _ bytes: Int, on loop: LoopShell) {
         let orders = lock.withLock {
             owners[connection] = bytes > 0 ? loop : nil
@@ -29,12 +29,13 @@ final class MemoryGate: @unchecked Sendable {
         deliver(orders)
     }
 
-    /// Closes who holds memory that is short and does nothing; to be called every now and then.
+    /// Closes stalled connections that hold memory while the budget is exhausted. Must be called
+    /// periodically.
     func check() {
         deliver(lock.withLock { addressed(budget.check(now: clock.now.monotonicNs)) })
     }
 
-    /// What connections hold, and may hold, all together.
+    /// Returns gauges of the memory used by all connections and still available to them.
     func metrics() -> [MetricFamily] {
         let (used, limit) = lock.withLock { (budget.total, budget.limit) }
         return [

@@ -9,11 +9,12 @@ import NIOCore
 import NIOPosix
 import Replication
 
-/// Ties a node's core to threads: event loops, one flush thread a log directory, the controller's
-/// thread, the I/O pool. Carries effects from one to the other. Decides nothing.
+/// Connects a node's core to its threads: the event loops, one flush thread per log directory, the
+/// controller's thread and the I/O pool. It routes effects between them and contains no broker
+/// logic.
 final class NodeShell: @unchecked Sendable {
-    // Sendable: all is set before the first connection; `latestView` and
-    // `isDetached` are guarded by `lock`.
+    // Sendable: all properties are set before the first connection; `latestView` and `isDetached`
+    // are guarded by `lock`.
     private let log: EventLog
     private let security: NodeSecurity
     private let surroundings: NodeSurroundings
@@ -30,11 +31,11 @@ final class NodeShell: @unchecked Sendable {
     private var limits = LoopLimits()
     let memory: MemoryGate
     var logins: LoginChecks { security.checks }
-    /// What the node's threads tell of themselves.
+    /// The metrics that the node's threads report.
     let fold = NodeFold()
-    /// Clients may come; called at most once.
+    /// Called at most once, when the node is ready to accept clients.
     private let nodeServes: @Sendable () throws -> Void
-    /// The node cannot go on; called at most once.
+    /// Called at most once, when the node fails fatally.
     private let nodeFailed: @Sendable (String) -> Void
 
     init(
@@ -54,12 +55,12 @@ final class NodeShell: @unchecked Sendable {
         self.security = security
     }
 
-    /// The view that was published last.
+    /// The most recently published view.
     var view: BrokerView { lock.withLock { latestView } }
 
     // MARK: Start and stop
 
-    /// Makes the event loops' cores. Connections may come from then on.
+    /// Creates a `BrokerLoop` for each event loop. Connections may be accepted afterwards.
     func prepare(_ eventLoops: [any EventLoop], _ limits: LoopLimits) {
         let (certificates, logins) = (security.certificates, security.logins)
         var peers = PeerSettings()
@@ -91,7 +92,7 @@ final class NodeShell: @unchecked Sendable {
         }
     }
 
-    /// Starts the threads, and the controller on its own.
+    /// Starts the flush threads and the controller's thread.
     func start(controller: sending NodeController, directories: [String]) {
         // The directories own the logs, which own the file system.
         files.nodeStarted { [weak logs = controller.directories] in logs?.closeIdleFiles() }
@@ -102,11 +103,11 @@ final class NodeShell: @unchecked Sendable {
                 failed: { [self] cell, error in directoryFailed(cell.logDirectory, error) })
         }
         controllerThread = ControllerThread(controller) { [self] in carryOut($0) }
-        // What the start left to be done: coordinators to load, clients to let in.
+        // Execute the effects left from startup: loading coordinators and accepting clients.
         onController { _ in }
     }
 
-    /// What is due every second: memory that connections keep and do not use.
+    /// Runs once a second to release idle memory and files, and to collect metrics.
     func sweep() {
         memory.check()
         files.closeIdleFilesIfScarce()
@@ -115,14 +116,14 @@ final class NodeShell: @unchecked Sendable {
         if fold.isWatched { lookAtGroups() }
     }
 
-    /// Has all threads tell of themselves.
+    /// Makes all threads report their metrics.
     private func report() {
         for loop in loops { loop.report(to: fold) }
         onController { [fold] in fold.take($0.report()) }
         whileLoopsRun { controllerPeers?.report(to: fold) }
     }
 
-    /// Notes where the logs end that groups read, here and on other brokers.
+    /// Records the end offsets of the partitions that groups consume, on this and other brokers.
     private func lookAtGroups() {
         pool.submit { [self] state in
             guard case .active = state else { return }
@@ -134,21 +135,21 @@ final class NodeShell: @unchecked Sendable {
         }
     }
 
-    /// Hands over what this node leads, while it still serves.
+    /// Hands over this node's leaderships while it is still serving.
     func leave() {
         files.nodeStopping()
         controllerThread?.leave()
     }
 
-    /// Sends nothing to the event loops any more: they are about to end.
+    /// Stops submitting work to the event loops, which are about to shut down.
     func detachLoops() { lock.withLock { isDetached = true } }
 
-    /// Runs `body`, which hands something to an event loop, unless they are about to end. They do
-    /// not end meanwhile.
+    /// Runs `body`, which submits work to an event loop, unless the loops are shutting down. They
+    /// cannot shut down while it runs.
     func whileLoopsRun(_ body: () -> Void) { lock.withLock { if !isDetached { body() } } }
 
-    /// Ends the threads after what they have in hand; returns when `last`, on the controller's
-    /// thread, has.
+    /// Stops the threads after their current work. Returns once `last` has run on the controller's
+    /// thread.
     func stop(_ last: @escaping @Sendable (NodeController) -> Void) {
         logins.stop()
         for flusher in flushers.values { flusher.stop() }
@@ -195,7 +196,7 @@ final class NodeShell: @unchecked Sendable {
         }
     }
 
-    /// Reads on an I/O thread what an event loop must not wait for.
+    /// Prefetches slices on an I/O thread, so that an event loop does not block on the disk.
     func warm(_ slices: [FileSlice], _ ticket: WaitTicket) {
         pool.submit { [self] state in
             guard case .active = state else { return }
@@ -204,7 +205,8 @@ final class NodeShell: @unchecked Sendable {
                     try slice.prefetch()
                 }
             } catch {
-                // The loop finds the same when it reads, and knows whose data it is.
+                // The loop gets the same error when it reads, and knows which partition is
+                // affected.
                 log.report(.log(.readAheadFailed(reason: "\(error)")))
             }
             loops[Int(ticket.loop)].submit { core, _ in core.warmed(ticket) }
@@ -215,7 +217,7 @@ final class NodeShell: @unchecked Sendable {
         controllerThread?.submit { $0.fail(directory: path, error: error) }
     }
 
-    /// Gives a delayed request its answer, on its loop.
+    /// Completes a delayed request with `message`, on the request's loop.
     func complete(_ ticket: WaitTicket, _ message: any KafkaMessage) {
         loops[Int(ticket.loop)].submit { core, now in
             core.completed(ticket, message: message, now: now)
@@ -229,7 +231,7 @@ final class NodeShell: @unchecked Sendable {
         controllerThread?.submit(work)
     }
 
-    /// What a round of maintenance asks for.
+    /// Executes the effects of a maintenance round.
     func carryOut(_ outcome: NodeMaintenance.Outcome) {
         wake(outcome.wakes, except: nil)
         for (directory, error) in outcome.failures { directoryFailed(directory, error) }
@@ -256,7 +258,7 @@ final class NodeShell: @unchecked Sendable {
         }
         if effects.serves, isSecured { letClientsIn() }
         wake(effects.wakes, except: nil)
-        // After the view that they tell of.
+        // Complete requests only after publishing the view that their responses reflect.
         for (ticket, message) in effects.completions { complete(ticket, message) }
         for load in effects.loads { submit(load) }
         for job in effects.jobs { submit(job) }
@@ -282,7 +284,7 @@ final class NodeShell: @unchecked Sendable {
         }
     }
 
-    /// What was begun comes to its end, even while the pool shuts down.
+    /// Runs a disk job to completion, even while the pool is shutting down.
     private func submit(_ job: DiskJob) {
         pool.submit { [self] _ in
             let result = job.run()
@@ -299,7 +301,7 @@ final class NodeShell: @unchecked Sendable {
         }
     }
 
-    /// Replays a coordinator's log on an I/O thread, then puts it to work on a loop.
+    /// Replays a coordinator's log on an I/O thread, then activates the coordinator on a loop.
     private func submit(_ load: CoordinatorLoad) {
         pool.submit { [self] state in
             guard case .active = state, let task = load.load() else { return }

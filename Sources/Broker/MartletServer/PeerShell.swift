@@ -5,7 +5,8 @@ import KafkaTLS
 import NIOCore
 import NIOPosix
 
-/// The connections of one owner to other nodes, on one event loop. Decides nothing.
+/// The I/O shell for one owner's connections to other nodes, on one event loop. It contains no
+/// protocol logic.
 final class PeerShell: @unchecked Sendable {
     // Sendable: `send` alone may be called from other threads; it hops to the event loop.
     private let eventLoop: any EventLoop
@@ -18,10 +19,11 @@ final class PeerShell: @unchecked Sendable {
     private var timer: Scheduled<Void>?
     private var timerInstant = Int64.max
     private var isDraining = false
-    /// Gets every outcome, on the event loop; set before the first request.
+    /// Called on the event loop with the outcome of every request. Must be set before the first
+    /// request.
     var answered: (UInt64, PeerOutcome) -> Void = { _, _ in }
 
-    /// Bytes taken from a socket at once.
+    /// The maximum number of bytes per socket read.
     private static let readBytes = 131_072
 
     init(
@@ -39,13 +41,13 @@ final class PeerShell: @unchecked Sendable {
 
     // MARK: Requests
 
-    /// Sends a request; on the event loop.
+    /// Sends a request. Must be called on the event loop.
     func submit(_ request: PeerRequest) {
         core.submit(request, now: clock.now)
         drain()
     }
 
-    /// Sends requests; from any thread.
+    /// Sends requests. May be called from any thread.
     func send(_ requests: [PeerRequest]) {
         eventLoop.execute { [self] in
             for request in requests { core.submit(request, now: clock.now) }
@@ -60,7 +62,7 @@ final class PeerShell: @unchecked Sendable {
         }
     }
 
-    /// Tells what the quorum's connections have carried; from any thread.
+    /// Reports the traffic counters of the quorum's connections. May be called from any thread.
     func report(to fold: NodeFold) {
         eventLoop.execute { [self] in fold.take(core.quorumTraffic) }
     }
@@ -153,7 +155,7 @@ final class PeerShell: @unchecked Sendable {
             .joined(separator: "; ")
     }
 
-    /// Whether each address of the host answered that nobody listens on the port.
+    /// Returns whether connecting failed with `ECONNREFUSED` on every address of the host.
     private static func isRefusal(_ error: any Error) -> Bool {
         guard let failure = error as? NIOConnectionError else {
             return (error as? IOError)?.errnoCode == ECONNREFUSED
@@ -199,7 +201,7 @@ private final class PeerHandler: ChannelInboundHandler {
     }
 
     func channelInactive(context: ChannelHandlerContext) {
-        // A connection that was never there is told of by the attempt itself.
+        // If the connection never became active, the connect attempt reports the failure.
         if wasActive { shell.closed(id, reason) }
     }
 

@@ -1,12 +1,13 @@
 import Glibc
 import NIOCore
 
-/// The socket of a channel without TLS, for what costs too much through the pipeline (ADR 21).
+/// Direct access to the socket of a plaintext channel, for I/O that is too costly through the
+/// pipeline (ADR 21).
 ///
-/// Failures count as nothing read or written: the channel meets them with its own next call.
+/// An error is treated as zero bytes transferred; the channel detects it on its own next call.
 struct PlainSocket {
     private let channel: any Channel
-    /// The channel's for as long as that is active, which only its event loop changes.
+    /// Valid while the channel is active, which changes only on its event loop.
     private let descriptor: Int32
 
     /// `nil` for a channel that has no socket.
@@ -19,21 +20,22 @@ struct PlainSocket {
         self.descriptor = descriptor
     }
 
-    /// Takes what has come, without waiting; how many bytes that were.
+    /// Reads the available bytes without blocking, and returns their count.
     func read(into bytes: UnsafeMutableRawBufferPointer) -> Int {
         channel.isActive ? max(0, recv(descriptor, bytes.baseAddress, bytes.count, 0)) : 0
     }
 
-    /// Sends what the socket has room for; how many bytes that were.
+    /// Writes as many bytes as the socket accepts, and returns their count.
     ///
-    /// - Parameter isFollowed: they wait for the next write, to share a packet with it.
+    /// - Parameter isFollowed: whether to hold the bytes back so that they share a packet with the
+    ///   next write (`MSG_MORE`).
     func write(_ bytes: UnsafeRawBufferPointer, isFollowed: Bool = false) -> Int {
         guard channel.isActive else { return 0 }
         let flags = Int32(MSG_NOSIGNAL | (isFollowed ? MSG_MORE : 0))
         return max(0, send(descriptor, bytes.baseAddress, bytes.count, flags))
     }
 
-    /// The same for bytes of a file.
+    /// Sends as many bytes of a file as the socket accepts, and returns their count.
     func write(file: Int32, at position: Int, count: Int) -> Int {
         var position = off_t(position)
         return channel.isActive ? max(0, sendfile(descriptor, file, &position, count)) : 0

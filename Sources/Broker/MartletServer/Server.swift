@@ -10,28 +10,28 @@ import Replication
 
 /// A running node: a combined controller and broker in this process.
 ///
-/// `start` returns once a node that is alone lets clients in; a node of a cluster does so once it
-/// has found the others and caught up with their metadata (`whenServing`). `stop` returns once all
-/// is on disk and the directories are free.
+/// On a single node, `start` returns once clients are accepted. A node of a cluster accepts clients
+/// once it has found the others and caught up with the metadata (`whenServing`). `stop` returns
+/// once all data is on disk and the directories are released.
 public final class Server: Sendable {
     private let group: MultiThreadedEventLoopGroup
-    /// The thread that accepts.
+    /// The thread that accepts connections.
     private let acceptGroup: MultiThreadedEventLoopGroup
     private let pool: IOThreads
     private let shell: NodeShell
-    /// Those of other controllers.
+    /// The controller listeners' channels.
     private let channels: [any Channel]
     private let clients: ClientListeners
     private let maintenance: Maintenance
     private let monitoring: Monitoring
     private let logger: Logger
 
-    /// Where clients connect: the advertised listeners with the ports that were bound.
+    /// The advertised client listeners, with the ports that were actually bound.
     public let listeners: [NodeOptions.Listener]
     /// The cluster's id.
     public let clusterID: String
 
-    /// How many threads there are for slow work, and for cleaners.
+    /// The number of I/O threads; `cleanerThreads` is the number of log cleaner threads.
     var ioThreads: Int { pool.count }
     var cleanerThreads: Int { maintenance.cleanerCount }
 
@@ -59,12 +59,12 @@ public final class Server: Sendable {
 
     /// Starts a node.
     ///
-    /// The ports are taken first, so that one in use is told before any data is touched. Other
-    /// controllers are answered at once, clients once the node serves.
+    /// The ports are bound first, so that a port conflict is reported before any data is touched.
+    /// Controller listeners serve immediately, and client listeners once the node is ready.
     ///
-    /// - Parameter failed: called at most once, on some thread, when the node cannot go on (its
-    ///   metadata log or all of its directories failed); whoever started it stops it then.
-    /// - Throws: `NodeError` with cause and remedy.
+    /// - Parameter failed: called at most once, on any thread, when the node fails fatally (its
+    ///   metadata log or all of its directories have failed). The caller must then stop the node.
+    /// - Throws: `NodeError` with the cause and the remedy.
     public static func start(
         _ configuration: ServerConfiguration, logger: Logger,
         failed: @escaping @Sendable (String) -> Void = { _ in }
@@ -131,7 +131,7 @@ public final class Server: Sendable {
             })
         shell.prepare(Array(group.makeIterator()), configuration.limits)
         acceptor.open(shell)
-        // Whoever sees the node serve may ask it for metrics.
+        // Start monitoring first, so that metrics are available as soon as the node serves.
         let monitoring = Monitoring(
             configuration, shell, clients, pool, group.next(), log, logger)
         shell.start(controller: controller, directories: options.logDirectories)
@@ -155,7 +155,7 @@ public final class Server: Sendable {
         return server
     }
 
-    /// The port on which the node answers HTTP; `nil` where it does not.
+    /// The port of the admin HTTP listener; `nil` if there is none.
     public var httpPort: Int? { monitoring.listener?.port }
 
     private func awaitService() throws {
@@ -167,8 +167,8 @@ public final class Server: Sendable {
         }
     }
 
-    /// Runs `action` once clients can connect, at once where they can; not at all on a node that
-    /// stops before.
+    /// Runs `action` once clients can connect, or immediately if they already can. It is never run
+    /// if the node stops first.
     public func whenServing(_ action: @escaping @Sendable () -> Void) { clients.whenOpen(action) }
 
     private static func port(of channel: any Channel) -> UInt16 {
@@ -185,8 +185,8 @@ public final class Server: Sendable {
 
     // MARK: Stop
 
-    /// Stops in order: others take over what this node leads, connections end, the event loops
-    /// with them, then all is synced and closed.
+    /// Shuts down cleanly: hands over leaderships, closes the connections, stops the event loops,
+    /// then syncs and closes the logs.
     public func stop() throws {
         shell.leave()
         maintenance.stop()
@@ -196,7 +196,7 @@ public final class Server: Sendable {
         shell.detachLoops()
         try group.syncShutdownGracefully()
         try acceptGroup.syncShutdownGracefully()
-        // What I/O threads have in hand comes back before the controller ends.
+        // Let the I/O threads deliver their results before the controller stops.
         try maintenance.stopCleaners()
         try pool.stop()
         shell.stop { $0.stop() }
@@ -204,7 +204,7 @@ public final class Server: Sendable {
 }
 
 extension NodeOptions {
-    /// The port that a controller's listener has got, where none was named.
+    /// Records the port that was bound for a controller listener configured with port 0.
     fileprivate mutating func setControllerPort(_ port: UInt16, of listener: String) {
         if controllerListener.name == listener, controllerListener.port == 0 {
             controllerListener.port = port

@@ -8,39 +8,40 @@ import MetadataQuorum
 import NIOCore
 import Replication
 
-/// All that a server is started with.
+/// The complete configuration of a `Server`.
 public struct ServerConfiguration: Sendable {
     public var node: NodeOptions
-    /// Where to bind, in the order of `node.listeners`.
+    /// The bind addresses, in the order of `node.listeners`.
     public var bindings: [Binding]
-    /// Where the controller's listeners bind; none on a node without that role.
+    /// The bind addresses of the controller listeners; empty on a node without the controller role.
     public var controllerBindings: [Binding] = []
-    /// `num.network.threads`: event loops.
+    /// `num.network.threads`: the number of event loops.
     public var networkThreads: Int
-    /// `num.io.threads`: threads for slow work.
+    /// `num.io.threads`: the number of threads for blocking work.
     public var ioThreads: Int
     public var limits = LoopLimits()
     public var intervals = MaintenanceIntervals()
     public var connections = ConnectionSettings()
-    /// The listeners that use TLS, those of other nodes included that this one connects to.
+    /// The listeners that use TLS, including those of other nodes that this node connects to.
     public var tls: [TLSOptions] = []
-    /// Who has to log in, and how this node does at others.
+    /// The SASL settings of the listeners, and this node's credentials for other nodes.
     public var logins = LoginOptions()
     /// The configuration that `tls` and `logins` were read from; dynamic configs override it.
     var source: BrokerConfig?
     /// `inter.broker.listener.name`
     public var interBrokerListener = "PLAINTEXT"
-    /// Who may do what is decided by access rules, and these settings; `nil`: all may do all.
+    /// The ACL authorizer's settings; `nil` allows every operation.
     public var authorization: Authorizer.Settings?
-    /// How delegation tokens are made; `nil`: there are none.
+    /// The delegation token settings; `nil` disables tokens.
     public var delegationTokens: DelegationTokenSettings?
-    /// Where these decisions are written (`martlet.audit.log`); `nil` for nowhere.
+    /// The file that authorization decisions are logged to (`martlet.audit.log`); `nil` disables
+    /// the audit log.
     public var auditLog: String?
     /// The HTTP listener; `nil` for none.
     public var http: HTTPSettings?
-    /// Where metrics are sent by the clock; `nil` for nowhere.
+    /// The collector to which metrics are periodically exported; `nil` disables the export.
     public var otlp: OTLPSettings?
-    /// Whether events have their fields beside the text, for a log that programs read
+    /// Whether events are logged with structured fields in addition to the message
     /// (`martlet.log.format=json`).
     public var logsFields = false
 
@@ -56,7 +57,7 @@ public struct ServerConfiguration: Sendable {
         self.ioThreads = ioThreads
     }
 
-    /// Listeners that a network reaches, and that ask for neither TLS nor a login.
+    /// The names of the non-loopback listeners that require neither TLS nor SASL.
     var openListeners: [String] {
         let guarded = Set(tls.map(\.listener)).union(logins.listeners.keys)
         return (bindings + controllerBindings).filter {
@@ -82,10 +83,11 @@ public struct ServerConfiguration: Sendable {
 }
 
 extension ServerConfiguration {
-    /// The server that a node's configuration asks for.
+    /// Builds the server configuration from a node's properties.
     ///
-    /// - Parameter workingDirectory: where relative log directories begin.
-    /// - Throws: `NodeError` for what this version cannot do yet: name, value and remedy.
+    /// - Parameter workingDirectory: the base of relative log directories.
+    /// - Throws: `NodeError` for a setting that this version does not support, with the key, its
+    ///   value and the remedy.
     public init(_ config: BrokerConfig, workingDirectory: String) throws(NodeError) {
         try SecurityPlugIns.check(config)
         try ImplementedKeys.checkRestrictions(config)
@@ -174,7 +176,7 @@ extension ServerConfiguration {
 }
 
 extension DelegationTokenSettings {
-    /// `nil` where there are no tokens.
+    /// `nil` if `delegation.token.secret.key` is not set.
     fileprivate init?(_ config: BrokerConfig) {
         guard let secret = config.text("delegation.token.secret.key") else { return nil }
         self.init(secret: Secret(secret))
@@ -185,7 +187,7 @@ extension DelegationTokenSettings {
 }
 
 extension QuorumSettings {
-    /// - Parameter listeners: those of this node's controller, as others reach them.
+    /// - Parameter listeners: this node's advertised controller listeners.
     fileprivate init(_ config: BrokerConfig, listeners: [NodeOptions.Listener]) {
         let name = config.controllerListenerNames.first ?? ""
         func endpoint(_ address: HostPort) -> QuorumEndpoint {

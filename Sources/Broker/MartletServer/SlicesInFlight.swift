@@ -1,31 +1,32 @@
 import LogStorage
 import NIOCore
 
-/// Records on their way from log files to one client, oldest first.
+/// The record slices being sent from log files to one client, oldest first.
 ///
-/// A log may be cut off while they wait for the client to read: a follower truncates what its new
-/// leader lacks, or something else shortens the file. `sendfile` then writes nothing and calls that
-/// no error, so NIO would try again without end. Whoever owns the connection looks at `isCut`.
+/// A log may be truncated while they wait for the client to read, for example when a follower
+/// truncates to match its new leader. `sendfile` then writes nothing without reporting an error, so
+/// NIO would retry forever. The connection's owner must check `isCut`.
 struct SlicesInFlight {
     private var slices = CircularBuffer<FileSlice>()
 
     var isEmpty: Bool { slices.isEmpty }
-    /// Whether the oldest cannot be sent any more.
+    /// Whether the oldest slice has been truncated and can no longer be sent.
     var isCut: Bool { slices.first.map { !$0.isWhole } ?? false }
 
     mutating func began(_ slice: FileSlice) { slices.append(slice) }
-    /// The oldest has left, or its connection has closed.
+    /// Removes the oldest slice, after it has been sent or its connection has closed.
     mutating func ended() { slices.removeFirst() }
 }
 
-/// The records of an answer are gone before all of them have left.
+/// A response's records were truncated before they were completely sent.
 struct LogCutOff: Error, CustomStringConvertible {
     let description =
         "the log was cut off while its records were being sent; the client can ask again"
 }
 
 extension FileSlice {
-    /// Copies the bytes to an answer; `false` when the file has not all of them any more.
+    /// Appends the slice's bytes to `out`. Returns `false` if the file no longer contains all of
+    /// them.
     func append(to out: inout ByteBuffer) throws -> Bool {
         let written = try out.writeWithUnsafeMutableBytes(minimumWritableBytes: count) { target in
             try file.read(

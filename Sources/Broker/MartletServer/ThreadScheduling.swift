@@ -2,10 +2,10 @@ import CThreadCalls
 import NIOCore
 
 extension EventLoop {
-    /// Has the loop's thread ask for its share of the cores (ADR 22). Where the system does not
-    /// grant it, the thread is one like the others.
+    /// Requests a nice increment and a scheduler time slice for the loop's thread (ADR 22). If the
+    /// system denies it, the thread keeps the default scheduling.
     ///
-    /// - Parameter sliceNs: 0 for the system's own.
+    /// - Parameter sliceNs: 0 for the system's default.
     func askForScheduling(nicerBy steps: Int32 = 0, sliceNs: UInt64 = 0, log: EventLog) {
         execute {
             let error = mt_schedule_thread(steps, sliceNs)

@@ -1,8 +1,8 @@
 import Glibc
 
-/// A mutex with a condition whose waits end by the monotonic clock.
+/// A mutex and condition variable whose timeouts use the monotonic clock.
 final class TimedCondition: @unchecked Sendable {
-    // Sendable: both objects are made for use by several threads, and stay where they are.
+    // Sendable: both pthread objects are thread-safe, and their addresses never change.
     private let mutex = UnsafeMutablePointer<pthread_mutex_t>.allocate(capacity: 1)
     private let condition = UnsafeMutablePointer<pthread_cond_t>.allocate(capacity: 1)
 
@@ -27,7 +27,7 @@ final class TimedCondition: @unchecked Sendable {
     func signal() { pthread_cond_signal(condition) }
     func broadcast() { pthread_cond_broadcast(condition) }
 
-    /// Waits, with the lock given up meanwhile, for a signal or for `instant` (monotonic, ns).
+    /// Releases the lock while waiting for a signal or until `instant` (monotonic ns).
     func wait(until instant: Int64?) {
         guard let instant else {
             pthread_cond_wait(condition, mutex)

@@ -4,12 +4,12 @@ import KafkaProtocol
 import KafkaSecurity
 import NIOConcurrencyHelpers
 
-/// Appends a line of JSON to a file for each decision over who may do what (`martlet.audit.log`).
+/// Appends a line of JSON to a file for each authorization decision (`martlet.audit.log`).
 ///
-/// Lines are written on I/O threads, all that have come meanwhile in one piece. The file is opened
-/// for each piece, so a tool that rotates logs only has to rename it.
+/// The I/O threads write the queued lines in batches. The file is reopened for each batch, so a log
+/// rotation tool only has to rename it.
 final class AuditLog: @unchecked Sendable {
-    // Sendable: `waiting` and the rest that changes are reached only with `lock` held.
+    // Sendable: `waiting` and the other mutable state are guarded by `lock`.
     private let lock = NIOLock()
     private var waiting: [AuditEvent] = []
     private var leftOut = 0
@@ -18,10 +18,10 @@ final class AuditLog: @unchecked Sendable {
     private let path: String
     private let pool: IOThreads
     private let log: EventLog
-    /// Decisions that wait for the disk; of more it is only kept how many they were.
+    /// The maximum number of queued entries; further ones are dropped and counted.
     private static let mostWaiting = 100_000
 
-    /// - Throws: why the file cannot be written to.
+    /// - Throws: `NodeError` if the file is not writable.
     init(_ path: String, _ pool: IOThreads, _ log: EventLog) throws(NodeError) {
         self.path = path
         self.pool = pool
@@ -33,7 +33,7 @@ final class AuditLog: @unchecked Sendable {
         }
     }
 
-    /// Notes a decision; from any thread.
+    /// Queues a decision for writing. May be called from any thread.
     func note(_ event: AuditEvent) {
         let isFirst = lock.withLock {
             if waiting.count >= Self.mostWaiting {
@@ -82,7 +82,7 @@ final class AuditLog: @unchecked Sendable {
 
     private func append(_ lines: Data) throws {
         if !FileManager.default.fileExists(atPath: path) {
-            // Who did what is not for everybody on the machine.
+            // The audit log is sensitive, so only its owner may read it.
             let isMade = FileManager.default.createFile(
                 atPath: path, contents: nil, attributes: [.posixPermissions: 0o600])
             if !isMade { throw CocoaError(.fileWriteNoPermission) }
@@ -96,7 +96,7 @@ final class AuditLog: @unchecked Sendable {
 
 private func reason(_ error: any Error) -> String { error.localizedDescription }
 
-/// A decision as its line has it.
+/// The JSON form of an authorization decision.
 private struct AuditLine: Encodable {
     let time: String
     let principal: String

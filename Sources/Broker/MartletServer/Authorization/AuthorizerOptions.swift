@@ -5,12 +5,13 @@ import KafkaSecurity
 import KafkaText
 
 extension Authorizer.Settings {
-    /// The class by which Apache Kafka's configurations ask for access rules.
+    /// The class name that enables ACLs in an Apache Kafka configuration.
     static let className = "org.apache.kafka.metadata.authorizer.StandardAuthorizer"
 
-    /// What a node's configuration says of access rules; `nil` where there are none.
+    /// Reads the authorizer settings from a node's configuration; `nil` if no authorizer is
+    /// configured.
     ///
-    /// - Throws: `NodeError` with key, value and remedy.
+    /// - Throws: `NodeError` with the key, its value and the remedy.
     init?(_ config: BrokerConfig) throws(NodeError) {
         guard let name = config.text("authorizer.class.name"), !name.isEmpty else { return nil }
         guard name == Self.className else {
@@ -21,7 +22,7 @@ extension Authorizer.Settings {
         }
         self.init()
         let texts = config.staticConfigs.texts
-        // `;` stands between them, for there may be commas in the names of certificates.
+        // The separator is `;`, because distinguished names may contain commas.
         for entry in (texts["super.users"] ?? "").splitScalars(separator: ";") {
             let text = entry.trimmingCharacters(in: .whitespaces)
             guard !text.isEmpty else { continue }

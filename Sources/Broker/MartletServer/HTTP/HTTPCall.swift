@@ -4,14 +4,14 @@ import NIOHTTP1
 import NIOPosix
 import NIOSSL
 
-/// Where an HTTP server is.
+/// The URL of an HTTP server.
 public struct HTTPEndpoint: Equatable, Sendable, CustomStringConvertible {
     let isEncrypted: Bool
     let host: String
     let port: Int
     let path: String
 
-    /// Reads `http://host:port/path`, or the same with `https`; `nil` for anything else.
+    /// Parses `http://host:port/path` or its `https` form; `nil` for anything else.
     public init?(_ text: String) {
         let schemes = [("http://", false), ("https://", true)]
         guard let (scheme, isEncrypted) = schemes.first(where: { text.hasPrefix($0.0) }) else {
@@ -32,7 +32,7 @@ public struct HTTPEndpoint: Equatable, Sendable, CustomStringConvertible {
     public var description: String { "http\(isEncrypted ? "s" : "")://\(host):\(port)\(path)" }
 }
 
-/// One request over a connection of its own.
+/// One HTTP request on a dedicated connection.
 final class HTTPCall: ChannelInboundHandler {
     typealias InboundIn = HTTPClientResponsePart
     typealias OutboundOut = HTTPClientRequestPart
@@ -46,15 +46,15 @@ final class HTTPCall: ChannelInboundHandler {
         let description: String
     }
     private static let patience = TimeAmount.seconds(10)
-    /// Bytes of an answer; longer ones are refused.
+    /// The maximum size of a response body in bytes; a larger response fails the call.
     static let mostBytes = 1_048_576
     private let answered: EventLoopPromise<[UInt8]>
     private var body: [UInt8] = []
 
     private init(_ answered: EventLoopPromise<[UInt8]>) { self.answered = answered }
 
-    /// The body of the answer, once the server has said 2xx. A server with TLS has to have a
-    /// certificate that the system trusts.
+    /// Sends a request and returns the body of a 2xx response. With TLS, the server's certificate
+    /// must be trusted by the system.
     static func send(
         _ request: Request, to endpoint: HTTPEndpoint, on eventLoop: any EventLoop
     ) -> EventLoopFuture<[UInt8]> {

@@ -1,18 +1,18 @@
 public import Hummingbird
 
-/// The one listener for all that speaks HTTP with a node (`martlet.admin.listener`).
+/// The settings of a node's admin HTTP listener (`martlet.admin.listener`).
 public struct HTTPSettings: Sendable {
-    /// Adds what a part of the node answers.
+    /// Adds the routes of one of the node's components.
     public typealias Routes = @Sendable (Router<BasicRequestContext>) -> Void
 
     /// The address to bind.
     public var host: String
-    /// The port; 0 for a free one.
+    /// The port; 0 selects a free port.
     public var port: Int
-    /// What is answered besides `/metrics`, `/health` and `/ready`.
+    /// Routes to serve in addition to `/metrics`, `/health` and `/ready`.
     public var routes: [Routes] = []
 
-    /// A listener at an address; on the loopback interface unless said otherwise.
+    /// Creates the settings of a listener, by default on the loopback interface.
     public init(host: String = "127.0.0.1", port: Int) {
         self.host = host
         self.port = port

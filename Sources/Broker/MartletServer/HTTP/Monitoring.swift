@@ -7,14 +7,14 @@ import Logging
 import NIOCore
 import NIOPosix
 
-/// Where a node sends its metrics by the clock: an OpenTelemetry collector.
+/// The OpenTelemetry collector to which a node periodically exports its metrics.
 public struct OTLPSettings: Sendable {
     public var endpoint: HTTPEndpoint
     public var interval = TimeAmount.seconds(60)
 
     public init(endpoint: HTTPEndpoint) { self.endpoint = endpoint }
 
-    /// - Throws: `NodeError` for an endpoint that is none.
+    /// - Throws: `NodeError` if the endpoint is not a valid URL.
     init?(_ config: BrokerConfig) throws(NodeError) {
         guard let text = config.text("martlet.otlp.endpoint"), !text.isEmpty else { return nil }
         guard let endpoint = HTTPEndpoint(text) else {
@@ -27,10 +27,9 @@ public struct OTLPSettings: Sendable {
     }
 }
 
-/// What a running node tells of itself to the outside: over HTTP when it is asked, and to a
-/// collector.
+/// Exposes a running node's metrics and health over HTTP, and exports the metrics to a collector.
 struct Monitoring: Sendable {
-    /// `nil` where none is wanted, or its port could not be had.
+    /// `nil` if no listener is configured or its port could not be bound.
     let listener: HTTPListener?
     private let exporter: OTLPExporter?
 
@@ -65,7 +64,8 @@ struct Monitoring: Sendable {
         }
     }
 
-    /// Opens the HTTP listener; a node does without it where it cannot have its port.
+    /// Opens the HTTP listener. Returns `nil` if the port cannot be bound; the node then runs
+    /// without it.
     private static func listen(
         _ settings: HTTPSettings, _ routes: NodeRoutes, _ log: EventLog, _ logger: Logger
     ) -> HTTPListener? {
@@ -90,7 +90,7 @@ struct Monitoring: Sendable {
 }
 
 extension OTLPMetrics.Origin {
-    /// This node since its start.
+    /// Describes this node and the period since it started.
     fileprivate init(_ node: BrokerSettings, startMs: Int64, nowMs: Int64) {
         self.init(
             attributes: [

@@ -4,32 +4,33 @@ import Glibc
 import KafkaWire
 import NIOConcurrencyHelpers
 
-/// What the threads of a node told of themselves last: each puts its numbers here once a second,
-/// and whoever asks for metrics waits for none of them.
+/// Aggregates the latest metrics of a node's threads. Each thread reports once a second, so a
+/// scrape never waits for any of them.
 final class NodeFold: @unchecked Sendable {
-    // Sendable: everything is reached only with `lock` held, `lags` with `lagLock`.
+    // Sendable: `lags` is guarded by `lagLock`, and all other state by `lock`.
     private let lock = NIOLock()
     private var loops: [Int32: (report: LoopReport, idle: IdleTime)] = [:]
-    /// The last ones, for rates.
+    /// The most recent reports, for computing rates.
     private var controllers: [ControllerReport] = []
     private static let controllerLimit = 30
     private var quorumTraffic = QuorumTraffic()
     private var cleaners: [Int: CleanerReport] = [:]
-    /// What cleaners told that are no more.
+    /// The totals of the cleaners that have been replaced.
     private var pastCleaners = CleanerReport()
     private var clients = ClientMetricsStore()
-    /// When metrics were asked for last (monotonic, ns); lags are watched for a while after.
+    /// When metrics were last requested (monotonic ns). Consumer lag is tracked for `watchNs`
+    /// afterwards.
     private var lastAsked: Int64?
     private let lagLock = NIOLock()
     private let lags = GroupLags()
     private let clock = Clock()
 
-    /// How long after the last question groups are watched, in ns.
+    /// How long consumer lag is tracked after the last metrics request, in ns.
     private static let watchNs: Int64 = 900_000_000_000
 
     // MARK: In
 
-    /// An event loop tells, on its own thread.
+    /// Stores an event loop's report. Must be called on that loop's thread.
     func take(_ report: LoopReport) {
         let now = clock.now.monotonicNs
         let busy = Clock.threadTime
@@ -42,7 +43,7 @@ final class NodeFold: @unchecked Sendable {
         }
     }
 
-    /// The controller's thread tells.
+    /// Stores a report of the controller's thread.
     func take(_ report: ControllerReport) {
         lock.withLock {
             controllers.append(report)
@@ -50,15 +51,15 @@ final class NodeFold: @unchecked Sendable {
         }
     }
 
-    /// The controller's connections to other nodes tell.
+    /// Stores the traffic counters of the controller's connections to other nodes.
     func take(_ traffic: QuorumTraffic) { lock.withLock { quorumTraffic = traffic } }
 
-    /// One of the cleaners tells, after a round.
+    /// Stores a cleaner's report after a round.
     func take(_ report: CleanerReport, of cleaner: Int) {
         lock.withLock { cleaners[cleaner] = report }
     }
 
-    /// Others take the place of the cleaners that there were.
+    /// Folds the current cleaners' reports into the totals when the cleaners are replaced.
     func cleanersChanged() {
         lock.withLock {
             pastCleaners = pastCleaners.past(cleaners.values)
@@ -68,7 +69,7 @@ final class NodeFold: @unchecked Sendable {
 
     // MARK: Clients
 
-    /// A client has pushed its metrics.
+    /// Stores the metrics that a client has pushed.
     func take(_ push: ClientPush) {
         let now = clock.monotonicMs
         lock.withLock {
@@ -76,7 +77,7 @@ final class NodeFold: @unchecked Sendable {
         }
     }
 
-    /// What clients have pushed.
+    /// Returns the metrics that clients have pushed.
     func clientMetrics() -> [MetricFamily] {
         let now = clock.monotonicMs
         return lock.withLock { clients }.families(now: now)
@@ -84,31 +85,32 @@ final class NodeFold: @unchecked Sendable {
 
     // MARK: Groups
 
-    /// Whether somebody wants to know of groups' lags.
+    /// Whether metrics were requested recently enough to keep tracking consumer lag.
     var isWatched: Bool {
         lock.withLock { lastAsked.map { clock.now.monotonicNs - $0 < Self.watchNs } ?? false }
     }
 
-    /// Notes where the logs end that groups read; what other brokers have to be asked for.
+    /// Records the end offsets of the partitions that groups consume. Returns the queries to send
+    /// to other brokers.
     func lookAtGroups(_ view: BrokerView) -> [GroupLags.Question] {
         lagLock.withLock { lags.look(view, now: clock.now) }
     }
 
-    /// Takes in what another broker has said.
+    /// Records the end offsets returned by another broker.
     func take(_ ends: [TopicPartition: Int64], now: ClockReading) {
         lagLock.withLock {
             for (partition, end) in ends { lags.note(partition, end: end, now: now) }
         }
     }
 
-    /// When consumers could read an offset first, if that was watched.
+    /// Returns when an offset first became readable by consumers, or `nil` if that was not tracked.
     func readableSince(_ offset: Int64, in partition: TopicPartition) -> Int64? {
         lagLock.withLock { lags.readableSince(offset, in: partition) }
     }
 
     // MARK: Out
 
-    /// All that the node's threads, partitions and groups have to tell.
+    /// Returns the metrics of the node's threads, partitions and groups.
     func metrics(_ view: BrokerView, _ scheme: NamingScheme) -> [MetricFamily] {
         let now = clock.now
         let (reports, controllers, quorumTraffic, cleaner) = lock.withLock {
@@ -126,14 +128,14 @@ final class NodeFold: @unchecked Sendable {
     }
 }
 
-/// The share of the last seconds in which a thread did not run.
+/// The fraction of the last few seconds during which a thread was idle.
 private struct IdleTime {
     private var readings: [(busy: Int64, now: Int64)] = []
     private static let limit = 16
 
     /// - Parameters:
-    ///   - busy: the processor time that the thread has had, in ns.
-    ///   - now: monotonic, in ns.
+    ///   - busy: the thread's CPU time, in ns.
+    ///   - now: the monotonic time, in ns.
     mutating func note(busy: Int64, now: Int64) {
         readings.append((busy, now))
         if readings.count > Self.limit { readings.removeFirst() }

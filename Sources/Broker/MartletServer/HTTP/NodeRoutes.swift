@@ -3,16 +3,17 @@ import Hummingbird
 import KafkaWire
 import NIOCore
 
-/// What every node answers over HTTP.
+/// The HTTP routes that every node serves.
 struct NodeRoutes: Sendable {
-    /// What the node tells of itself.
+    /// Returns the node's metrics.
     let metrics: @Sendable (NamingScheme) -> [MetricFamily]
-    /// What clients have pushed of their own metrics.
+    /// Returns the metrics that clients have pushed.
     let clientMetrics: @Sendable () -> [MetricFamily]
     /// Whether clients can connect.
     let isServing: @Sendable () -> Bool
     let clusterID: String
-    /// When consumers could read an offset first, in ms since 1970; `nil` when nobody looked.
+    /// Returns when an offset first became readable by consumers, in ms since the epoch; `nil` if
+    /// that was not tracked.
     let readableSince: @Sendable (Int64, TopicPartition) -> Int64?
 
     func add(to router: Router<BasicRequestContext>) {
@@ -47,7 +48,8 @@ struct NodeRoutes: Sendable {
             body: .init(byteBuffer: ByteBuffer(string: text + "\n")))
     }
 
-    /// The metrics, by the names that the query asks for, in the format that the client prefers.
+    /// Responds with the metrics, using the naming scheme in the query and the format in the
+    /// `Accept` header.
     private func answer(
         _ request: Request, with families: (NamingScheme) -> [MetricFamily]
     ) -> Response {

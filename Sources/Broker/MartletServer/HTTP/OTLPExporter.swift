@@ -1,19 +1,19 @@
 import BrokerMetrics
 import NIOCore
 
-/// Sends the node's metrics to an OpenTelemetry collector by the clock (`martlet.otlp.endpoint`).
+/// Periodically exports the node's metrics to an OpenTelemetry collector (`martlet.otlp.endpoint`).
 final class OTLPExporter: Sendable {
     private let task: RepeatedTask
 
     /// - Parameters:
-    ///   - endpoint: of the collector, as `http://host:4318/v1/metrics`.
-    ///   - pool: where the metrics are gathered.
-    ///   - bodies: what to send now.
+    ///   - endpoint: the collector's URL, such as `http://host:4318/v1/metrics`.
+    ///   - pool: the threads that collect the metrics.
+    ///   - bodies: returns the request bodies with the current metrics.
     init(
         to endpoint: HTTPEndpoint, every interval: TimeAmount, on eventLoop: any EventLoop,
         pool: IOThreads, log: EventLog, bodies: @escaping @Sendable () -> OTLPMetrics
     ) {
-        // On its event loop alone.
+        // Accessed only on `eventLoop`.
         let isFailing = NIOLoopBoundBox.makeBoxSendingValue(false, eventLoop: eventLoop)
         task = eventLoop.scheduleRepeatedAsyncTask(initialDelay: interval, delay: interval) { _ in
             pool.runIfActive(eventLoop: eventLoop) { Array(bodies()) }.flatMap { bodies in

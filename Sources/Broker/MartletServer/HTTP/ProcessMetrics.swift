@@ -1,7 +1,7 @@
 import BrokerMetrics
 import Foundation
 
-/// What the system tells of this process, by the names that Prometheus' own clients use.
+/// The operating system's metrics for this process, named as in the Prometheus client libraries.
 enum ProcessMetrics {
     static func families() -> [MetricFamily] {
         var families: [MetricFamily] = []
@@ -39,9 +39,9 @@ enum ProcessMetrics {
         return families
     }
 
-    /// On which devices directories are; those that do not exist are left out.
+    /// Returns the device number of each directory, omitting directories that do not exist.
     ///
-    /// - Parameter label: the name of the label that has the path.
+    /// - Parameter label: the name of the label that holds the path.
     static func devices(of paths: [String], label: StaticString) -> MetricFamily {
         var labels = LabelTable()
         var devices: [Int] = []
@@ -70,7 +70,7 @@ enum ProcessMetrics {
         return Double(limit.rlim_cur)
     }
 
-    /// The lines `name: number` of a file; none where the system has no such file.
+    /// Parses the `name: number` lines of a file. The result is empty if the file does not exist.
     private static func fields(of path: String) -> [String: Double] {
         guard let text = try? String(contentsOfFile: path, encoding: .utf8) else { return [:] }
         var fields: [String: Double] = [:]
@@ -83,7 +83,7 @@ enum ProcessMetrics {
     }
 }
 
-/// What `/proc/self/stat` says (proc_pid_stat(5)).
+/// The fields of `/proc/self/stat` (proc_pid_stat(5)).
 private struct Usage {
     private var fields: [Substring] = []
     private static let ticksPerSecond = Double(sysconf(Int32(_SC_CLK_TCK)))
@@ -92,11 +92,11 @@ private struct Usage {
         guard let text = try? String(contentsOfFile: "/proc/self/stat", encoding: .utf8),
             let name = text.lastIndex(of: ")")
         else { return }
-        // The third field follows the name, which may hold anything.
+        // The third field follows the command name, which may contain any character.
         fields = text[text.index(after: name)...].split(separator: " ")
     }
 
-    /// A field by its number in the manual, from 3 on.
+    /// Returns a field by its number in the man page, starting at 3.
     private func field(_ number: Int) -> Double? {
         fields.indices.contains(number - 3) ? Double(fields[number - 3]) : nil
     }

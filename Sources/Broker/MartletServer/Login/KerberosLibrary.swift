@@ -1,10 +1,10 @@
 import BrokerCore
 import Glibc
 
-/// The system's Kerberos library (MIT's GSS-API), loaded when a listener offers GSSAPI: the binary
-/// is not linked to it.
+/// The system's Kerberos library (MIT GSS-API). It is not linked, but loaded at run time when a
+/// listener enables GSSAPI.
 struct KerberosLibrary: @unchecked Sendable {
-    // Sendable: functions of a library that stays loaded.
+    // Sendable: holds only pointers to functions of a library that is never unloaded.
     typealias Status = UInt32
     typealias Handle = UnsafeMutableRawPointer
 
@@ -72,7 +72,7 @@ struct KerberosLibrary: @unchecked Sendable {
 
     private static let file = "libgssapi_krb5.so.2"
 
-    /// - Throws: `NodeError` where the system has no such library.
+    /// - Throws: `NodeError` if the library is not installed.
     init() throws(NodeError) {
         guard let library = dlopen(Self.file, RTLD_NOW) else {
             throw NodeError(
@@ -96,7 +96,7 @@ struct KerberosLibrary: @unchecked Sendable {
         deleteContext = try function("gss_delete_sec_context", DeleteContext.self)
     }
 
-    /// Lends bytes to a call that takes a buffer.
+    /// Calls `body` with a `gss_buffer_desc` that points to `bytes`.
     func lending<Result>(
         _ bytes: [UInt8], _ body: (UnsafeMutableRawPointer) -> Result
     ) -> Result {
@@ -107,7 +107,8 @@ struct KerberosLibrary: @unchecked Sendable {
         }
     }
 
-    /// The bytes that a call puts into a buffer of its own.
+    /// Calls `body` with an output buffer. Returns its status and a copy of the bytes that the
+    /// library allocated.
     func receiving(
         _ body: (UnsafeMutableRawPointer) -> Status
     ) -> (status: Status, bytes: [UInt8]) {
@@ -123,9 +124,9 @@ struct KerberosLibrary: @unchecked Sendable {
         return (status, bytes)
     }
 
-    /// What the library says of a failure.
+    /// Returns the library's error message for a major and minor status.
     func reason(_ major: Status, _ minor: Status) -> String {
-        // 1: an error of GSS-API, 2: one of Kerberos.
+        // Status type 1 is a GSS-API error, and 2 is a Kerberos error.
         [(major, Int32(1)), (minor, Int32(2))].filter { $0.0 != 0 }.map { code, kind in
             var (ignored, more): (Status, UInt32) = (0, 0)
             let (_, text) = receiving { displayStatus(&ignored, code, kind, nil, &more, $0) }

@@ -3,13 +3,12 @@ import KafkaSecurity
 import KafkaText
 import NIOConcurrencyHelpers
 
-/// Lets clients in that have a ticket of Kerberos 5 for this service (RFC 4752).
+/// Authenticates clients that have a Kerberos 5 ticket for this service (RFC 4752).
 ///
-/// Messages of one client: tickets until both sides know each other; an offer of no protection of
-/// what follows, which is TLS's business; the client's consent.
+/// The exchange has three steps: tokens until both sides are authenticated, the server's offer of
+/// no security layer (encryption is left to TLS), and the client's acceptance.
 final class KerberosServer: @unchecked Sendable {
-    // Sendable: `exchanges` is reached only with `lock` held; the library is called by one thread
-    // at a time, under the same lock.
+    // Sendable: `exchanges` is guarded by `lock`, which also serializes calls into the library.
     private let library: KerberosLibrary
     private let lock = NIOLock()
     private var exchanges: [ConnectionID: Exchange] = [:]
@@ -21,11 +20,11 @@ final class KerberosServer: @unchecked Sendable {
         var client = ""
     }
 
-    /// "No protection" and no size of protected messages.
+    /// Offers no security layer and a maximum message size of zero.
     private static let offer: [UInt8] = [1, 0, 0, 0]
     private static let continues: KerberosLibrary.Status = 1
 
-    /// - Throws: `NodeError` where the system has no Kerberos library.
+    /// - Throws: `NodeError` if the Kerberos library is not installed.
     init() throws(NodeError) { library = try KerberosLibrary() }
 
     /// Processes a client's message with the keytab and the rules of its listener.
@@ -46,7 +45,7 @@ final class KerberosServer: @unchecked Sendable {
         }
     }
 
-    /// The client is gone.
+    /// Releases the exchange of a closed connection.
     func forget(_ connection: ConnectionID) {
         lock.withLock {
             if var exchange = exchanges.removeValue(forKey: connection) { end(&exchange) }

@@ -4,10 +4,11 @@ import KafkaSecurity
 import NIOPosix
 import Synchronization
 
-/// Verifies the credentials that a core cannot verify: bearer tokens and Kerberos tickets.
+/// Verifies the credentials that `BrokerLoop` cannot verify itself: bearer tokens and Kerberos
+/// tickets.
 final class LoginChecks: Sendable {
     private struct State {
-        /// By listener, each with the task that refreshes its keys.
+        /// The token verifier of each listener, with the task that refreshes its keys.
         var tokens: [String: (verifier: TokenVerifier, refresh: Task<Void, Never>)] = [:]
         var kerberos: [String: KerberosSettings] = [:]
         var kerberosServer: KerberosServer?
@@ -76,7 +77,7 @@ final class LoginChecks: Sendable {
             guard let server = state.kerberosServer, let settings = state.kerberos[listener] else {
                 return then(.refused(reason: "the listener takes no tickets"))
             }
-            // Tickets that were used are kept in a file.
+            // This may block, because the replay cache of used tickets is a file.
             pool.submit { _ in then(server.check(message, of: connection, settings)) }
         }
     }

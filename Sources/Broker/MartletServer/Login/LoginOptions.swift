@@ -3,26 +3,29 @@ import KafkaConfig
 import KafkaSecurity
 import KafkaText
 
-/// How clients log in to this node with SASL, and this node to others: `sasl.*`, or
-/// `listener.name.NAME.sasl.*` for one listener.
+/// The SASL settings for authenticating clients to this node, and this node to other nodes:
+/// `sasl.*`, or `listener.name.NAME.sasl.*` for one listener.
 public struct LoginOptions: Sendable {
-    /// By name: the listeners whose clients have to log in.
+    /// The rules of the listeners that require authentication, by listener name.
     var listeners: [String: LoginRules] = [:]
-    /// By name: which bearer tokens the listeners take that offer OAUTHBEARER.
+    /// The token validation rules of the OAUTHBEARER listeners, by listener name.
     var tokens: [String: TokenRules] = [:]
-    /// By name: the keytab and rules of the listeners that offer GSSAPI.
+    /// The keytab and mapping rules of the GSSAPI listeners, by listener name.
     var kerberos: [String: KerberosSettings] = [:]
-    /// How this node logs in at other brokers, and at controllers; `nil` where nobody has to.
+    /// This node's credentials for other brokers and for controllers; `nil` if the listener does
+    /// not use SASL.
     var broker: PeerLogin?
     var controller: PeerLogin?
-    /// By name: `sasl.server.max.receive.size`, the largest frame before authentication.
+    /// `sasl.server.max.receive.size`, the maximum frame size before authentication, by listener
+    /// name.
     var frameBytes: [String: Int] = [:]
 
-    /// Nobody logs in.
+    /// Creates options with SASL disabled.
     init() {}
 
-    /// - Parameter isAlone: there are no other nodes to log in at.
-    /// - Throws: `NodeError` for what cannot be had: key, value and remedy.
+    /// - Parameter isAlone: whether there are no other nodes to authenticate to.
+    /// - Throws: `NodeError` for an invalid or unsupported setting, with the key, its value and the
+    ///   remedy.
     init(_ config: BrokerConfig, isAlone: Bool) throws(NodeError) {
         for listener in config.listeners where listener.securityProtocol.usesSASL {
             let rules = try Self.rules(of: listener.name, config)
@@ -83,7 +86,7 @@ public struct LoginOptions: Sendable {
 
     private static let offered = LoginMechanism.allCases.map(\.rawValue).joined(separator: ", ")
 
-    /// How this node logs in at the same listener of others.
+    /// Returns the credentials that this node uses on `listener` of other nodes.
     private static func login(
         _ listener: String, _ key: String, _ config: BrokerConfig
     ) throws(NodeError) -> PeerLogin? {
@@ -118,7 +121,8 @@ public struct LoginOptions: Sendable {
                 + "take one of \(offered)")
     }
 
-    /// `MECHANISM.sasl.jaas.config`; the error leaves the value out, for it has passwords.
+    /// Parses `MECHANISM.sasl.jaas.config`. The error omits the value, because it contains
+    /// passwords.
     private static func entry(
         _ mechanism: LoginMechanism, _ values: MechanismValues
     ) throws(NodeError) -> JAASEntry? {
@@ -134,14 +138,14 @@ public struct LoginOptions: Sendable {
     }
 }
 
-/// How clients with tickets of Kerberos are let in.
+/// The settings for authenticating clients with Kerberos.
 struct KerberosSettings: Sendable {
     /// The file with the service's key.
     let keytab: String
     let names: KerberosNames
 
-    /// - Parameter entry: as Java's Kerberos module takes it.
-    /// - Throws: `NodeError` for what is missing.
+    /// - Parameter entry: the JAAS entry, with the options of Java's `Krb5LoginModule`.
+    /// - Throws: `NodeError` if a required option is missing.
     init(_ values: MechanismValues, _ entry: JAASEntry?) throws(NodeError) {
         guard let keytab = entry?.options["keyTab"], let principal = entry?.options["principal"],
             let at = principal.unicodeScalars.lastIndex(of: "@")

@@ -2,7 +2,7 @@ import BrokerCore
 import KafkaConfig
 import KafkaText
 
-/// Which bearer tokens a listener takes (`sasl.oauthbearer.*`).
+/// A listener's rules for validating bearer tokens (`sasl.oauthbearer.*`).
 struct TokenRules: Sendable, Equatable {
     enum KeySource: Sendable, Equatable, CustomStringConvertible {
         case file(String)
@@ -28,18 +28,19 @@ struct TokenRules: Sendable, Equatable {
         static let limits: ClosedRange<Int64> = 100...31_536_000_000
     }
 
-    /// Where the keys are that sign tokens (JWKS).
+    /// The source of the token signing keys (JWKS).
     let keys: KeySource
     let schedule: Schedule
-    /// Of these a token names one; `nil` for any, and none.
+    /// A token must name one of these audiences. `nil` accepts any audience, or none.
     let audiences: UTF8Set?
-    /// Who gave the token out; `nil` for anybody.
+    /// The expected issuer; `nil` accepts any issuer.
     let issuer: UTF8Key?
     /// The claim that names the user.
     let userClaim: String
     let clockSkewSeconds: Double
 
-    /// - Throws: `NodeError` for what is missing: without it tokens that are for others would do.
+    /// - Throws: `NodeError` if a required setting is missing, without which tokens meant for other
+    ///   services would be accepted.
     init(_ values: ListenerValues, listener: String) throws(NodeError) {
         let values = MechanismValues(values, mechanism: "OAUTHBEARER")
         func text(_ key: String) -> String? {

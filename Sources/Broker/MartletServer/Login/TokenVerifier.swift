@@ -4,7 +4,8 @@ import KafkaSecurity
 import KafkaText
 import NIOCore
 
-/// Checks bearer tokens of one listener: signature by the provider's keys, time, issuer, audience.
+/// Validates the bearer tokens of one listener: signature (with the provider's keys), validity
+/// period, issuer and audience.
 struct TokenVerifier: Sendable {
     let rules: TokenRules
     let keys: SigningKeys
@@ -26,9 +27,10 @@ struct TokenVerifier: Sendable {
             }, reportFailure: reportFailure)
     }
 
-    /// Whether a token lets its holder in, and as whom.
+    /// Validates a token, and returns the authenticated user or the reason for rejection.
     ///
-    /// - Parameter identity: whom the client wants to act as; empty for the token's user.
+    /// - Parameter identity: the authorization identity that the client requests; empty for the
+    ///   token's user.
     func check(_ token: String, identity: String) async -> LoginVerdict {
         do {
             let claims = try await verified(token)
@@ -104,7 +106,7 @@ struct TokenVerifier: Sendable {
     }
 }
 
-/// What a token says: claims that are text, or several texts, and those that are numbers.
+/// A token's claims: strings or string arrays in `texts`, and numbers in `numbers`.
 private struct TokenClaims: JWTPayload {
     var texts = UTF8Dictionary<[String]>()
     var numbers: [String: Double] = [:]
@@ -135,6 +137,7 @@ private struct TokenClaims: JWTPayload {
         for (name, number) in numbers { try claims.encode(number, forKey: Name(stringValue: name)) }
     }
 
-    /// The signature was checked; what the claims mean is up to the listener's rules.
+    /// Does nothing: the signature is already verified, and the listener's rules validate the
+    /// claims.
     func verify(using algorithm: some JWTAlgorithm) {}
 }

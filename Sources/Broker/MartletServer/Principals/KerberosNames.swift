@@ -1,13 +1,13 @@
 import BrokerCore
 import KafkaText
 
-/// How the name in a Kerberos ticket becomes that of a user
-/// (`sasl.kerberos.principal.to.local.rules`): the first rule that fits decides.
+/// Maps a Kerberos principal to a user name (`sasl.kerberos.principal.to.local.rules`). The first
+/// matching rule applies.
 ///
-/// `DEFAULT` takes the first part of a name of the service's own realm. `RULE:[N:FORMAT](PATTERN)
-/// s/FROM/TO/g/L` is for names of N parts: `$1` and so on in the format are the parts, `$0` the
-/// realm; the result must match the pattern and is then changed; `L` or `U` choose small or
-/// capital letters.
+/// `DEFAULT` takes the first component of a principal in the service's own realm.
+/// `RULE:[N:FORMAT](PATTERN) s/FROM/TO/g/L` applies to principals with N components. In the format,
+/// `$0` is the realm and `$1` onwards are the components. The result must match the pattern, and
+/// the substitution is then applied. `L` or `U` converts to lowercase or uppercase.
 struct KerberosNames: Sendable {
     private struct Rule: Sendable {
         let parts: Int
@@ -21,8 +21,8 @@ struct KerberosNames: Sendable {
     /// `nil` for `DEFAULT`.
     private var rules: [Rule?] = []
 
-    /// - Parameter realm: the service's own.
-    /// - Throws: `NodeError` naming the rule that cannot be read.
+    /// - Parameter realm: the service's own realm.
+    /// - Throws: `NodeError` naming the rule that cannot be parsed.
     init(_ texts: [String], realm: String) throws(NodeError) {
         self.realm = realm
         for text in texts {

@@ -1,10 +1,10 @@
 import BrokerCore
 
-/// How the subject of a client's certificate becomes the name of a user
-/// (`ssl.principal.mapping.rules`): the first rule that fits decides.
+/// Maps the subject of a client certificate to a user name (`ssl.principal.mapping.rules`). The
+/// first matching rule applies.
 ///
-/// `RULE:PATTERN/REPLACEMENT/` and, after the last slash, `L` or `U` for small or capital letters;
-/// `DEFAULT` leaves the name as it is. Commas stand between rules.
+/// Rules are separated by commas. `RULE:PATTERN/REPLACEMENT/` may be followed by `L` or `U` to
+/// convert to lowercase or uppercase. `DEFAULT` leaves the name unchanged.
 struct PrincipalRules: Sendable {
     private enum Rule: Sendable {
         case unchanged
@@ -13,12 +13,12 @@ struct PrincipalRules: Sendable {
 
     private var rules: [Rule] = []
 
-    /// Subjects are the names.
+    /// Uses the subject as the user name.
     static let unchanged = PrincipalRules()
     private init() { rules = [.unchanged] }
 
-    /// - Parameter key: what the rules were set by, for messages.
-    /// - Throws: `NodeError` naming the rule that cannot be read.
+    /// - Parameter key: the name of the config, for error messages.
+    /// - Throws: `NodeError` naming the rule that cannot be parsed.
     init(_ text: String, key: String) throws(NodeError) {
         var rest = ArraySlice(text.unicodeScalars)
         func remainder() -> String { String(String.UnicodeScalarView(rest)) }

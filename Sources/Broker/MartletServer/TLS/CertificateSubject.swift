@@ -2,10 +2,10 @@ import NIOSSL
 import SwiftASN1
 import X509
 
-/// Whom a certificate is of, as Java writes it (RFC 2253) and access rules have it:
+/// Formats a certificate's subject as Java does (RFC 2253), which is the form that ACLs use:
 /// `CN=alice,OU=People,O=Birds`.
 enum CertificateSubject {
-    /// - Throws: what cannot be read of the certificate.
+    /// - Throws: an error if the certificate cannot be parsed.
     static func name(of certificate: NIOSSLCertificate) throws -> String {
         try name(of: Certificate(derEncoded: certificate.toDERBytes()).subject)
     }
@@ -37,8 +37,7 @@ enum CertificateSubject {
         return "\(keyword)=\(escaped(value))"
     }
 
-    /// With a backslash before each character that has a meaning in names, and before spaces at
-    /// the ends.
+    /// Escapes special characters, and leading and trailing spaces, with a backslash.
     private static func escaped(_ value: String) -> String {
         // Scalars, because a comma can be part of a `Character` and must be escaped all the same.
         let scalars = Array(value.unicodeScalars)

@@ -5,12 +5,12 @@ import NIOCore
 import NIOSSL
 import NIOTLS
 
-/// Tells whom a client's certificate names, once it has shown one; a client without one stays
-/// anonymous.
+/// Derives the client's principal from its certificate after the TLS handshake. A client without a
+/// certificate stays anonymous.
 final class ClientIdentity: ChannelInboundHandler, RemovableChannelHandler {
     typealias InboundIn = ByteBuffer
 
-    /// What handlers behind this one are told.
+    /// The user event that passes the principal to later handlers.
     struct Known {
         let principal: Principal
     }

@@ -1,8 +1,9 @@
 import Glibc
 import NIOCore
 
-/// Turns file regions into bytes, for TLS cannot use `sendfile`: a part at a time, as the client
-/// takes them, so that neither memory nor an event loop is filled by one answer.
+/// Converts file regions to buffers, because TLS cannot use `sendfile`. It reads one chunk at a
+/// time as the client accepts data, so that a single response neither exhausts memory nor
+/// monopolizes an event loop.
 final class FileRegionReader: ChannelDuplexHandler {
     typealias InboundIn = ByteBuffer
     typealias OutboundIn = IOData
@@ -13,10 +14,10 @@ final class FileRegionReader: ChannelDuplexHandler {
         let promise: EventLoopPromise<Void>?
     }
     private var waiting = CircularBuffer<Write>()
-    /// How many of them are to leave.
+    /// The number of `waiting` writes that have been flushed.
     private var flushed = 0
 
-    /// Bytes that are read at once.
+    /// The maximum number of bytes per file read.
     private static let partBytes = 131_072
 
     func write(context: ChannelHandlerContext, data: NIOAny, promise: EventLoopPromise<Void>?) {
@@ -63,21 +64,21 @@ final class FileRegionReader: ChannelDuplexHandler {
                     context.write(wrapOutboundOut(part), promise: nil)
                 }
             }
-            // What is encrypted shows in whether the channel is writable.
+            // Flush so that the encrypted bytes count toward the channel's writability.
             context.flush()
         }
     }
 
-    /// Sends the end of the first write.
+    /// Writes the last part of the first queued write, with its promise.
     private func leave(_ bytes: ByteBuffer, _ context: ChannelHandlerContext) {
         let write = waiting.removeFirst()
         flushed -= 1
         context.write(wrapOutboundOut(bytes), promise: write.promise)
     }
 
-    /// Takes the next bytes out of the region.
+    /// Reads the next chunk of the region and advances it.
     ///
-    /// - Throws: `LogCutOff` when the file does not have them any more; `IOError`.
+    /// - Throws: `LogCutOff` if the file has been truncated; `IOError`.
     private static func part(
         _ region: inout FileRegion, _ allocator: ByteBufferAllocator
     ) throws -> ByteBuffer {

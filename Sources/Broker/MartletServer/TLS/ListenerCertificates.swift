@@ -5,7 +5,7 @@ import NIOCore
 import NIOSSL
 import Synchronization
 
-/// The stores of one listener as they were read at one moment.
+/// A snapshot of one listener's key store and trust store.
 struct LoadedStores: Sendable {
     let options: TLSOptions
     let contents: TLSOptions.Contents
@@ -29,7 +29,8 @@ struct LoadedStores: Sendable {
 
 /// The keys and certificates of one listener, replaced when their files or configs change.
 final class ListenerCertificates: Sendable {
-    /// Whether clients connect to the listener here; else the node connects to that of others.
+    /// Whether this node serves the listener. If not, it only connects to that listener on other
+    /// nodes.
     let isServed: Bool
     private let stores: Mutex<LoadedStores>
 

@@ -1,17 +1,17 @@
 import BrokerCore
 import NIOSSL
 
-/// Keys and certificates of all listeners that use TLS, those of other nodes included that this one
+/// The keys and certificates of all TLS listeners, including those of other nodes that this node
 /// connects to.
 struct NodeCertificates: Sendable {
     private let listeners: [String: ListenerCertificates]
-    /// The listeners that this node connects to at others.
+    /// The listeners that this node connects to on other nodes.
     private let brokerListener: String
     private let controllerListener: String
 
-    /// Reads all files.
+    /// Reads all stores.
     ///
-    /// - Throws: `NodeError` for the first that cannot be used.
+    /// - Throws: `NodeError` for the first store that cannot be used.
     init(_ configuration: ServerConfiguration) throws(NodeError) {
         let served = Set((configuration.bindings + configuration.controllerBindings).map(\.name))
         var listeners: [String: ListenerCertificates] = [:]
@@ -24,17 +24,17 @@ struct NodeCertificates: Sendable {
         controllerListener = configuration.node.controllerListener.name
     }
 
-    /// What comes first on a client's connection to a listener; `nil` where that is not encrypted.
+    /// Returns the TLS handler for a client connection, or `nil` if the listener is not encrypted.
     func serverHandler(of listener: String) -> NIOSSLServerHandler? {
         listeners[listener]?.serverHandler()
     }
 
-    /// Who the clients of a listener are by their certificates.
+    /// Returns the listener's rules for mapping client certificates to principals.
     func rules(of listener: String) -> PrincipalRules {
         listeners[listener]?.current.options.principalRules ?? .unchanged
     }
 
-    /// What comes first on a connection to another node.
+    /// Returns the TLS handler for a connection to another node, or `nil` if it is not encrypted.
     func clientHandler(for endpoint: PeerEndpoint) throws -> NIOSSLClientHandler? {
         try listeners[endpoint.isController ? controllerListener : brokerListener]?
             .clientHandler(for: endpoint.host)
@@ -70,10 +70,10 @@ struct NodeCertificates: Sendable {
         }
     }
 
-    /// No listener uses TLS.
+    /// Whether no listener uses TLS.
     var isEmpty: Bool { listeners.isEmpty }
 
-    /// Reads files that have changed.
+    /// Reloads the files that have changed.
     func refresh(_ log: EventLog) {
         for certificates in listeners.values { certificates.refresh(log) }
     }

@@ -3,13 +3,13 @@ import BrokerMetrics
 import KafkaTLS
 import NIOCore
 
-/// Closes a connection whose TLS fails, and says why once.
+/// Closes a connection after a TLS error, and logs the reason once.
 final class TLSFailureReport: ChannelInboundHandler {
     typealias InboundIn = ByteBuffer
 
     private let listener: String
     private let log: EventLog
-    /// A closed connection does not know it any more.
+    /// Saved in advance, because a closed channel no longer has its remote address.
     private var address = "unknown"
 
     init(_ listener: String, _ log: EventLog) {

@@ -3,8 +3,8 @@ import KafkaConfig
 import KafkaTLS
 import NIOSSL
 
-/// How a listener is encrypted, and this node's connections to the same listener of others:
-/// `ssl.*`, or `listener.name.NAME.ssl.*` for it alone.
+/// The TLS settings of a listener, which also apply to this node's connections to that listener on
+/// other nodes: `ssl.*`, or `listener.name.NAME.ssl.*` for one listener.
 public struct TLSOptions: Sendable {
     let listener: String
     private let keyStore: StoreSource?
@@ -30,9 +30,10 @@ public struct TLSOptions: Sendable {
     /// Whether both were read from the same values.
     static func == (left: TLSOptions, right: TLSOptions) -> Bool { left.values == right.values }
 
-    /// Those of all listeners that use TLS: this node's own, and that of the controllers.
+    /// Returns the options of all TLS listeners: this node's own and the controller listener.
     ///
-    /// - Throws: `NodeError` for what cannot be had: key, value and remedy.
+    /// - Throws: `NodeError` for an invalid or unsupported setting, with the key, its value and the
+    ///   remedy.
     static func all(_ config: BrokerConfig) throws(NodeError) -> [TLSOptions] {
         let names = Set(config.listeners.map(\.name) + config.controllerListenerNames.prefix(1))
         var found: [TLSOptions] = []
@@ -73,7 +74,8 @@ public struct TLSOptions: Sendable {
         keyPassword = text("ssl.key.password")
         trustStore = store(Self.trustStoreKeys)
         trustStorePassword = text("ssl.truststore.password")
-        // Clients that log in need no certificate besides, unless their listener says so itself.
+        // A SASL_SSL listener requests client certificates only if `ssl.client.auth` is set with
+        // its listener prefix.
         let asks =
             config.securityProtocols[listener] == .saslSSL
             ? values.ownValue("ssl.client.auth") : values.value("ssl.client.auth")
@@ -94,17 +96,17 @@ public struct TLSOptions: Sendable {
             ? .unchanged : try PrincipalRules(values.text(rules) ?? "DEFAULT", key: rules)
     }
 
-    /// The files that certificates and keys come from.
+    /// The paths of the key store and trust store files.
     var files: [String] {
         [keyStore, trustStore].compactMap { if case .file(let path) = $0 { path } else { nil } }
     }
 
     // MARK: Contexts
 
-    /// What the files have, read once for all contexts.
+    /// The contents of the stores, read once for all contexts.
     struct Contents: Sendable {
         let identity: KeyStore?
-        /// `nil` for those that the system trusts.
+        /// `nil` uses the system's trust roots.
         let trusted: [NIOSSLCertificate]?
     }
 
@@ -112,7 +114,7 @@ public struct TLSOptions: Sendable {
         Contents(identity: try identity(), trusted: try trusted())
     }
 
-    /// For those who connect to the listener.
+    /// Creates the TLS context for incoming connections.
     func serverContext(_ contents: Contents) throws(NodeError) -> NIOSSLContext {
         guard let identity = contents.identity else {
             throw NodeError(
@@ -126,9 +128,9 @@ public struct TLSOptions: Sendable {
         return try context(&configuration, contents, choice)
     }
 
-    /// For connections to other nodes.
+    /// Creates the TLS context for connections to other nodes.
     ///
-    /// - Parameter checksHost: `false` skips the host name verification that is configured.
+    /// - Parameter checksHost: `false` skips host name verification even if it is configured.
     func clientContext(
         _ contents: Contents, checksHost: Bool = true
     ) throws(NodeError) -> NIOSSLContext {
