@@ -1,24 +1,24 @@
 public import KafkaWire
 import LogStorage
 
-/// What a leader has acknowledged before it was on disk: records of `acks=0` and `acks=1` with
+/// Records that a leader acknowledged before they were on disk: those of `acks=0` and `acks=1` with
 /// `martlet.durability=flushed`.
 ///
-/// No reader gets them until they are synced. Whoever would miss them asks for that and waits
-/// (ADR 5).
+/// They are not readable until they are synced. A reader that would miss them requests a sync and
+/// waits for it (ADR 5).
 extension PartitionReplica {
-    /// All that the log holds is acknowledged now, be it on disk or not.
+    /// Marks every record in the log as acknowledged, whether or not it is on disk.
     public func acknowledgedAtOnce(durability: Durability) {
         if durability == .flushed { acknowledgedEnd = log.logEndOffset }
     }
 
-    /// Whether readers would miss records that are acknowledged, for want of a sync.
+    /// Whether acknowledged records are hidden from readers because they are not synced yet.
     public var withholdsAcknowledged: Bool {
         leaderEpoch != nil && log.flushedOffset < min(acknowledgedEnd, log.logEndOffset)
     }
 
-    /// Wakes `ticket` once all that is acknowledged is on disk; where that ends, or `nil` when it
-    /// is on disk already. The caller asks for the sync.
+    /// Wakes `ticket` once all acknowledged records are on disk. Returns their end offset, or `nil`
+    /// if they are already on disk. The caller requests the sync.
     public func awaitAcknowledged(ticket: WaitTicket, _ urgency: FlushUrgency) -> Offset? {
         guard withholdsAcknowledged else { return nil }
         let end = min(acknowledgedEnd, log.logEndOffset)
@@ -26,7 +26,7 @@ extension PartitionReplica {
         return end
     }
 
-    /// Whether a reader need not wait for a sync up to `offset` any more.
+    /// Returns whether a reader can stop waiting for a sync up to `offset`.
     public func isSettled(upTo offset: Offset) -> Bool {
         leaderEpoch == nil || log.flushedOffset >= min(offset, log.logEndOffset)
     }

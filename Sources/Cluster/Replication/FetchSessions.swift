@@ -2,25 +2,27 @@ import KafkaProtocol
 import KafkaText
 import KafkaWire
 
-/// What a fetcher wants of one partition, as its session remembers it (KIP-227).
+/// The fetch parameters of one partition, as cached in a fetch session (KIP-227).
 public struct FetchInterest: Equatable, Sendable {
     public var topicID: KafkaUUID
     /// The topic's name as the client sent it (versions before 13), empty otherwise.
     @ComparedByBytes public var topic: String
     public var partition: Int32
     public var fetchOffset: Offset
-    /// Most bytes of this partition.
+    /// The maximum number of bytes to return for this partition.
     public var maxBytes: Int32
-    /// The leader epoch that the client knows, -1 when it knows none.
+    /// The client's current leader epoch, or -1 if unknown.
     public var currentLeaderEpoch: LeaderEpoch
-    /// The epoch of the last record that the client has, -1 when it did not say.
+    /// The epoch of the client's last record, or -1 if not provided.
     public var lastFetchedEpoch: LeaderEpoch
-    /// Where a follower's log begins, -1 from consumers.
+    /// The follower's log start offset, or -1 for consumers.
     public var logStartOffset: Offset
-    /// What was last told to the client, so that an incremental answer may leave the partition out.
+    /// The values last sent to the client. An incremental response may omit the partition if they
+    /// are unchanged.
     public var toldHighWatermark: Offset = Offset(-1)
     public var toldLogStartOffset: Offset = Offset(-1)
-    /// The last answer for this partition was an error: the next one is sent whatever it says.
+    /// Whether the last response for this partition was an error. If so, the next response always
+    /// includes the partition.
     public var toldError = false
 
     public init(
@@ -38,7 +40,7 @@ public struct FetchInterest: Equatable, Sendable {
         self.logStartOffset = logStartOffset
     }
 
-    /// Identity within a session.
+    /// Identifies a partition within a session.
     public struct Key: Hashable, Sendable {
         public var topicID: KafkaUUID
         @ComparedByBytes public var topic: String
@@ -57,20 +59,21 @@ public struct FetchInterest: Equatable, Sendable {
     public var key: Key { Key(topicID: topicID, topic: topic, partition: partition) }
 }
 
-/// One incremental fetch session: the partitions a client follows, in the order of service.
+/// An incremental fetch session: the partitions that a client fetches, in serving order.
 ///
-/// A request and its answer cost no more than the partitions that they name: the order is a list
-/// through `slots`. Belongs to one event loop.
+/// The order is a linked list through `slots`, so the cost of a request and its response depends
+/// only on the partitions that they name. A session is confined to one event loop.
 public final class FetchSession {
     public let id: Int32
     /// The epoch that the next request must carry.
     public var nextEpoch: Int32 = 1
     public fileprivate(set) var lastUsed: Int64
-    /// Whether the client names topics by id (version 13 on); a session never mixes.
+    /// Whether the client identifies topics by id (version 13 and later). A session never mixes ids
+    /// and names.
     public let usesTopicIDs: Bool
     private var slots: [Slot] = []
     private var places: [FetchInterest.Key: Place] = [:]
-    /// Slots of partitions that were forgotten.
+    /// The free slots of removed partitions.
     private var free: [Place] = []
     private var first: Place?
     private var last: Place?
@@ -80,13 +83,13 @@ public final class FetchSession {
         var interest: FetchInterest
         var previous: Place?
         var next: Place?
-        /// Grows along the order of service; 0 while the slot is free.
+        /// A sequence number that increases along the serving order, or 0 while the slot is free.
         var turn = 0
     }
 
-    /// Where the session keeps a partition; good until the client forgets it.
+    /// The position of a partition in the session, valid until the client removes the partition.
     public struct Place: Equatable, Sendable {
-        /// Counts from 0, and is below the most partitions that the session ever had.
+        /// The zero-based slot index, which is less than the session's peak partition count.
         public let slot: Int
     }
 
@@ -96,7 +99,7 @@ public final class FetchSession {
         self.lastUsed = now
     }
 
-    /// The partitions of one request that asks for no session.
+    /// Returns a temporary session that holds the partitions of a sessionless request.
     public static func sessionless(
         _ interests: [FetchInterest], usesTopicIDs: Bool
     ) -> FetchSession {
@@ -108,10 +111,10 @@ public final class FetchSession {
     }
 
     public var isEmpty: Bool { first == nil }
-    /// How many partitions it has.
+    /// The number of partitions.
     public var count: Int { places.count }
 
-    /// Where the partitions are, in the order of service.
+    /// The positions of the partitions, in serving order.
     public var inOrder: [Place] {
         var (all, next) = ([Place](), first)
         all.reserveCapacity(count)
@@ -122,29 +125,29 @@ public final class FetchSession {
         return all
     }
 
-    /// The order of service.
+    /// Returns whether `one` precedes `other` in the serving order.
     public func isServedBefore(_ one: Place, _ other: Place) -> Bool {
         slots[one.slot].turn < slots[other.slot].turn
     }
 
-    /// Where a partition is; `nil` when the session does not have it.
+    /// Returns the position of a partition, or `nil` if it is not in the session.
     public func place(of key: FetchInterest.Key) -> Place? { places[key] }
 
-    /// Whether a partition is at that place, or it is free.
+    /// Returns whether the slot at `place` holds a partition.
     public func has(_ place: Place) -> Bool { slots[place.slot].turn > 0 }
 
     public subscript(_ place: Place) -> FetchInterest { slots[place.slot].interest }
 
-    /// Whether two partitions are of the same topic.
+    /// Returns whether two partitions belong to the same topic.
     public func isOneTopic(_ one: Place, _ other: Place) -> Bool {
         slots[one.slot].interest.topicID == slots[other.slot].interest.topicID
             && slots[one.slot].interest.topic.hasSameBytes(as: slots[other.slot].interest.topic)
     }
 
-    /// Adds or updates the partitions that a request names; drops those that it forgets.
+    /// Adds or updates the partitions that a request names, and removes its forgotten partitions.
     ///
-    /// Whoever names a partition again is told all of it again: an answer may have come when it was
-    /// of no use any more, as to a follower of an older epoch.
+    /// A partition that is named again is sent in full again, because the client may have discarded
+    /// an earlier response, as a follower does after an epoch change.
     public func update(with added: [FetchInterest], forgetting: [FetchInterest.Key]) {
         for interest in added { put(interest, at: &places[interest.key]) }
         for key in forgetting {
@@ -154,7 +157,7 @@ public final class FetchSession {
         }
     }
 
-    /// Remembers what the client was told of a partition.
+    /// Records the values last sent to the client for a partition.
     public func told(
         _ place: Place, highWatermark: Offset, logStartOffset: Offset, error: Bool
     ) {
@@ -163,7 +166,7 @@ public final class FetchSession {
         slots[place.slot].interest.toldError = error
     }
 
-    /// Moves the partitions at `served` behind the others, so that every one gets its turn
+    /// Moves the `served` partitions to the end of the serving order, so that no partition starves
     /// (KIP-227).
     public func moveToBack(_ served: [Place]) {
         for place in served {
@@ -213,22 +216,24 @@ public final class FetchSession {
     }
 }
 
-/// The fetch sessions of one event loop (KIP-227), bounded in number; the idle ones make room.
+/// The bounded cache of one event loop's fetch sessions (KIP-227). Idle sessions are evicted to
+/// make room.
 public struct FetchSessionCache {
-    /// Most sessions (`max.incremental.fetch.session.cache.slots`, default 1000 a broker).
+    /// The maximum number of sessions (`max.incremental.fetch.session.cache.slots`, by default 1000
+    /// per broker).
     public let slots: Int
-    /// How long a session must have been idle before another may take its place, in ms.
+    /// How long a session must be idle before it can be evicted, in milliseconds.
     public static let evictionMs: Int64 = 120_000
     private var sessions: [Int32: FetchSession] = [:]
-    /// Sessions that had to make room for others.
+    /// The number of sessions evicted so far.
     public private(set) var evictions = 0
 
     public init(slots: Int) { self.slots = slots }
 
-    /// Sessions held now.
+    /// The number of cached sessions.
     public var count: Int { sessions.count }
 
-    /// A new session, or `nil` when every slot is in recent use.
+    /// Creates a session, or returns `nil` if the cache is full and no session can be evicted.
     public mutating func create<G: RandomNumberGenerator>(
         usesTopicIDs: Bool, now: Int64, using generator: inout G
     ) -> FetchSession? {
@@ -247,7 +252,8 @@ public struct FetchSessionCache {
         }
     }
 
-    /// The session `id` if `epoch` is the one it expects; its epoch then moves on.
+    /// Returns the session `id` and increments its epoch, provided that `epoch` is the expected
+    /// one.
     public mutating func resume(
         id: Int32, epoch: Int32, usesTopicIDs: Bool, now: Int64
     ) -> Result<FetchSession, KafkaError> {

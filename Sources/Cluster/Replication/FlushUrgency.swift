@@ -3,12 +3,12 @@ public import LogStorage
 
 /// How soon the unsynced records of a partition have to be on disk (`martlet.durability=flushed`).
 public enum FlushUrgency: Int, Comparable, Sendable {
-    /// Nobody waits: within the flush interval, together with what comes until then.
+    /// No request is waiting. Flush within the flush interval, together with later appends.
     case paced
-    /// A consumer waits for records: at once when the disk keeps up, a few milliseconds later when
-    /// it does not.
+    /// A consumer is waiting for records. Flush immediately if the disk keeps up, otherwise a few
+    /// milliseconds later.
     case awaited
-    /// An answer waits, or too much is unsynced: at once.
+    /// A response is waiting, or too much data is unsynced. Flush immediately.
     case required
 
     public static func < (left: FlushUrgency, right: FlushUrgency) -> Bool {
@@ -17,10 +17,11 @@ public enum FlushUrgency: Int, Comparable, Sendable {
 }
 
 extension PartitionReplica {
-    /// The sync that the log calls for now, if it is more urgent than what was asked for since the
-    /// last one began; the caller has the flush thread do it.
+    /// Returns the urgency of the flush that the log needs, if it exceeds every urgency requested
+    /// since the last flush began. The caller passes the request to the flush thread.
     ///
-    /// - Parameter mostBytes: unsynced bytes from which on nothing is left to the pace.
+    /// - Parameter mostBytes: The number of unsynced bytes at which a flush is required
+    ///   immediately.
     public func takeFlushRequest(durability: Durability, mostBytes: Int) -> FlushUrgency? {
         guard durability == .flushed, log.logEndOffset > flush.covered(log) else { return nil }
         let urgency = flushUrgency(mostBytes)
@@ -37,7 +38,7 @@ extension PartitionReplica {
         return waiters.hasFetches ? .awaited : .paced
     }
 
-    /// Begins a sync of all that the log holds now; `nil` when all is on disk.
+    /// Begins a sync of the whole log. Returns `nil` if it is already on disk.
     public func beginFlush() -> FlushTicket? {
         flush.asked = nil
         flush.begunBytes = log.appendedBytes
@@ -46,8 +47,8 @@ extension PartitionReplica {
         return ticket
     }
 
-    /// Takes over what a sync has made durable; whom to wake. After a failure the log takes and
-    /// gives nothing any more.
+    /// Applies the result of a sync and returns the requests to wake. After a failed sync, the log
+    /// rejects all reads and writes.
     public func completeFlush(
         _ result: FlushResult, durability: Durability
     ) throws(FileError) -> Wakes {
@@ -56,7 +57,7 @@ extension PartitionReplica {
         return flushed(durability: durability)
     }
 
-    /// More of the log may count as being on disk; whom to wake.
+    /// Handles a possible advance of the flushed offset. Returns the requests to wake.
     public func flushed(durability: Durability) -> Wakes {
         let synced = waiters.takeSynced(log.flushedOffset)
         let wakes = advanceHighWatermark(durability: durability)
@@ -64,16 +65,17 @@ extension PartitionReplica {
     }
 }
 
-/// What a replica knows of the syncs of its log.
+/// The state of a replica's requested and running syncs.
 struct FlushProgress {
-    /// The most urgent sync that was asked for and has not begun.
+    /// The highest urgency requested for a sync that has not begun.
     var asked: FlushUrgency?
-    /// Where the sync ends that is under way.
+    /// The end offset of the sync in progress.
     var begunOffset: Offset?
-    /// The bytes ever appended when the last one began.
+    /// The log's total appended bytes when the last sync began.
     var begunBytes = 0
 
-    /// What lies below is on disk, or will be when the sync that is under way has ended.
+    /// Returns the offset below which records are on disk, or will be once the sync in progress
+    /// completes.
     func covered(_ log: PartitionLog) -> Offset {
         begunOffset.map { max($0, log.flushedOffset) } ?? log.flushedOffset
     }

@@ -2,25 +2,25 @@ import KafkaRecords
 public import KafkaWire
 public import LogStorage
 
-/// What a follower does with its leader's records.
+/// The follower side of replication.
 extension PartitionReplica {
-    /// What a follower asks its leader for.
+    /// The position from which a follower fetches.
     public struct FetchPosition: Equatable, Sendable {
         public var offset: Offset
-        /// The epoch of the last record, by which the leader sees whether the logs have parted.
+        /// The epoch of the last record, which the leader uses to detect divergence.
         public var lastEpoch: LeaderEpoch
         public var logStartOffset: Offset
     }
 
-    /// Whether this replica follows `leader` in `epoch`.
+    /// Returns whether this replica follows `leader` in `epoch`.
     public func follows(_ leader: BrokerID, in epoch: LeaderEpoch) -> Bool {
         role == .follower(of: leader, epoch)
     }
 
-    /// Where this follower goes on; `nil` while what it has is not on disk, in which case `ticket`
-    /// is woken once it is.
+    /// Returns the next fetch position, or `nil` if the log is not yet synced, in which case
+    /// `ticket` is woken once it is.
     ///
-    /// The leader takes the offset for what this replica holds.
+    /// The leader treats the fetch offset as the end of this replica's durable records.
     public func fetchPosition(durability: Durability, ticket: WaitTicket) -> FetchPosition? {
         guard isSynced(durability: durability) else {
             sometimes(.followerAwaitsSync)
@@ -30,22 +30,22 @@ extension PartitionReplica {
         return position
     }
 
-    /// Where the log ends, be it on disk or not.
+    /// The position at the log end, whether or not it is on disk.
     public var position: FetchPosition {
         FetchPosition(
             offset: log.logEndOffset, lastEpoch: log.latestEpoch,
             logStartOffset: log.logStartOffset)
     }
 
-    /// Whether this replica counts all that it has as held.
+    /// Returns whether the whole log is durable under `durability`.
     public func isSynced(durability: Durability) -> Bool {
         held(durability) >= log.logEndOffset
     }
 
-    /// Appends what the leader of `epoch` sent, at the log's end.
+    /// Appends batches fetched from the leader of `epoch`.
     ///
-    /// Batches of a later epoch are left out: the answer may be older than what its sender has done
-    /// since (KAFKA-18723). A log that is empty may begin in the middle of the first batch.
+    /// Batches of a later epoch are skipped, because the leader's log may have changed since it
+    /// built the response (KAFKA-18723). An empty log may start in the middle of the first batch.
     public func appendAsFollower(
         _ batches: RawSpan, epoch: LeaderEpoch
     ) throws(AppendError) {
@@ -64,7 +64,8 @@ extension PartitionReplica {
         _ = try log.appendReplicated(batches, upToEpoch: epoch)
     }
 
-    /// Takes over the leader's high watermark and log start as far as this log goes; whom to wake.
+    /// Adopts the leader's high watermark and log start offset, capped by this log. Returns the
+    /// requests to wake.
     public func learn(
         highWatermark leaders: Offset, logStartOffset: Offset
     ) throws(LogError) -> Wakes {
@@ -84,11 +85,11 @@ extension PartitionReplica {
 
     // MARK: Truncation
 
-    /// Where this log has to end before it can go on, given where the leader says that the last
-    /// epoch they may share ends (KIP-101, KIP-279).
+    /// Returns the offset to truncate to, given the leader's diverging epoch and its end offset
+    /// (KIP-101, KIP-279).
     ///
-    /// When the leader's epoch is not in this log, it is cut to the last earlier one, and the next
-    /// fetch finds out more.
+    /// If this log does not contain that epoch, it is truncated to the end of the latest earlier
+    /// one, and the next fetch continues the search.
     public func truncationOffset(divergingEpoch epoch: LeaderEpoch, endOffset: Offset) -> Offset {
         guard endOffset >= .zero else { return highWatermark }
         let end = log.logEndOffset
@@ -105,21 +106,20 @@ extension PartitionReplica {
         return min(ownEnd, end)
     }
 
-    /// Lets nothing of what a truncation to `offset` cuts off count as being on disk; whether a
-    /// checkpoint of the recovery point is to be written before, for recovery trusts what lies
-    /// below it.
+    /// Prepares a truncation by marking the records from `offset` as not flushed. Returns whether
+    /// the recovery point must be checkpointed first, because recovery trusts everything below it.
     public func prepareTruncation(to offset: Offset) throws(LogError) -> Bool {
         flush = FlushProgress()
         return try log.prepareTruncation(to: offset)
     }
 
-    /// Cuts the log off at `offset`.
+    /// Truncates the log to `offset`.
     public func truncate(to offset: Offset) throws(LogError) {
         try log.truncate(to: offset)
         truncated()
     }
 
-    /// Drops the whole log and begins anew at `offset`, where the leader's log begins.
+    /// Deletes the whole log and restarts it at `offset`, the leader's log start offset.
     public func truncateFullyAndStart(at offset: Offset) throws(LogError) {
         try log.truncateFullyAndStart(at: offset)
         truncated()
@@ -131,7 +131,7 @@ extension PartitionReplica {
 }
 
 extension AppendError {
-    /// What a failure of the log means for an append.
+    /// Converts a log error to an append error.
     init(_ error: LogError) {
         switch error {
         case .io(let cause), .failed(let cause): self = .io(cause)

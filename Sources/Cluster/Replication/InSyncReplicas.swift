@@ -1,31 +1,31 @@
 import KafkaProtocol
 import KafkaWire
 
-/// What a leader knows of one of its followers.
+/// The leader's view of one follower.
 struct FollowerState: Sendable {
     let broker: BrokerID
-    /// One past the last record that the follower counts as held: where it fetched last.
+    /// The follower's last fetch offset, which is the end of its durable records.
     var logEndOffset = Offset(-1)
     var logStartOffset = Offset(-1)
-    /// The epoch of the broker's registration that it fetched with; `nil` before it has fetched.
+    /// The broker epoch in the follower's last fetch, or `nil` before its first fetch.
     var brokerEpoch: Int64?
-    /// When it was last known to hold all that the leader had (monotonic ms); `nil` until there is
-    /// an instant to count from.
+    /// When the follower was last known to be caught up, in monotonic milliseconds, or `nil` if
+    /// there is no such time yet.
     var lastCaughtUp: Int64?
-    /// When it fetched last, and where the leader's log ended then.
+    /// The time of the last fetch, and the leader's log end offset at that time.
     var lastFetch: (at: Int64, leaderEnd: Offset)?
-    /// It is out of the in-sync set and about to join: the high watermark waits for it, or it
-    /// would never catch up with it under load.
+    /// Whether the follower is outside the ISR but about to join. The high watermark waits for it;
+    /// otherwise it could never reach the high watermark under load.
     var isJoining = false
 
     init(_ broker: BrokerID) { self.broker = broker }
 
-    /// Takes in a fetch at `now` from `offset` on, while the leader's log ends at `leaderEnd`.
+    /// Records a fetch received at `now`, when the leader's log ends at `leaderEnd`.
     mutating func fetched(_ fetch: FollowerFetch, leaderEnd: Offset, now: Int64) {
         if fetch.offset >= leaderEnd {
             lastCaughtUp = now
         } else if let lastFetch, fetch.offset >= lastFetch.leaderEnd {
-            // It has all that there was when it asked before.
+            // The follower has reached the leader's log end as of its previous fetch.
             lastCaughtUp = max(lastCaughtUp ?? lastFetch.at, lastFetch.at)
         }
         logEndOffset = fetch.offset
@@ -34,15 +34,15 @@ struct FollowerState: Sendable {
         lastFetch = (now, leaderEnd)
     }
 
-    /// The controller has taken it out of the in-sync set: what it once had says nothing any more.
-    /// It may come back with an empty disk, and nobody shall wait for it before it has caught up.
+    /// Resets the follower's progress after the controller removed it from the ISR. It may return
+    /// with an empty disk, so the high watermark must not wait for it until it has caught up.
     mutating func hasLeft() {
         lastCaughtUp = nil
         lastFetch = nil
         isJoining = false
     }
 
-    /// Whether it holds all of the leader's log, or did within the last `maxLagMs`.
+    /// Returns whether the follower has the leader's whole log, or did within the last `maxLagMs`.
     func isCaughtUp(leaderEnd: Offset, now: Int64, maxLagMs: Int64) -> Bool {
         if logEndOffset == leaderEnd { return true }
         guard let lastCaughtUp else { return false }
@@ -50,12 +50,12 @@ struct FollowerState: Sendable {
     }
 }
 
-/// What a fetch tells the leader of the follower that sent it.
+/// The follower state that a fetch request reports to the leader.
 public struct FollowerFetch: Equatable, Sendable {
     public var broker: BrokerID
-    /// -1 when the follower did not say.
+    /// The follower's broker epoch, or -1 if not provided.
     public var brokerEpoch: Int64
-    /// All below counts as held by the follower.
+    /// The fetch offset. The follower durably holds all records below it.
     public var offset: Offset
     public var logStartOffset: Offset
 
@@ -67,19 +67,20 @@ public struct FollowerFetch: Equatable, Sendable {
     }
 }
 
-/// The in-sync set of a partition as its leader knows it (KIP-497).
+/// The leader's view of a partition's ISR (KIP-497).
 ///
-/// States: *committed*, or *pending* while the controller has a proposal. An expansion counts for
-/// the high watermark as soon as it is proposed, a shrink only once it is accepted, so that the set
-/// that counts always holds whatever the controller may have decided.
+/// The state is *committed*, or *pending* while a proposal is with the controller. An expansion
+/// counts for the high watermark as soon as it is proposed, and a shrink only once it is accepted.
+/// The effective ISR is therefore a superset of whatever the controller may have committed.
 struct InSyncReplicas: Equatable, Sendable {
     private(set) var committed: [BrokerID] = []
     private(set) var partitionEpoch: Int32 = -1
     private(set) var pending: IsrProposal?
-    /// The proposal's answer was lost: it is to be sent again.
+    /// Whether the response to the pending proposal was lost, so that the proposal must be resent.
     private(set) var isLost = false
 
-    /// How many must hold a record before it is committed.
+    /// The size of the maximal ISR: the number of replicas that must have a record before it is
+    /// committed.
     var maximalCount: Int { max(committed.count, pending?.isr.count ?? 0) }
 
     func contains(_ broker: BrokerID) -> Bool {
@@ -89,7 +90,7 @@ struct InSyncReplicas: Equatable, Sendable {
         return committed.contains(broker) || pending?.isr.contains { $0.broker == broker } == true
     }
 
-    /// Takes over what the metadata says. Whether it was news.
+    /// Adopts the ISR from the metadata. Returns whether its partition epoch was newer.
     @discardableResult
     mutating func adopt(_ isr: [BrokerID], partitionEpoch epoch: Int32) -> Bool {
         guard epoch > partitionEpoch else { return false }
@@ -100,20 +101,20 @@ struct InSyncReplicas: Equatable, Sendable {
         return true
     }
 
-    /// Begins to wait for the controller's answer.
+    /// Marks `proposal` as awaiting the controller's response.
     mutating func propose(_ proposal: IsrProposal) {
         pending = proposal
         isLost = false
     }
 
-    /// The proposal to send again, if its answer was lost.
+    /// Returns the proposal to resend, if its response was lost.
     mutating func takeLost() -> IsrProposal? {
         guard isLost else { return nil }
         isLost = false
         return pending
     }
 
-    /// Takes in an answer. Whether the set may have changed.
+    /// Applies the AlterPartition response. Returns whether the ISR may have changed.
     mutating func answered(
         _ proposal: IsrProposal, _ answer: IsrAnswer, leaderEpoch: LeaderEpoch
     ) -> Bool {
@@ -137,12 +138,13 @@ struct InSyncReplicas: Equatable, Sendable {
     private mutating func refused(_ error: KafkaError) {
         switch error {
         case .operationNotAttempted, .ineligibleReplica:
-            // The controller says that it was not and will not be applied.
+            // These errors guarantee that the proposal was not and will not be applied.
             sometimes(.isrRefused)
             pending = nil
         case .unknownTopicOrPartition, .unknownTopicID, .fencedLeaderEpoch, .invalidUpdateVersion,
             .invalidRequest, .newLeaderElected:
-            // The metadata that explains it is on its way, and ends the wait.
+            // Keep the proposal pending until the metadata update that explains the error clears
+            // it.
             break
         default:
             isLost = true

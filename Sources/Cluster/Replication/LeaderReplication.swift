@@ -1,52 +1,52 @@
 public import KafkaWire
 import LogStorage
 
-/// What a leader does with its followers.
+/// The leader side of replication.
 extension PartitionReplica {
-    /// What a fetch of a follower has moved.
+    /// The result of processing a follower's fetch or checking the followers' lag.
     public struct FollowerProgress: Sendable {
         public var wakes: Wakes = []
-        /// The follower may join the in-sync set: to be sent to the controller.
+        /// An ISR change to send to the controller.
         public var proposal: IsrProposal?
     }
 
-    /// `min.insync.replicas`, of no more than there are.
+    /// `min.insync.replicas`, capped at the number of replicas.
     public var leastInSync: Int { min(log.config.minInSyncReplicas, followers.count + 1) }
 
-    /// How many replicas are in sync, one that the controller has yet to confirm included.
+    /// The ISR size, including a replica that the controller has not confirmed yet.
     public var inSyncCount: Int { followers.isEmpty ? 1 : inSync.maximalCount }
 
-    /// Whether `acks=-1` is refused for want of replicas.
+    /// Whether `acks=-1` requests are rejected because the ISR is too small.
     public var lacksReplicas: Bool {
         !followers.isEmpty && inSync.committed.count < leastInSync
     }
 
-    /// Whether `broker` holds a replica of what this one leads.
+    /// Returns whether `broker` is a follower of this leader.
     public func follows(_ broker: BrokerID) -> Bool {
         followers.contains { $0.broker == broker }
     }
 
-    /// Whether the controller knows `broker` to be in sync.
+    /// Returns whether `broker` is in the ISR that the controller has committed.
     public func isInSync(_ broker: BrokerID) -> Bool { inSync.committed.contains(broker) }
 
-    /// Whether nothing changes for a follower until the next append: it is in sync and has all, and
-    /// all is committed.
+    /// Returns whether the follower has nothing to fetch until the next append: it is in the ISR,
+    /// it has the whole log, and the whole log is committed.
     public func isQuiet(for broker: BrokerID) -> Bool {
         let end = log.logEndOffset
         return highWatermark == end && isInSync(broker)
             && followers.contains { $0.broker == broker && $0.logEndOffset == end }
     }
 
-    /// Whom to wake so that followers hear of a new log start.
+    /// Removes and returns the delayed follower fetches, to be woken when the log start offset
+    /// changes.
     public func takeFollowerFetches() -> Wakes { waiters.takeReplicas() }
 
-    /// Takes in where a follower fetches from: the high watermark may move, and the follower may be
-    /// in sync now.
+    /// Records a follower's fetch offset, which may advance the high watermark or expand the ISR.
     ///
     /// - Parameters:
-    ///   - isEligible: the broker may join an in-sync set: it is neither fenced nor shutting down,
-    ///     and of the epoch that it says (KIP-841, KIP-903).
-    ///   - now: monotonic, in ms.
+    ///   - isEligible: Whether the broker may join the ISR: it is neither fenced nor shutting down,
+    ///     and its broker epoch is current (KIP-841, KIP-903).
+    ///   - now: The monotonic time in milliseconds.
     public func followerFetched(
         _ fetch: FollowerFetch, isEligible: Bool, now: Int64, maxLagMs: Int64,
         durability: Durability
@@ -72,8 +72,8 @@ extension PartitionReplica {
         return progress
     }
 
-    /// Asks for a set with a follower that has reached the high watermark and the begin of this
-    /// leader's epoch: below it there may be records that are committed and the follower lacks.
+    /// Proposes adding a follower to the ISR once it has reached both the high watermark and the
+    /// start of this leader's epoch. Below that start, it could lack committed records.
     private func expansion(by follower: FollowerState) -> IsrProposal? {
         let hasAll =
             follower.logEndOffset >= highWatermark && follower.logEndOffset >= epochStartOffset
@@ -95,11 +95,11 @@ extension PartitionReplica {
         return proposal
     }
 
-    /// Looks at the followers' lag, by the clock: asks for a set without those that have not been
-    /// caught up for `maxLagMs` (`replica.lag.time.max.ms`), or again for what was lost on its way.
+    /// Checks the followers' lag on a timer. Proposes an ISR without those that have not caught up
+    /// within `maxLagMs` (`replica.lag.time.max.ms`), or resends a lost proposal.
     ///
-    /// - Parameter isEligible: whether a broker may join an in-sync set; the high watermark waits
-    ///   for no other.
+    /// - Parameter isEligible: Whether a broker may join the ISR. The high watermark waits only for
+    ///   eligible joiners.
     public func checkFollowers(
         now: Int64, maxLagMs: Int64, durability: Durability, isEligible: (BrokerID) -> Bool
     ) -> FollowerProgress {
@@ -109,7 +109,7 @@ extension PartitionReplica {
         var late: [BrokerID] = []
         for index in followers.indices {
             let broker = followers[index].broker
-            // The clock of a new leader starts with the first look.
+            // A new leader measures lag from its first check.
             if followers[index].lastCaughtUp == nil, inSync.contains(broker) {
                 followers[index].lastCaughtUp = now
             }
@@ -135,7 +135,8 @@ extension PartitionReplica {
         return progress
     }
 
-    /// Takes in the controller's answer; whom to wake. An answer to an older proposal is ignored.
+    /// Applies the AlterPartition response and returns the requests to wake. A response to an older
+    /// proposal is ignored.
     public func isrAnswered(
         _ proposal: IsrProposal, _ answer: IsrAnswer, durability: Durability
     ) -> Wakes {
@@ -147,7 +148,8 @@ extension PartitionReplica {
 
     // MARK: Reading elsewhere (KIP-392)
 
-    /// The in-sync followers that have `offset`, in order of `replicas`, with where each log ends.
+    /// Returns the in-sync followers that have `offset`, with their log end offsets, in the order
+    /// of `replicas`.
     public func readableFollowers(at offset: Offset) -> [(broker: BrokerID, logEndOffset: Offset)] {
         followers.filter {
             inSync.committed.contains($0.broker) && $0.logEndOffset >= offset
@@ -155,14 +157,14 @@ extension PartitionReplica {
         }.map { ($0.broker, $0.logEndOffset) }
     }
 
-    /// The lowest log start of all replicas that `isAlive` holds for: what DeleteRecords waits for.
+    /// Returns the lowest log start offset among the live replicas, which DeleteRecords waits for.
     public func lowWatermark(isAlive: (BrokerID) -> Bool) -> Offset {
         followers.filter { isAlive($0.broker) }.reduce(log.logStartOffset) {
             min($0, $1.logStartOffset)
         }
     }
 
-    /// Whether readers may not yet be told where this leader's log ends: the high watermark has not
-    /// reached what was there when it began to lead (KIP-207).
+    /// Whether the end offset must be withheld from clients because the high watermark has not
+    /// reached the start of this leader's epoch (KIP-207).
     public var isEndUnknown: Bool { leaderEpoch != nil && highWatermark < epochStartOffset }
 }

@@ -1,15 +1,15 @@
 public import KafkaWire
 
-/// What the cluster's metadata says of one partition.
+/// The state of one partition in the cluster metadata.
 public struct PartitionAssignment: Equatable, Sendable {
     /// `none` while the partition has no leader.
     public var leader: BrokerID
     public var leaderEpoch: LeaderEpoch
-    /// Grows with each change of the partition.
+    /// Incremented by each change to the partition.
     public var partitionEpoch: Int32
-    /// Who holds the partition, the preferred leader first.
+    /// The assigned replicas, the preferred leader first.
     public var replicas: [BrokerID]
-    /// Who holds every committed record.
+    /// The in-sync replicas, which have every committed record.
     public var isr: [BrokerID]
 
     public init(
@@ -24,10 +24,10 @@ public struct PartitionAssignment: Equatable, Sendable {
     }
 }
 
-/// A new in-sync set that a leader asks the controller for (AlterPartition, KIP-497).
+/// An ISR that a leader proposes to the controller (AlterPartition, KIP-497).
 public struct IsrProposal: Equatable, Sendable {
-    /// One broker of the set, with the epoch that it fetched with; -1 where none is known, as for
-    /// the leader itself.
+    /// An ISR member with the broker epoch from its fetch. The epoch is -1 if unknown, as for the
+    /// leader itself.
     public struct Member: Equatable, Sendable {
         public var broker: BrokerID
         public var brokerEpoch: Int64
@@ -54,13 +54,13 @@ public struct IsrProposal: Equatable, Sendable {
     }
 }
 
-/// What became of an `IsrProposal`.
+/// The outcome of an `IsrProposal`.
 public enum IsrAnswer: Equatable, Sendable {
-    /// The controller has this state of the partition now.
+    /// The proposal was accepted, resulting in this partition state.
     case accepted(leaderEpoch: LeaderEpoch, partitionEpoch: Int32, isr: [BrokerID])
-    /// The controller's error for the partition, or one that stands for a request that was lost.
+    /// The controller's error for the partition, or an error that represents a lost request.
     case refused(KafkaErrorCode)
 
-    /// Error codes as Kafka numbers them (`KafkaError.rawValue`).
+    /// A Kafka error code (`KafkaError.rawValue`).
     public typealias KafkaErrorCode = Int16
 }

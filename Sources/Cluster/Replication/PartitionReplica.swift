@@ -1,18 +1,17 @@
 public import KafkaWire
 public import LogStorage
 
-/// This node's replica of one partition: its log, its role, its high watermark, and who waits for
-/// it.
+/// This node's replica of one partition: its log, role, high watermark and delayed requests.
 ///
-/// States: `leader`, `follower`, `offline`. An offline replica refuses everything with
-/// `KAFKA_STORAGE_ERROR` until its directory is served again. `adopt` alone moves between the first
-/// two, as the metadata says.
+/// States: `leader`, `follower`, `offline`. An offline replica rejects every request with
+/// `KAFKA_STORAGE_ERROR` until its directory is back online. Only `adopt` switches between leader
+/// and follower, as the metadata dictates.
 ///
-/// Invariants: `highWatermark` never exceeds what every in-sync replica counts as held, never goes
-/// back within an epoch, and nothing at or above it is served to a consumer. In `flushed` mode a
-/// replica counts only what is on disk.
+/// Invariants: `highWatermark` never exceeds the durable end of any in-sync replica and never
+/// decreases within an epoch, and no record at or above it is served to a consumer. In `flushed`
+/// mode, only records on disk count as durable.
 public final class PartitionReplica {
-    /// What this replica may do with its partition.
+    /// The role of this replica in its partition.
     public enum Role: Equatable, Sendable {
         case leader(LeaderEpoch)
         case follower(of: BrokerID, LeaderEpoch)
@@ -25,26 +24,29 @@ public final class PartitionReplica {
     public private(set) var log: PartitionLog
     public internal(set) var role: Role
     public internal(set) var highWatermark: Offset
-    /// Who holds the partition, as the metadata says.
+    /// The assigned replicas, from the metadata.
     public internal(set) var replicas: [BrokerID] = []
     var inSync = InSyncReplicas()
-    /// What the leader knows of the others; empty on followers and where this replica is alone.
+    /// The leader's view of its followers. Empty on followers and for a sole replica.
     var followers: [FollowerState] = []
-    /// Where the log ended when this replica began to lead; 0 on followers.
+    /// The log end offset when this replica became leader; 0 on followers.
     var epochStartOffset = Offset.zero
     /// One past the last record that was acknowledged without waiting for the disk; 0 on followers.
     var acknowledgedEnd = Offset.zero
     var waiters = Waiters()
     var flush = FlushProgress()
 
-    /// - Parameter highWatermark: the last checkpointed one; clamped to the log.
+    /// Creates a replica.
+    ///
+    /// - Parameter highWatermark: The last checkpointed high watermark, which is clamped to the
+    ///   log.
     public init(log: PartitionLog, role: Role, highWatermark: Offset) {
         self.log = log
         self.role = role
         self.highWatermark = min(max(highWatermark, log.logStartOffset), log.logEndOffset)
     }
 
-    /// Goes on with a log that holds the same in another log directory.
+    /// Switches to an identical copy of the log in another log directory.
     public func replaceLog(with log: PartitionLog) {
         self.log = log
         flush = FlushProgress()
@@ -55,8 +57,8 @@ public final class PartitionReplica {
         if case .leader(let epoch) = role { epoch } else { nil }
     }
 
-    /// The leader epoch that this replica knows of, leading or following; `nil` offline, and once
-    /// its log is deleted.
+    /// The current leader epoch, as leader or follower, or `nil` if the replica is offline or its
+    /// log is deleted.
     public var currentEpoch: LeaderEpoch? {
         switch role {
         case .leader(let epoch), .follower(of: _, let epoch): log.isRetired ? nil : epoch
@@ -64,18 +66,19 @@ public final class PartitionReplica {
         }
     }
 
-    /// One past the last record that a reader of `isolation` may see.
+    /// Returns the end of the records visible to a consumer: the last stable offset if
+    /// `readCommitted`, otherwise the high watermark.
     public func visibleEnd(readCommitted: Bool) -> Offset {
         readCommitted ? log.lastStableOffset(highWatermark: highWatermark) : highWatermark
     }
 
-    /// Where `epoch` ends in this log (KIP-101). The epoch in which this replica leads counts from
-    /// its begin on, though it may have no record yet.
+    /// Returns the end offset of `epoch` in this log (KIP-101). The epoch in which this replica
+    /// leads counts from its start, even if it has no records yet.
     public func endOffset(forEpoch epoch: LeaderEpoch) -> (LeaderEpoch, Offset) {
         log.endOffset(forEpoch: epoch, leading: leaderEpoch ?? .none)
     }
 
-    /// The epoch of the first record that can be read or, where there is none, of the next.
+    /// The epoch of the first readable record or, if there is none, of the next record.
     public var earliestEpoch: LeaderEpoch {
         log.logStartOffset < log.logEndOffset
             ? log.epoch(of: log.logStartOffset) : leaderEpoch ?? .none
@@ -83,8 +86,8 @@ public final class PartitionReplica {
 
     // MARK: Roles
 
-    /// Takes the role that the metadata has for `node`; whom to wake. What is older than what is
-    /// known changes nothing.
+    /// Assumes the role that the metadata assigns to `node` and returns the requests to wake. A
+    /// stale assignment is ignored.
     public func adopt(
         _ assignment: PartitionAssignment, as node: BrokerID, durability: Durability
     ) -> Wakes {
@@ -111,8 +114,8 @@ public final class PartitionReplica {
         return wakes + advanceHighWatermark(durability: durability)
     }
 
-    /// Begins to lead. What was appended before still waits for the high watermark; fetches find
-    /// out about the epoch.
+    /// Becomes the leader. Earlier appends keep waiting for the high watermark; delayed fetches are
+    /// woken so that they see the new epoch.
     private func lead(in epoch: LeaderEpoch) -> Wakes {
         role = .leader(epoch)
         epochStartOffset = log.logEndOffset
@@ -123,7 +126,8 @@ public final class PartitionReplica {
 
     private func keepFollowers(of assignment: PartitionAssignment, besides node: BrokerID) {
         guard assignment.replicas.count > 1 else { return followers = [] }
-        // A follower with records of an epoch that this log never had finds out where it left.
+        // Record the epoch now, so that a follower with records of an epoch that this log never had
+        // can find where it diverged.
         log.begin(epoch: assignment.leaderEpoch)
         followers = assignment.replicas.filter { $0 != node }.map { broker in
             var follower = followers.first { $0.broker == broker } ?? FollowerState(broker)
@@ -132,21 +136,23 @@ public final class PartitionReplica {
         }
     }
 
-    /// Gives up the partition's service; all that wait are woken and find out why.
+    /// Takes the replica offline. Returns all delayed requests, to be woken so that they see the
+    /// failure.
     public func goOffline(reason: String) -> Wakes {
         sometimes(.partitionOffline)
         role = .offline(reason: reason)
         return waiters.takeAll()
     }
 
-    /// Follows another broker's leadership; all that wait are woken and find out.
+    /// Becomes a follower of `leader`. Returns all delayed requests, to be woken so that they see
+    /// the new role.
     public func becomeFollower(of leader: BrokerID, epoch: LeaderEpoch) -> Wakes {
         sometimes(.leaderStepsDown, when: leaderEpoch != nil)
         role = .follower(of: leader, epoch)
         followers = []
         epochStartOffset = .zero
         acknowledgedEnd = .zero
-        // What a follower truncates may lie below the end of a sync that is under way.
+        // A follower may truncate below the end of a sync that is in progress.
         flush = FlushProgress()
         if PlantedBug.watermarkTruncation.isPlanted, leader != .none {
             _ = try? prepareTruncation(to: highWatermark)
@@ -157,23 +163,24 @@ public final class PartitionReplica {
 
     // MARK: High watermark
 
-    /// What this replica counts as held.
+    /// Returns the end of the records that count as durable under `durability`.
     func held(_ durability: Durability) -> Offset {
         durability == .flushed && !PlantedBug.eagerWatermark.isPlanted
             ? log.flushedOffset : log.logEndOffset
     }
 
-    /// Records were appended by this leader; whom to wake: the followers' fetches, and all that
-    /// waited for the high watermark if it has moved.
+    /// Handles an append on the leader. Returns the requests to wake: the follower fetches and, if
+    /// the high watermark advanced, its waiters.
     public func appended(durability: Durability) -> Wakes {
         let wakes = advanceHighWatermark(durability: durability)
         return waiters.replicas.isEmpty ? wakes : wakes + waiters.takeReplicas()
     }
 
-    /// Moves the high watermark over all that every replica of the in-sync set counts as held;
-    /// whom to wake.
+    /// Advances the high watermark to the lowest durable end offset in the ISR. Returns the
+    /// requests to wake.
     ///
-    /// It does not move while fewer than `min.insync.replicas` are in sync (KIP-966).
+    /// The high watermark does not advance while the ISR is smaller than `min.insync.replicas`
+    /// (KIP-966).
     public func advanceHighWatermark(durability: Durability) -> Wakes {
         guard leaderEpoch != nil else { return [] }
         var held = held(durability)
@@ -192,7 +199,7 @@ public final class PartitionReplica {
         return waiters.takeSatisfied(highWatermark)
     }
 
-    /// Whether the high watermark waits for a follower.
+    /// Returns whether the high watermark waits for `follower`.
     private func counts(_ follower: FollowerState) -> Bool {
         if PlantedBug.uncountedJoiner.isPlanted {
             return inSync.committed.contains(follower.broker)
@@ -200,16 +207,17 @@ public final class PartitionReplica {
         return follower.isJoining || inSync.contains(follower.broker)
     }
 
-    /// Raises the log start (`DeleteRecords`, retention); the high watermark never lies below it.
+    /// Raises the high watermark to the log start offset if DeleteRecords or retention moved the
+    /// start past it.
     public func logStartOffsetMoved() {
         if highWatermark < log.logStartOffset { highWatermark = log.logStartOffset }
     }
 
     // MARK: Waiting
 
-    /// Wakes `ticket` once the high watermark has reached `offset` (one past the last record).
+    /// Wakes `ticket` once the high watermark reaches `offset` (one past the last record).
     ///
-    /// Appends come in order; only the retry of an earlier batch waits for a lower offset.
+    /// Offsets normally arrive in order; only a retried batch waits for a lower offset.
     public func awaitHighWatermark(_ offset: Offset, ticket: WaitTicket) {
         waiters.awaitHighWatermark(offset, ticket)
     }
@@ -220,13 +228,14 @@ public final class PartitionReplica {
     /// Wakes `ticket`, a follower's fetch, at the next append or change of role.
     public func awaitAppend(ticket: WaitTicket) { waiters.replicas.insert(ticket) }
 
-    /// Forgets a fetch that was answered some other way.
+    /// Cancels the wait of a fetch that completed for another reason.
     public func cancelAwaitData(ticket: WaitTicket) {
         waiters.consumers.remove(ticket)
         waiters.replicas.remove(ticket)
     }
 
-    /// Forgets a produce that was answered some other way (its timeout).
+    /// Cancels the wait of a produce request that completed for another reason, such as its
+    /// timeout.
     public func cancelAwaitHighWatermark(ticket: WaitTicket) {
         waiters.cancelHighWatermark(ticket)
     }

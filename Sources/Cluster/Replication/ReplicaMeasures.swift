@@ -1,21 +1,21 @@
 public import KafkaWire
 import LogStorage
 
-/// What metrics tell of one replica, as Kafka counts it: what a leader alone knows is 0 elsewhere.
+/// The metrics of one replica, with Kafka's semantics. Leader-only values are 0 on other replicas.
 public struct ReplicaMeasures: Sendable {
     public var isLeader: Bool
     public var isOffline: Bool
-    /// All replicas, and those in sync.
+    /// The number of assigned replicas and of in-sync replicas.
     public var replicaCount = 0
     public var inSyncCount = 0
-    /// `min.insync.replicas`, of no more than there are.
+    /// `min.insync.replicas`, capped at the number of replicas.
     public var leastInSync = 0
     public var isPreferredLeader = false
     public var highWatermark: Int64
     public var lastStableOffset: Int64
     public var logStartOffset: Int64
     public var logEndOffset: Int64
-    /// Bytes of all segments, and how many there are.
+    /// The total size of the segments in bytes, and their number.
     public var logBytes: Int
     public var segmentCount: Int
 
@@ -25,10 +25,10 @@ public struct ReplicaMeasures: Sendable {
 }
 
 extension PartitionReplica {
-    /// The in-sync set as the controller has it.
+    /// The ISR that the controller has committed.
     public var inSyncReplicas: [BrokerID] { inSync.committed }
 
-    /// The replica as it is now, of the broker `node`.
+    /// Returns the current metrics of this replica, which is on broker `node`.
     public func measures(on node: BrokerID) -> ReplicaMeasures {
         var measures = ReplicaMeasures(
             isLeader: leaderEpoch != nil, isOffline: currentEpoch == nil,

@@ -1,8 +1,8 @@
 import KafkaWire
 
-/// Names one delayed request: which event loop holds it, and its number there.
+/// Identifies a delayed request by its event loop and its number on that loop.
 ///
-/// A ticket outlives its request harmlessly: a loop ignores a number that it no longer knows.
+/// A ticket can safely outlive its request, because a loop ignores unknown numbers.
 public struct WaitTicket: Hashable, Sendable {
     /// The index of the event loop that owns the request.
     public var loop: Int32
@@ -14,22 +14,22 @@ public struct WaitTicket: Hashable, Sendable {
         self.request = request
     }
 
-    /// What sets and dictionaries call.
+    /// Returns the hash that `Set` and `Dictionary` use.
     public func _rawHashValue(seed: Int) -> Int {
         (request &+ UInt64(truncatingIfNeeded: loop) << 48).quickHash(seed: seed)
     }
 }
 
 extension UInt64 {
-    /// A hash for numbers that the node gives out itself, at a tenth of `Hasher`'s cost. Not for
-    /// what clients choose: they could aim at collisions.
+    /// Returns a hash at a tenth of `Hasher`'s cost. Use it only for numbers that the node
+    /// generates, because clients could choose values that collide.
     package func quickHash(seed: Int) -> Int {
         var mixer = SplitMix64(seed: self ^ UInt64(truncatingIfNeeded: seed))
         return Int(truncatingIfNeeded: mixer.next())
     }
 }
 
-/// When a replica counts as holding a batch (`martlet.durability`, ADR 2).
+/// The point at which a replica counts a batch as durable (`martlet.durability`, ADR 2).
 public enum Durability: String, Sendable, CaseIterable {
     /// Once the batch is synced to disk.
     case flushed

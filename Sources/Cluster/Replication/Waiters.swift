@@ -1,22 +1,23 @@
 import KafkaWire
 
-/// Who waits for a replica.
+/// The delayed requests that wait on a replica.
 struct Waiters {
     typealias Wakes = PartitionReplica.Wakes
 
-    /// Who waits for the high watermark to reach an offset, in order of offset.
+    /// The requests waiting for the high watermark to reach an offset, sorted by offset.
     private var produces: [(offset: Offset, ticket: WaitTicket)] = []
     /// Consumers' fetches that wait for the high watermark to move.
     var consumers: Set<WaitTicket> = []
     /// Followers' fetches that wait for an append.
     var replicas: Set<WaitTicket> = []
-    /// Who waits for what lies below an offset to be on disk: this node's fetchers, and readers.
+    /// The readers and replica fetchers of this node that wait for the log to be flushed up to an
+    /// offset.
     private var syncs: [(offset: Offset, ticket: WaitTicket, urgency: FlushUrgency)] = []
 
     /// Whether a consumer waits for records.
     var hasFetches: Bool { !consumers.isEmpty || syncs.contains { $0.urgency == .awaited } }
 
-    /// The highest offset that has to be committed or on disk at once.
+    /// The highest offset that must be committed or flushed immediately.
     var lastAwaitedOffset: Offset? {
         var last = produces.last?.offset
         for sync in syncs where sync.urgency == .required {
@@ -52,14 +53,15 @@ struct Waiters {
         return wakes
     }
 
-    /// All fetches, of consumers and of followers.
+    /// Removes and returns all consumer and follower fetches.
     mutating func takeFetches() -> Wakes { takeConsumers() + takeReplicas() }
 
     mutating func takeConsumers() -> Wakes { Self.take(&consumers) }
 
     mutating func takeReplicas() -> Wakes { Self.take(&replicas) }
 
-    /// Those whose offset the high watermark has reached, and all consumers.
+    /// Removes and returns the requests whose offset the high watermark has reached, and all
+    /// consumer fetches.
     mutating func takeSatisfied(_ highWatermark: Offset) -> Wakes {
         let count = produces.firstIndex { $0.offset > highWatermark } ?? produces.count
         guard count > 0 else { return takeConsumers() }
@@ -71,7 +73,7 @@ struct Waiters {
         return wakes
     }
 
-    /// Those that waited for `flushed` to be on disk.
+    /// Removes and returns the sync waiters whose offset is at most `flushed`.
     mutating func takeSynced(_ flushed: Offset) -> Wakes {
         guard !syncs.isEmpty else { return [] }
         let wakes = syncs.filter { $0.offset <= flushed }.map(\.ticket)
