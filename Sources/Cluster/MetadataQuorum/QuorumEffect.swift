@@ -1,7 +1,7 @@
 import KafkaProtocol
 import KafkaWire
 
-/// A request that came from elsewhere, as the caller will recognize it in the answer.
+/// Identifies an incoming request, so that the caller can match the response to it.
 public struct QuorumTicket: Hashable, Sendable {
     public var rawValue: UInt64
     public init(_ rawValue: UInt64) { self.rawValue = rawValue }
@@ -20,7 +20,7 @@ public enum QuorumMessage: Sendable {
     case updateRaftVoter(UpdateRaftVoterRequest)
 }
 
-/// Which connection to a node a request travels on.
+/// Selects which connection to a node carries a request.
 public enum QuorumLane: Hashable, Sendable {
     /// Short requests.
     case control
@@ -28,62 +28,63 @@ public enum QuorumLane: Hashable, Sendable {
     case fetch
 }
 
-/// A request of a quorum member to another node. Exactly one outcome must come back.
+/// An outgoing request from a quorum member. The caller must report exactly one outcome for it.
 public struct QuorumRequest: Sendable {
-    /// Chosen by the sender, unique in it.
+    /// An id that is unique within the sending member.
     public var id: UInt64
     public var endpoint: QuorumEndpoint
-    /// The node behind the endpoint; below 0 when only the endpoint is known.
+    /// The id of the node at the endpoint, or a negative value if only the endpoint is known.
     public var node: BrokerID
     public var lane: QuorumLane
     public var message: any KafkaRequest
-    /// The versions that say all that the message has; the highest that both know is used.
+    /// The versions that can express the whole message. The highest one that both sides support is
+    /// used.
     public var versions: ClosedRange<Int16>
     public var timeoutMs: Int64
 
     public var apiKey: APIKey { type(of: message).apiKey }
 }
 
-/// What came of a request.
+/// The outcome of an outgoing request.
 public enum QuorumOutcome: Sendable {
-    /// The answer's body, without its header.
+    /// A response arrived. `body` excludes the header.
     case answered(version: Int16, body: [UInt8])
-    /// Neither answer nor hope of one: timed out, malformed.
+    /// The request timed out or its response was malformed.
     case failed(String)
-    /// There is no connection, or it broke: the other process may be gone.
+    /// The connection could not be established or was lost, so the peer may be down.
     case disconnected(String)
-    /// The other side knows none of the versions.
+    /// The peer supports none of the request's versions.
     case unsupportedVersion
 }
 
-/// What a quorum member wants done, in order.
+/// An action that the caller must perform for a quorum member. Effects are performed in order.
 public enum QuorumEffect: Sendable {
-    /// A snapshot takes the place of everything applied so far.
+    /// A snapshot replaces all state applied so far.
     case installed(SnapshotID, SnapshotContents)
-    /// These are committed, and follow on what was applied before.
+    /// These batches are committed and directly follow those applied before.
     case committed([MetadataBatch])
-    /// Who leads, as far as is known. For this member itself only once its epoch's first record,
-    /// and so all that is older, is committed and given.
+    /// The known leader changed. This member reports itself as leader only after the first record
+    /// of its epoch, and thus every earlier record, has been committed and emitted.
     case leadership(leader: BrokerID?, epoch: LeaderEpoch, isSelf: Bool)
     case send(QuorumRequest)
     case answer(QuorumTicket, any KafkaResponse)
-    /// Something that an operator may want to read.
+    /// An event to report to the operator.
     case report(QuorumReport)
-    /// The member cannot go on: its disk failed, or the quorum contradicts what is committed.
+    /// The member cannot continue: its disk failed, or the quorum contradicts committed records.
     case failed(String)
 }
 
-/// What a member reports to the operator.
+/// An event that a member reports to the operator.
 public enum QuorumReport: Sendable, Equatable {
     case asksForVotes(LeaderEpoch)
     case leads(LeaderEpoch, from: Offset)
     case leadsNoLonger(LeaderEpoch)
-    /// No majority of the voters has fetched from this leader for so long.
+    /// No majority of the voters has fetched from this leader for `silentMs` milliseconds.
     case lostMajority(silentMs: Int64)
-    /// The leader's log is another from `at` on.
+    /// The log diverges from the leader's and is truncated to `at`.
     case cutsLog(at: Offset)
     case fetchesSnapshot(String)
     case cannotReadSnapshot(String)
-    /// Something that another member sent is not used.
+    /// Data from another member was rejected.
     case refuses(String)
 }

@@ -2,19 +2,19 @@ import KafkaRecords
 import KafkaWire
 import LogStorage
 
-/// Why the metadata log cannot be used.
+/// An error that prevents an operation on the metadata log.
 public enum QuorumError: Error, Sendable {
     case io(FileError)
     case log(LogError)
     case append(AppendError)
-    /// A file that cannot be understood: its path and what is wrong.
+    /// A file is corrupt. Carries its path and the reason.
     case corrupt(String, String)
-    /// A record that cannot be written in the version that the cluster's metadata.version asks for.
+    /// A record cannot be encoded in the version that the cluster's `metadata.version` requires.
     case encode(WireError)
     /// A batch that cannot be built.
     case batch(CompressionError)
     /// Only the leader appends.
     case notLeader
-    /// The leader epoch is the last that its field can hold, so that nobody can be elected.
+    /// The leader epoch has reached its maximum value, so no further election is possible.
     case lastEpoch
 }

@@ -1,12 +1,13 @@
 import KafkaWire
 
-/// What metrics tell of one member of the metadata quorum.
+/// The metrics of one member of the metadata quorum.
 public struct QuorumMeasures: Sendable {
-    /// As Kafka's `current-state` names it: `leader`, `follower`, `observer`.
+    /// The state, named as in Kafka's `current-state` metric, such as `leader`, `follower` or
+    /// `observer`.
     public var state: String
-    /// -1 while none is known.
+    /// The leader's id, or -1 if unknown.
     public var leader: Int32
-    /// -1 when it has not voted in this epoch.
+    /// The id that this member voted for in this epoch, or -1 if it has not voted.
     public var vote: Int32
     public var epoch: Int32
     public var highWatermark: Int64
@@ -17,15 +18,15 @@ public struct QuorumMeasures: Sendable {
     public var commits: CommitWaits
 }
 
-/// How long what a leader appends has waited to be committed.
+/// The commit latency of the batches that this member appended as leader.
 public struct CommitWaits: Sendable {
-    /// Batches of its own epochs that it has committed.
+    /// The number of batches that this member committed in its own epochs.
     public internal(set) var count = 0
     public internal(set) var waitedMs: Int64 = 0
 }
 
 extension QuorumReplica {
-    /// The member as it is now.
+    /// Returns the member's current metrics.
     public func measures() -> QuorumMeasures {
         QuorumMeasures(
             state: stateName, leader: state.leaderID, vote: state.votedID,

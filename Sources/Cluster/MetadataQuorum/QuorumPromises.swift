@@ -1,13 +1,13 @@
 import KafkaWire
 
-/// What a member of a quorum has promised to others, for those that check whether it keeps it.
+/// A quorum member's commitments to other members, exposed for invariant checks.
 package struct QuorumPromises: Equatable, Sendable {
     package let epoch: Int32
-    /// Whom it has voted for in the epoch.
+    /// The candidate that the member voted for in the epoch.
     package let voted: Int32?
-    /// It leads the epoch.
+    /// Whether the member is the leader of the epoch.
     package let leads: Bool
-    /// Of a leader: where its epoch begins, and what it has committed in it.
+    /// On a leader, the start offset of its epoch and the offset committed in that epoch.
     package let epochStart: Offset
     package let committed: Offset?
 }

@@ -3,17 +3,17 @@ import KafkaRecords
 import KafkaWire
 public import LogStorage
 
-/// One member of the metadata quorum: voter or observer of `__cluster_metadata` (KIP-595, KIP-630,
-/// KIP-853, KIP-996).
+/// One member of the metadata quorum: a voter or observer of `__cluster_metadata` (KIP-595,
+/// KIP-630, KIP-853, KIP-996).
 ///
-/// A state machine: requests, outcomes and the time go in, `QuorumEffect`s come out. Only the file
-/// system is called directly, and synchronously. Files are Kafka's: the log, `quorum-state` and
-/// snapshots beside it.
+/// It is a state machine whose inputs are requests, request outcomes and the time, and whose
+/// outputs are `QuorumEffect`s. Only the file system is called directly, and synchronously. The
+/// log, `quorum-state` and the snapshots use Kafka's formats.
 ///
-/// Invariants: `quorum-state` is on disk before an answer or request that rests on it; a record is
-/// on disk before it counts, here or in a fetch offset; at most one vote in an epoch; what is
-/// committed is never cut off; the high watermark passes only once a majority of the voters has a
-/// record of the leader's own epoch.
+/// Invariants: `quorum-state` is on disk before any response or request that depends on it; a
+/// record is on disk before it counts, locally or in a fetch offset; a member votes at most once
+/// per epoch; committed records are never truncated; the high watermark advances only once a
+/// majority of the voters has a record of the leader's own epoch.
 public final class QuorumReplica {
     public let nodeID: BrokerID
     /// The id of the directory that holds the log.
@@ -22,15 +22,15 @@ public final class QuorumReplica {
     let settings: QuorumSettings
     let log: MetadataLog
     var random: any RandomNumberGenerator
-    /// What `quorum-state` says. Changed by `persist` only.
+    /// The contents of `quorum-state`. Only `persist` changes it.
     private(set) var state: QuorumState
     var role: QuorumRole
-    /// Where the epoch's leader can be reached, once that is known.
+    /// The endpoint of the epoch's leader, once known.
     var leaderEndpoint: QuorumEndpoint?
     var controls: ControlHistory
-    /// What is in the log beyond the high watermark, decoded.
+    /// The decoded batches above the high watermark.
     public private(set) var uncommitted: [MetadataBatch] = []
-    /// One past the last record that is known to be committed; never goes back.
+    /// One past the last record known to be committed. It never decreases.
     public private(set) var highWatermark: Offset = .zero
     var requests = OutgoingRequests()
     /// The time of the current call.
@@ -39,9 +39,9 @@ public final class QuorumReplica {
     private(set) var transitions = 0
     private(set) var effects: [QuorumEffect] = []
     private var told: (leader: BrokerID?, epoch: LeaderEpoch)
-    /// Why this member does nothing any more.
+    /// The fatal error that stopped this member, if any.
     public private(set) var failure: String?
-    /// Bytes of log since the newest snapshot, of committed records.
+    /// The size in bytes of the records committed since the newest snapshot.
     public internal(set) var bytesSinceSnapshot = 0
     private(set) var lastCommittedTimestamp: Int64 = 0
     private(set) var commitWaits = CommitWaits()
@@ -49,10 +49,10 @@ public final class QuorumReplica {
     /// The log's topic and partition.
     public static let topicPartition = TopicPartition(topic: "__cluster_metadata", partition: 0)
 
-    /// Opens the log below `logDirectory` (`metadata.log.dir`), making it when there is none, and
-    /// reads all of it. The newest snapshot, if any, is the first effect.
+    /// Opens the log under `logDirectory` (`metadata.log.dir`), creating it if necessary, and reads
+    /// all of it. The newest snapshot, if any, is the first effect.
     ///
-    /// - Throws: `QuorumError` naming the file that cannot be read or understood.
+    /// - Throws: A `QuorumError` naming the file that cannot be read or parsed.
     public init(
         logDirectory: String, nodeID: BrokerID, directoryID: KafkaUUID, clusterID: String,
         settings: QuorumSettings, fileSystem: any FileSystem,
@@ -77,29 +77,30 @@ public final class QuorumReplica {
 
     /// The directory of the metadata log.
     public var directory: String { log.directory }
-    /// What recovery moved out of the log's way.
+    /// The data that recovery removed from the log and set aside.
     public var setAside: SetAside? { log.log.setAside }
     /// One past the last record.
     public var endOffset: Offset { log.endOffset }
     /// The newest snapshot.
     public var latestSnapshot: SnapshotID? { log.snapshots.last }
     public var epoch: LeaderEpoch { LeaderEpoch(state.leaderEpoch) }
-    /// The leader of the epoch, where it is known. A leader that has resigned is none.
+    /// The current epoch and its leader. The leader is `nil` if it is unknown or if this member has
+    /// resigned.
     public var leaderAndEpoch: (leader: BrokerID?, epoch: LeaderEpoch) {
         if case .resigned = role { return (nil, epoch) }
         return (state.leader, epoch)
     }
     /// Whether this member leads, and the first record of its epoch is committed.
     public var isActiveLeader: Bool { role.leader?.highWatermark != nil }
-    /// The voters as the log has them, committed or not.
+    /// The latest voter set in the log, whether or not it is committed.
     public var voters: VoterSet { controls.voters }
     public var kraftVersion: Int16 { controls.kraftVersion }
-    /// The level of `kraft.version` that no failover takes back.
+    /// The committed level of `kraft.version`, which a failover cannot revert.
     public var committedKRaftVersion: Int16 { controls.kraftVersion(before: highWatermark) ?? 0 }
     var isVoter: Bool { settings.mayVote && voters.contains(key) }
-    /// Whether this member may ask for votes: also one whose removal it does not know to be
-    /// committed. It may be the only one that has the record, without which no other is elected
-    /// (Ongaro's thesis, section 4.2.2). It does not count itself.
+    /// Whether this member may start an election. This includes a removed voter that does not know
+    /// its removal to be committed: it may be the only member with that record, in which case no
+    /// other can be elected (Ongaro's thesis, section 4.2.2). It does not count its own vote.
     var mayStand: Bool {
         if isVoter { return true }
         guard settings.mayVote, let offset = controls.votersOffset, offset >= highWatermark else {
@@ -108,10 +109,10 @@ public final class QuorumReplica {
         return controls.voters(before: offset)?.contains(key) ?? false
     }
     var key: MemberKey { MemberKey(nodeID, directoryID) }
-    /// This member as it would stand among the voters.
+    /// This member's entry for the voter set.
     var ownVoter: Voter { Voter(key: key, listeners: settings.listeners) }
 
-    /// Where a voter can be reached; of the leader also when it is not a voter any more.
+    /// Returns the endpoint of a voter, or of the leader even if it is no longer a voter.
     public func endpoint(of id: BrokerID) -> QuorumEndpoint? {
         if id == state.leader, let leaderEndpoint { return leaderEndpoint }
         return voters[id]?.endpoint(settings.listenerName)
@@ -119,16 +120,16 @@ public final class QuorumReplica {
 
     // MARK: What happens to it
 
-    /// Begins to take part. A single voter leads on return.
+    /// Starts the member. A sole voter is the leader when this returns.
     public func start(now: QuorumTime) throws(QuorumError) {
         perform(now) { () throws(QuorumError) in try self.enterFirstRole() }
         if let failure { throw .corrupt(directory, failure) }
     }
 
-    /// The time has come that `nextDeadline` named, or any other.
+    /// Runs the timers that are due. Call it at `nextDeadline`; calls at other times are harmless.
     public func tick(now: QuorumTime) { perform(now) {} }
 
-    /// The outcome of a request that was sent.
+    /// Handles the outcome of an outgoing request.
     public func answered(_ id: UInt64, _ outcome: QuorumOutcome, now: QuorumTime) {
         perform(now) { () throws(QuorumError) in
             guard let ended = self.requests.end(id) else { return }
@@ -136,15 +137,15 @@ public final class QuorumReplica {
         }
     }
 
-    /// Gives up leadership, so that another one can be elected at once.
+    /// Resigns leadership, so that a successor can be elected immediately.
     public func resign(now: QuorumTime) {
         perform(now) { if let leader = self.role.leader { self.becomeResigned(from: leader) } }
     }
 
-    /// Appends `records` as one batch, all or nothing. On return they are on this member's disk;
-    /// they are committed when the high watermark passes them, and then come back as an effect.
+    /// Appends `records` atomically as one batch. On return they are on this member's disk. Once
+    /// the high watermark passes them, they are emitted as a `committed` effect.
     ///
-    /// - Returns: the offset of the last record.
+    /// - Returns: The offset of the last record.
     public func append(
         _ records: [MetadataRecord], now: QuorumTime, version: (MetadataRecord) -> Int16
     ) throws(QuorumError) -> Offset {
@@ -161,7 +162,7 @@ public final class QuorumReplica {
         return batch.lastOffset
     }
 
-    /// What there is to do since the last call, in order.
+    /// Returns the effects emitted since the last call, in order.
     public func takeEffects() -> [QuorumEffect] {
         defer { effects = [] }
         return effects
@@ -170,7 +171,7 @@ public final class QuorumReplica {
     /// Closes the log after an orderly stop.
     public func close() throws(LogError) { try log.close() }
 
-    /// Runs one event, then what follows from it.
+    /// Runs one event, then polls the current role.
     func perform(_ now: QuorumTime, _ event: () throws(QuorumError) -> Void) {
         guard failure == nil else { return }
         self.now = now
@@ -182,7 +183,7 @@ public final class QuorumReplica {
         }
     }
 
-    /// Does what is due, again after each change of role.
+    /// Performs the current role's due work, repeating after each role change.
     private func poll() throws(QuorumError) {
         var before = -1
         while before != transitions, failure == nil {
@@ -213,7 +214,7 @@ public final class QuorumReplica {
     func enter(_ next: QuorumRole) {
         if let leader = role.leader { leave(leader) }
         if let partial = role.follower?.snapshot {
-            // Gone with the next start at the latest.
+            // If this fails, the next start deletes the file.
             try? partial.discard(in: log)
         }
         role = next
@@ -221,7 +222,7 @@ public final class QuorumReplica {
         requests.forgetAll()
     }
 
-    /// Makes the election state durable, then takes it over.
+    /// Persists the election state, then makes it current.
     func persist(_ next: QuorumState) throws(QuorumError) {
         var next = next
         next.dataVersion = controls.isReconfigurable ? 1 : 0
@@ -234,7 +235,7 @@ public final class QuorumReplica {
         state = next
     }
 
-    /// Says who leads when that has changed since it was last said.
+    /// Emits a `leadership` effect if the leader or the epoch has changed since the last one.
     func tellLeadership() {
         let (leader, epoch) = leaderAndEpoch
         if leader == nodeID, !isActiveLeader { return tell(nil, epoch) }
@@ -247,7 +248,7 @@ public final class QuorumReplica {
         emit(.leadership(leader: leader, epoch: epoch, isSelf: leader == nodeID))
     }
 
-    /// A random time between one and two election timeouts from now.
+    /// Returns a random time between one and two election timeouts from now.
     func electionDeadline() -> QuorumInstant {
         let span = settings.electionTimeoutMs
         let extra = span > 0 ? Int64.random(in: 0..<span, using: &random) : 0
@@ -286,13 +287,14 @@ extension QuorumReplica {
             next = last.lastOffset + 1
         }
         if log.lastEpoch > epoch {
-            // The vote in that epoch is not known: none may be given in it.
+            // The log has a newer epoch than `quorum-state`. Move to that epoch, in which this
+            // member's vote is unknown.
             try persist(
                 QuorumState(leaderEpoch: log.lastEpoch.rawValue, dataVersion: state.dataVersion))
         }
     }
 
-    /// Takes a snapshot for all that was known.
+    /// Replaces the in-memory state with a snapshot.
     func install(_ contents: SnapshotContents, _ id: SnapshotID) {
         controls.replace(with: contents, at: id.endOffset + -1)
         uncommitted = []
@@ -307,13 +309,13 @@ extension QuorumReplica {
         uncommitted.append(batch)
     }
 
-    /// Appends and syncs batches, decoded and as bytes.
+    /// Appends and syncs batches, given both as bytes and decoded.
     func append(_ bytes: [UInt8], _ batches: [MetadataBatch]) throws(QuorumError) {
         try log.append(bytes)
         for batch in batches { take(batch) }
     }
 
-    /// Cuts off what a leader does not have.
+    /// Truncates the records that diverge from the leader's log.
     func truncate(to offset: Offset) throws(QuorumError) {
         guard offset >= highWatermark else {
             throw .corrupt(
@@ -326,7 +328,7 @@ extension QuorumReplica {
         controls.truncate(to: log.endOffset)
     }
 
-    /// Gives what has become committed.
+    /// Advances the high watermark and emits the newly committed batches.
     func commit(upTo offset: Offset) {
         guard offset > highWatermark else { return }
         highWatermark = offset

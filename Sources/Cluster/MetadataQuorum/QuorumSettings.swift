@@ -1,15 +1,15 @@
 import KafkaWire
 
-/// What a quorum member is configured with.
+/// The configuration of a quorum member.
 public struct QuorumSettings: Sendable {
-    /// `controller.quorum.voters`; holds until the log names voters (kraft.version 1).
+    /// `controller.quorum.voters`, which applies until the log contains a voter set
+    /// (`kraft.version` 1).
     public var staticVoters: VoterSet
-    /// `controller.quorum.bootstrap.servers`; empty when static voters take their place.
+    /// `controller.quorum.bootstrap.servers`; empty if static voters are used instead.
     public var bootstrap: [QuorumEndpoint]
-    /// The listeners of this controller, the default one first; empty on a broker that is no
-    /// controller.
+    /// The listeners of this controller, the default one first; empty on a broker-only node.
     public var listeners: [QuorumListener]
-    /// The first of `controller.listener.names`: by which listener others are reached.
+    /// The first of `controller.listener.names`, which is the listener used to reach other members.
     public var listenerName: String
     /// Whether this node is a controller, and so may become a voter.
     public var mayVote: Bool
@@ -19,8 +19,9 @@ public struct QuorumSettings: Sendable {
     public var electionTimeoutMs: Int64 = 1000
     /// `controller.quorum.fetch.timeout.ms`
     public var fetchTimeoutMs: Int64 = 2000
-    /// How soon a voter asks for votes whose connection to the leader broke and did not come back;
-    /// up to twice as long, by chance. Those that still hear of the leader refuse in the pre-vote.
+    /// How long a voter waits before starting an election after losing its connection to the
+    /// leader, randomized up to twice this value. Voters that can still reach the leader reject the
+    /// pre-vote.
     public var disconnectGraceMs: Int64 = 100
     /// `controller.quorum.election.backoff.max.ms`
     public var electionBackoffMaxMs: Int64 = 1000
@@ -40,7 +41,7 @@ public struct QuorumSettings: Sendable {
     public var segmentBytes = 1 << 30
     /// `metadata.log.segment.ms`
     public var segmentMs: Int64 = 604_800_000
-    /// How long a leader may hold a fetch that has nothing new.
+    /// How long a leader may delay a fetch that has no new data.
     public var fetchMaxWaitMs: Int32 = 500
 
     public init(
@@ -55,11 +56,11 @@ public struct QuorumSettings: Sendable {
     }
 }
 
-/// The time that a quorum member is told.
+/// The current time, as passed to a quorum member.
 public struct QuorumTime: Equatable, Sendable {
-    /// Milliseconds since some instant; never goes back. For timeouts.
+    /// Monotonic milliseconds since an arbitrary instant, used for timeouts.
     public var monotonic: Int64
-    /// Milliseconds since 1970. For records and descriptions.
+    /// Milliseconds since 1970, used for record timestamps and DescribeQuorum.
     public var wall: Int64
     public init(monotonic: Int64, wall: Int64) {
         self.monotonic = monotonic

@@ -1,12 +1,12 @@
 import KafkaProtocol
 import KafkaWire
 
-/// A replica of the metadata log: a node, and the directory that holds its copy (KIP-853).
+/// Identifies a replica of the metadata log by its node and its directory (KIP-853).
 ///
-/// A node that lost its disk comes back under another directory id, and so is another replica.
+/// A node that lost its disk returns with a new directory id, and so is a different replica.
 public struct MemberKey: Hashable, Comparable, Sendable {
     public var id: BrokerID
-    /// Zero where the quorum does not know directories (kraft.version 0).
+    /// The directory id, or zero if the quorum does not track directories (`kraft.version` 0).
     public var directoryID: KafkaUUID
 
     public init(_ id: BrokerID, _ directoryID: KafkaUUID = .zero) {
@@ -18,13 +18,14 @@ public struct MemberKey: Hashable, Comparable, Sendable {
         (a.id, a.directoryID) < (b.id, b.directoryID)
     }
 
-    /// Whether `other` is this replica; a key without a directory stands for any.
+    /// Returns whether `other` is this replica. If this key has no directory id, it matches any
+    /// directory.
     func matches(_ other: MemberKey) -> Bool {
         id == other.id && (directoryID == .zero || directoryID == other.directoryID)
     }
 }
 
-/// Where a controller can be reached.
+/// The address of a controller.
 public struct QuorumEndpoint: Hashable, Sendable {
     public var host: String
     public var port: UInt16
@@ -44,7 +45,7 @@ public struct QuorumListener: Equatable, Sendable {
     }
 }
 
-/// One voter: who it is, where it listens, which kraft.versions it can do.
+/// A voter's identity, listeners and supported `kraft.version` range.
 public struct Voter: Equatable, Sendable {
     public var key: MemberKey
     public var listeners: [QuorumListener]
@@ -58,7 +59,7 @@ public struct Voter: Equatable, Sendable {
         self.kraftVersions = kraftVersions
     }
 
-    /// The address of the listener of that name, or of the first one.
+    /// Returns the endpoint of the named listener, or else of the first listener.
     func endpoint(_ listenerName: String) -> QuorumEndpoint? {
         (listeners.first { $0.name == listenerName } ?? listeners.first)?.endpoint
     }
@@ -74,7 +75,7 @@ public struct VoterSet: Equatable, Sendable {
 
     public var count: Int { voters.count }
     public var ids: [BrokerID] { voters.map(\.key.id) }
-    /// How many voters make a majority.
+    /// The number of voters that form a majority.
     var majority: Int { voters.count / 2 + 1 }
 
     public subscript(_ id: BrokerID) -> Voter? { voters.first { $0.key.id == id } }
@@ -83,14 +84,14 @@ public struct VoterSet: Equatable, Sendable {
 
     func adding(_ voter: Voter) -> VoterSet { VoterSet(voters + [voter]) }
 
-    /// `nil` when the replica is not a voter, or the only one.
+    /// Returns the set without `key`, or `nil` if the replica is not a voter or is the only one.
     func removing(_ key: MemberKey) -> VoterSet? {
         guard voters.count > 1, self[key.id]?.key == key else { return nil }
         return VoterSet(voters.filter { $0.key != key })
     }
 
-    /// Puts `voter` in the place of the one with its id; `nil` when there is none, or, unless
-    /// directories are ignored, when it lies in another directory.
+    /// Returns the set with `voter` replacing the entry of the same id. Returns `nil` if there is
+    /// no such entry, or if its directory differs and `ignoringDirectory` is false.
     func updating(_ voter: Voter, ignoringDirectory: Bool = false) -> VoterSet? {
         guard let old = self[voter.key.id], ignoringDirectory || old.key.matches(voter.key) else {
             return nil

@@ -1,30 +1,30 @@
 import KafkaProtocol
 import KafkaWire
 
-/// The voters and kraft.version that the log sets, by the offsets of their records (KIP-853).
+/// The voter sets and `kraft.version` levels in the log, by record offset (KIP-853).
 ///
-/// It covers all of the log, committed or not: a new voter set holds as soon as it is appended.
+/// It includes uncommitted records, because a new voter set takes effect as soon as it is appended.
 struct ControlHistory {
     private let staticVoters: VoterSet
     private var voterSets: [(offset: Offset, value: VoterSet)] = []
     private var versions: [(offset: Offset, value: Int16)] = []
 
-    /// Where the records of the snapshot at offset 0 count as being.
+    /// The pseudo-offset of the records in the snapshot at offset 0.
     static let formatted = Offset(-1)
 
     init(staticVoters: VoterSet) { self.staticVoters = staticVoters }
 
     var voters: VoterSet { voterSets.last?.value ?? staticVoters }
-    /// Where the voters were set; `nil` for static ones.
+    /// The offset of the latest voter set, or `nil` for static voters.
     var votersOffset: Offset? { voterSets.last?.offset }
     var kraftVersion: Int16 { versions.last?.value ?? 0 }
     var isReconfigurable: Bool { kraftVersion >= 1 }
 
-    /// The voters of the log's records before `end`; `nil` for static ones.
+    /// Returns the latest voter set before `end`, or `nil` for static voters.
     func voters(before end: Offset) -> VoterSet? {
         voterSets.last { $0.offset < end }?.value
     }
-    /// The version that the log's records before `end` set; `nil` for none.
+    /// Returns the latest `kraft.version` before `end`, or `nil` if there is none.
     func kraftVersion(before end: Offset) -> Int16? {
         versions.last { $0.offset < end }?.value
     }
@@ -43,19 +43,19 @@ struct ControlHistory {
         }
     }
 
-    /// Takes what a snapshot says for all that was known.
+    /// Replaces the whole history with the contents of a snapshot.
     mutating func replace(with contents: SnapshotContents, at offset: Offset) {
         voterSets = contents.voters.map { [(offset, VoterSet($0))] } ?? []
         versions = contents.kraftVersion.map { [(offset, $0.kRaftVersion)] } ?? []
     }
 
-    /// Forgets what was set at `end` or later.
+    /// Removes the entries at or after `end`.
     mutating func truncate(to end: Offset) {
         voterSets.removeAll { $0.offset >= end }
         versions.removeAll { $0.offset >= end }
     }
 
-    /// Forgets what was superseded before `start`.
+    /// Removes the entries that were superseded before `start`.
     mutating func trim(before start: Offset) {
         while voterSets.count > 1, voterSets[1].offset < start { voterSets.removeFirst() }
         while versions.count > 1, versions[1].offset < start { versions.removeFirst() }

@@ -10,7 +10,7 @@ public enum QuorumControlRecord: Sendable {
     case kraftVersion(KRaftVersionRecord)
     case voters(VotersRecord)
 
-    /// The number in the record's key.
+    /// The control record type, as stored in the key.
     var type: Int16 {
         switch self {
         case .leaderChange: 2
@@ -24,7 +24,7 @@ public enum QuorumControlRecord: Sendable {
     /// The record's key: version 0 and the type.
     var key: [UInt8] { [0, 0, 0, UInt8(type)] }
 
-    /// The record's value.
+    /// Returns the record's encoded value.
     func value() throws(WireError) -> [UInt8] {
         switch self {
         case .leaderChange(let body): try body.encoded(version: 0)
@@ -35,9 +35,10 @@ public enum QuorumControlRecord: Sendable {
         }
     }
 
-    /// Reads a control record; `nil` for a transaction marker, which the metadata log does not use.
+    /// Decodes a control record. Returns `nil` for a transaction marker, which the metadata log
+    /// does not use.
     ///
-    /// - Throws: for an unknown type, which the next snapshot would drop.
+    /// - Throws: For an unknown type, because the next snapshot would drop it.
     init?(_ record: Record) throws(WireError) {
         guard let key = record.key, key.count >= 4, let value = record.value else { return nil }
         switch Int16(key[2]) << 8 | Int16(key[3]) {

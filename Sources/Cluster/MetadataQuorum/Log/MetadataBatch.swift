@@ -9,12 +9,12 @@ public struct MetadataBatch: Sendable {
     public var epoch: LeaderEpoch
     /// Milliseconds since 1970.
     public var timestamp: Int64
-    /// Bytes of the batch in the log.
+    /// The size of the batch in the log, in bytes.
     public var byteCount: Int
     public var records: [MetadataRecord] = []
     public var controls: [QuorumControlRecord] = []
 
-    /// Most bytes that a compressed batch may unpack to.
+    /// The maximum decompressed size of a batch, in bytes.
     static let decompressedLimit = 64 << 20
 
     static func control(
@@ -45,7 +45,7 @@ public struct MetadataBatch: Sendable {
         do { return try builder.finish() } catch { throw .batch(error) }
     }
 
-    /// Decodes the batches in `bytes` in order; every checksum is checked.
+    /// Decodes the batches in `bytes` in order, verifying every checksum.
     static func all(in bytes: [UInt8], path: String) throws(QuorumError) -> [MetadataBatch] {
         let (batches, size) = try whole(in: bytes, path: path)
         guard size == bytes.count else {
@@ -54,12 +54,12 @@ public struct MetadataBatch: Sendable {
         return batches
     }
 
-    /// Decodes the batches that are all there, and says how many bytes they take.
+    /// Decodes the complete batches in `bytes` and returns them with their total size.
     static func whole(
         in bytes: [UInt8], path: String
     ) throws(QuorumError) -> (batches: [MetadataBatch], size: Int) {
         var decoded: [MetadataBatch] = []
-        // Bytes have no padding that could be read.
+        // Safe because `UInt8` has no padding.
         let span = unsafe bytes.span.bytes
         var batches = BatchIterator(span)
         while true {

@@ -2,34 +2,35 @@ import KafkaRecords
 import KafkaWire
 import LogStorage
 
-/// How a follower's end of log stands to the leader's log (KIP-595, KIP-630).
+/// The position of a follower's log end relative to the leader's log (KIP-595, KIP-630).
 enum LogPosition: Equatable {
     /// The follower has a prefix of the leader's log.
     case valid
-    /// It does not; the largest epoch not above the follower's, and where the leader's log ends it.
+    /// The logs diverge. Carries the leader's largest epoch not above the follower's, and its end
+    /// offset.
     case diverging(LeaderEpoch, end: Offset)
-    /// The leader's log does not reach so far back: this snapshot does.
+    /// The position is before the start of the leader's log, so the follower needs this snapshot.
     case snapshot(SnapshotID)
 }
 
-/// `__cluster_metadata-0` on disk: the log, and the snapshots beside it.
+/// The log and snapshots of `__cluster_metadata-0` on disk.
 ///
-/// What `append` and `truncate` did is durable when they return.
+/// The effects of `append` and `truncate` are durable when they return.
 final class MetadataLog {
     let directory: String
     let fileSystem: any FileSystem
     let log: PartitionLog
     private let settings: QuorumSettings
-    /// The finished snapshots but for the one at offset 0, oldest first.
+    /// The complete snapshots, oldest first, excluding the one at offset 0.
     private(set) var snapshots: [SnapshotID]
 
-    /// Most bytes of one read.
+    /// The maximum size of one read, in bytes.
     static let readLimit = 4 << 20
-    /// Most bytes of one batch.
+    /// The maximum size of one batch, in bytes.
     static let batchLimit = 8 << 20
     static let snapshotLimit = 4 << 30
 
-    /// Opens the log below `logDirectory`, making it when there is none.
+    /// Opens the log under `logDirectory`, creating it if necessary.
     init(
         logDirectory: String, settings: QuorumSettings, fileSystem: any FileSystem, now: Int64
     ) throws(QuorumError) {
@@ -49,7 +50,7 @@ final class MetadataLog {
             throw .io(error)
         }
         do throws(LogError) {
-            // The whole log is checked: it is small, and all else hangs on it.
+            // Verify the whole log, because it is small and everything else depends on it.
             log = try PartitionLog.open(
                 directory: directory, topicPartition: QuorumReplica.topicPartition,
                 topicID: .metadataTopic, config: Self.logConfig(settings), fileSystem: fileSystem,
@@ -57,8 +58,8 @@ final class MetadataLog {
         } catch {
             throw .log(error)
         }
-        // A process that was killed may have left what is not on disk yet: records, a snapshot's
-        // name, the election state. None of it counts before it is.
+        // A killed process may have left unsynced records, snapshot file names or election state.
+        // Sync them before relying on them.
         try flush()
         try onDisk { () throws(FileError) in try fileSystem.syncDirectory(directory) }
     }
@@ -79,7 +80,7 @@ final class MetadataLog {
     var lastEpoch: LeaderEpoch {
         log.latestEpoch == .none ? snapshots.last?.epoch ?? LeaderEpoch(0) : log.latestEpoch
     }
-    /// The epoch of the record before `offset`.
+    /// Returns the epoch of the record before `offset`.
     func epoch(before offset: Offset) -> LeaderEpoch {
         let epoch = log.epoch(of: offset + -1)
         return epoch == .none ? snapshots.last { $0.endOffset <= offset }?.epoch ?? epoch : epoch
@@ -87,14 +88,14 @@ final class MetadataLog {
 
     // MARK: Comparing
 
-    /// The largest epoch not above `epoch` that the log knows, and where it ends.
+    /// Returns the log's largest epoch not above `epoch`, and its end offset.
     private func end(of epoch: LeaderEpoch) -> (LeaderEpoch, Offset) {
         let (found, end) = log.endOffset(forEpoch: epoch)
         return found == .none ? (lastEpoch, endOffset) : (found, end)
     }
 
-    /// The snapshot behind which the log begins; older ones may be at hand, where it began anew
-    /// behind one that was fetched.
+    /// The snapshot after which the log starts. Older ones may exist if the log was reset to a
+    /// fetched snapshot.
     private var base: SnapshotID? { snapshots.last { $0.endOffset <= startOffset } }
 
     func position(of offset: Offset, _ epoch: LeaderEpoch) -> LogPosition {
@@ -111,7 +112,8 @@ final class MetadataLog {
         return found != epoch || end < offset ? .diverging(found, end: end) : .valid
     }
 
-    /// Where to cut this log so that it agrees with a leader whose `epoch` ends at `end`.
+    /// Returns the offset to truncate to, so that this log matches a leader whose `epoch` ends at
+    /// `end`.
     func divergence(from epoch: LeaderEpoch, end: Offset) -> Offset {
         if epoch == LeaderEpoch(0) { return end }
         let (found, ownEnd) = self.end(of: epoch)
@@ -122,7 +124,7 @@ final class MetadataLog {
 
     func append(_ bytes: [UInt8]) throws(QuorumError) {
         do throws(AppendError) {
-            // Bytes have no padding that could be read.
+            // Safe because `UInt8` has no padding.
             _ = try unsafe log.appendReplicated(bytes.span.bytes)
         } catch {
             throw .append(error)
@@ -132,7 +134,8 @@ final class MetadataLog {
 
     private func flush() throws(QuorumError) {
         do throws(LogError) { try log.flush() } catch {
-            // The records are in the log and may be on disk or not: nothing may follow them.
+            // The records are in the log but may not be on disk, so nothing may be appended after
+            // them.
             throw .log(error)
         }
     }
@@ -142,7 +145,7 @@ final class MetadataLog {
         try flush()
     }
 
-    /// The batches from `offset` on; empty at the end of the log.
+    /// Returns the batches starting at `offset`, or no bytes at the end of the log.
     func read(from offset: Offset, maxBytes: Int) throws(QuorumError) -> [UInt8] {
         let read: LogRead
         do throws(LogError) {
@@ -158,7 +161,8 @@ final class MetadataLog {
 
     func path(of snapshot: SnapshotID) -> String { "\(directory)/\(snapshot.fileName)" }
 
-    /// The contents of a snapshot; a damaged one throws, for the log before it may be gone already.
+    /// Returns the contents of a snapshot. Throws if it is corrupt, because the log before it may
+    /// already be deleted.
     func contents(of id: SnapshotID) throws(QuorumError) -> SnapshotContents {
         let bytes = try onDisk { () throws(FileError) in
             try fileSystem.readFile(path(of: id), limit: Self.snapshotLimit)
@@ -167,7 +171,7 @@ final class MetadataLog {
         return try SnapshotContents(decoding: bytes, path: path(of: id))
     }
 
-    /// Runs what touches files, with their errors as the quorum's.
+    /// Runs a file operation, converting its `FileError` to a `QuorumError`.
     func onDisk<T>(_ body: () throws(FileError) -> T) throws(QuorumError) -> T {
         do throws(FileError) { return try body() } catch { throw .io(error) }
     }
@@ -178,9 +182,10 @@ final class MetadataLog {
         snapshots.sort()
     }
 
-    /// Drops the oldest snapshots while they are too old or there is too much of all
-    /// (`metadata.max.retention.ms`, `.bytes`), and the log before the first that is left. The
-    /// newest two stay whatever they take: a follower may be reading the older one.
+    /// Deletes the oldest snapshots while `metadata.max.retention.ms` or
+    /// `metadata.max.retention.bytes` is exceeded, along with the log before the oldest remaining
+    /// one. The newest two are kept regardless of size, because a follower may be fetching the
+    /// older one.
     func clean(now: Int64) throws(QuorumError) {
         while snapshots.count > 2,
             try onDisk({ () throws(FileError) in try isOverdue(snapshots[0], now: now) })
@@ -189,7 +194,7 @@ final class MetadataLog {
             try remove(path(of: snapshots[0]))
             snapshots.removeFirst()
             guard snapshots[0].endOffset > startOffset else { continue }
-            // Nobody holds a segment beyond a call.
+            // No reader retains a segment between calls, so the files can be deleted immediately.
             for file in try giveUp(before: min(snapshots[0].endOffset, endOffset), now: now) {
                 try remove(file)
             }
@@ -200,7 +205,7 @@ final class MetadataLog {
         try onDisk { () throws(FileError) in try fileSystem.remove(path) }
     }
 
-    /// Raises the log start; the files that are out of use.
+    /// Advances the log start offset and returns the files that are no longer in use.
     private func giveUp(before offset: Offset, now: Int64) throws(QuorumError) -> [String] {
         do throws(LogError) {
             try log.deleteRecords(before: offset)
@@ -222,7 +227,8 @@ final class MetadataLog {
         return now - last > settings.retentionMs
     }
 
-    /// When the last record was written that a snapshot holds; `nil` when it does not say.
+    /// Returns the timestamp of the last record in a snapshot, or `nil` if it has no readable
+    /// header.
     private func lastTimestamp(in id: SnapshotID) throws(FileError) -> Int64? {
         let file = try fileSystem.open(path(of: id), .read)
         defer { file.close() }
@@ -232,7 +238,7 @@ final class MetadataLog {
         return header.lastContainedLogTimestamp
     }
 
-    /// Begins the log anew behind the newest snapshot when that is ahead of it.
+    /// Resets the log to the end of the newest snapshot if that snapshot is ahead of it.
     func startBehindNewestSnapshot() throws(QuorumError) {
         guard let newest = snapshots.last else { return }
         let isAhead =
@@ -243,7 +249,7 @@ final class MetadataLog {
         }
     }
 
-    /// Drops the whole log, which begins anew behind a snapshot.
+    /// Deletes the whole log and restarts it at the end of a snapshot.
     func start(behind id: SnapshotID) throws(QuorumError) {
         do throws(LogError) {
             try log.truncateFullyAndStart(at: id.endOffset)

@@ -1,7 +1,8 @@
 import KafkaWire
 import LogStorage
 
-/// A snapshot that is being fetched, in a file of its own until all of it is there and checked.
+/// A snapshot that is being fetched. It stays in a temporary file until it is complete and
+/// verified.
 final class PartialSnapshot {
     static let suffix = ".checkpoint.part"
 
@@ -19,14 +20,14 @@ final class PartialSnapshot {
     }
 
     func append(_ bytes: [UInt8]) throws(FileError) {
-        // Bytes have no padding that could be read.
+        // Safe because `UInt8` has no padding.
         try unsafe file.write(bytes.span.bytes, at: size)
         size += bytes.count
     }
 
-    /// Makes the file the snapshot that it is to be, durably, and gives its contents.
+    /// Verifies the file, durably renames it to the snapshot's name, and returns its contents.
     ///
-    /// - Throws: `corrupt` when what came is not a whole snapshot.
+    /// - Throws: `corrupt` if the fetched bytes are not a complete snapshot.
     func finish(in log: MetadataLog) throws(QuorumError) -> SnapshotContents {
         let bytes = try log.onDisk { () throws(FileError) in
             try file.sync()
@@ -42,7 +43,7 @@ final class PartialSnapshot {
         return contents
     }
 
-    /// Leaves nothing behind.
+    /// Closes and deletes the temporary file.
     func discard(in log: MetadataLog) throws(FileError) {
         file.close()
         try log.fileSystem.remove(path)

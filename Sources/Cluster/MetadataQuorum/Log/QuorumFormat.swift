@@ -2,10 +2,10 @@ import KafkaProtocol
 import KafkaWire
 import LogStorage
 
-/// What formatting leaves in the metadata directory: `bootstrap.checkpoint` with the first metadata
-/// records, and the snapshot at offset 0 with the first voters (KIP-853).
+/// The files that formatting writes to the metadata directory: `bootstrap.checkpoint` with the
+/// initial metadata records, and the snapshot at offset 0 with the initial voters (KIP-853).
 public enum QuorumFormat {
-    /// A voter as the quorum's log names it.
+    /// A voter as recorded in the metadata log.
     public struct Voter: Sendable {
         public var nodeID: BrokerID
         public var directoryID: KafkaUUID
@@ -26,11 +26,11 @@ public enum QuorumFormat {
 
     public static let bootstrapFileName = "bootstrap.checkpoint"
     private static let firstSnapshot = SnapshotID(endOffset: .zero, epoch: LeaderEpoch(0))
-    /// Far more than such a file takes.
+    /// The maximum file size to read, far above any real size.
     private static let fileLimit = 64 << 20
 
-    /// Formats `directory` for a quorum of the voters given; with none, of a member that others
-    /// tell who votes (`--no-initial-controllers`).
+    /// Formats `directory` for a quorum of the given voters. With no voters, the member learns them
+    /// from the quorum (`--no-initial-controllers`).
     public static func write(
         _ voters: [Voter], bootstrap: [MetadataRecord], in directory: String,
         fileSystem: any FileSystem, now: Int64 = 0, version: (MetadataRecord) -> Int16
@@ -62,8 +62,9 @@ public enum QuorumFormat {
             kRaftVersionFeature: .init(minSupportedVersion: 0, maxSupportedVersion: 1))
     }
 
-    /// The records that a new metadata log starts with: those of the snapshot at offset 0, where
-    /// Kafka 4.4 writes them (KIP-1170), else those of `bootstrap.checkpoint`; `nil` for neither.
+    /// Returns the initial records of a new metadata log. They are read from the snapshot at offset
+    /// 0, where Kafka 4.4 writes them (KIP-1170), or else from `bootstrap.checkpoint`. Returns
+    /// `nil` if neither provides them.
     public static func readBootstrap(
         in directory: String, _ fileSystem: any FileSystem
     ) throws(QuorumError) -> [MetadataRecord]? {
@@ -72,9 +73,9 @@ public enum QuorumFormat {
         return try read("\(directory)/\(bootstrapFileName)", fileSystem)?.records
     }
 
-    /// What the snapshot at offset 0 says; `nil` when there is none.
+    /// Returns the control records of the snapshot at offset 0, or `nil` if it does not exist.
     ///
-    /// The voters are missing on a member that was formatted without (`--no-initial-controllers`).
+    /// The voters are absent on a member formatted with `--no-initial-controllers`.
     static func readFirstControls(
         in directory: String, _ fileSystem: any FileSystem
     ) throws(QuorumError) -> (KRaftVersionRecord?, VotersRecord?)? {

@@ -13,9 +13,9 @@ public struct QuorumState: Equatable, Sendable {
     /// The candidate that got this member's vote in the epoch, -1 for none.
     public var votedID: Int32
     public var votedDirectoryID: KafkaUUID
-    /// 0 without, 1 with directory ids (kraft.version 1).
+    /// The file format version: 0 without directory ids, 1 with them (`kraft.version` 1).
     public var dataVersion: Int16
-    /// The voters of data version 0, which lists them here.
+    /// The voter ids, which only data version 0 stores.
     public var currentVoters: [Int32]
 
     public init(
@@ -33,14 +33,15 @@ public struct QuorumState: Equatable, Sendable {
     /// The file's name within the metadata log's directory.
     public static let fileName = "quorum-state"
 
-    /// The leader, where it is known.
+    /// The leader, if known.
     var leader: BrokerID? { leaderID < 0 ? nil : BrokerID(leaderID) }
-    /// Who got the vote.
+    /// The candidate that this member voted for, if any.
     var voted: MemberKey? {
         votedID < 0 ? nil : MemberKey(BrokerID(votedID), votedDirectoryID)
     }
 
-    /// Reads the state of a metadata log's directory; the state of a new member when there is none.
+    /// Reads the state from a metadata log directory. If the file is missing, creates the initial
+    /// state.
     init(in directory: String, _ fileSystem: any FileSystem) throws(QuorumError) {
         let path = "\(directory)/\(Self.fileName)"
         let bytes: [UInt8]?
@@ -71,7 +72,7 @@ public struct QuorumState: Equatable, Sendable {
         }
     }
 
-    /// The JSON text that Kafka writes.
+    /// The state as JSON, in Kafka's format.
     public var text: String {
         let common =
             "\"leaderId\":\(leaderID),\"leaderEpoch\":\(leaderEpoch),\"votedId\":\(votedID)"
@@ -83,7 +84,7 @@ public struct QuorumState: Equatable, Sendable {
         return "{\(common),\"votedDirectoryId\":\"\(votedDirectoryID)\",\"data_version\":1}"
     }
 
-    /// Reads what Kafka or Martlet wrote; `nil` for anything else.
+    /// Parses a state file written by Kafka or Martlet. Returns `nil` for any other input.
     public init?(text: String) {
         guard let epoch = Self.number("leaderEpoch", in: text),
             let version = Self.number("data_version", in: text), (0...1).contains(version)
@@ -96,7 +97,7 @@ public struct QuorumState: Equatable, Sendable {
             dataVersion: Int16(version), currentVoters: Self.numbers("voterId", in: text))
     }
 
-    /// The text behind each `"key":` of a flat JSON object.
+    /// Returns the raw value after each `"key":` in a flat JSON object.
     private static func values(_ key: String, in text: String) -> [Substring] {
         let quoted = Array("\"\(key)\"".utf8)
         let bytes = Array(text.utf8)

@@ -2,10 +2,11 @@ import KafkaProtocol
 import KafkaWire
 import LogStorage
 
-/// A snapshot of committed records that is to be written: what the quorum has to say in it.
+/// A snapshot of committed records that has yet to be written, holding the quorum's control
+/// records.
 ///
-/// `write` may run on any thread, as one of a large image takes seconds; the member goes on
-/// meanwhile, and takes the snapshot over with `adopt`.
+/// `write` may run on any thread, because a large image takes seconds to write. The member keeps
+/// running meanwhile, and then registers the snapshot with `adopt`.
 public struct SnapshotDraft: Sendable {
     let id: SnapshotID
     private let path: String
@@ -13,7 +14,7 @@ public struct SnapshotDraft: Sendable {
     private let fileSystem: any FileSystem
     private let contents: SnapshotContents
     private let now: QuorumTime
-    /// Bytes of log that it makes up for.
+    /// The number of log bytes that the snapshot covers since the previous one.
     let byteCount: Int
 
     fileprivate init(_ quorum: QuorumReplica, upTo end: Offset, now: QuorumTime) {
@@ -47,15 +48,16 @@ public struct SnapshotDraft: Sendable {
 }
 
 extension QuorumReplica {
-    /// Begins a snapshot of all that is committed below `end`; `nil` when there is one already.
+    /// Begins a snapshot of the committed records below `end`. Returns `nil` if one already covers
+    /// them.
     public func draftSnapshot(upTo end: Offset, now: QuorumTime) -> SnapshotDraft? {
         precondition(end <= highWatermark, "a snapshot holds committed records")
         guard end > latestSnapshot?.endOffset ?? .zero else { return nil }
         return SnapshotDraft(self, upTo: end, now: now)
     }
 
-    /// Takes over a snapshot that was written, then drops older ones and the log before them, as
-    /// far as they need not be kept. One that a newer has overtaken goes at once.
+    /// Registers a written snapshot, then deletes older snapshots and log segments as retention
+    /// allows. A snapshot that a newer one has superseded is deleted immediately.
     public func adopt(_ draft: SnapshotDraft, now: QuorumTime) throws(QuorumError) {
         guard draft.id.endOffset > latestSnapshot?.endOffset ?? .zero else {
             return try log.onDisk { () throws(FileError) in
@@ -68,7 +70,7 @@ extension QuorumReplica {
         controls.trim(before: log.startOffset)
     }
 
-    /// Writes a snapshot on the spot.
+    /// Writes a snapshot synchronously.
     public func writeSnapshot(
         of records: [MetadataRecord], upTo end: Offset, now: QuorumTime,
         version: (MetadataRecord) -> Int16

@@ -3,7 +3,7 @@ import KafkaRecords
 import KafkaWire
 import LogStorage
 
-/// Which prefix of the metadata log a snapshot stands for.
+/// Identifies a snapshot by the prefix of the metadata log that it covers.
 public struct SnapshotID: Hashable, Comparable, Sendable {
     /// One past the last offset that it contains.
     public var endOffset: Offset
@@ -24,7 +24,7 @@ public struct SnapshotID: Hashable, Comparable, Sendable {
             + ".checkpoint"
     }
 
-    /// `nil` for the name of anything but a finished snapshot.
+    /// Parses the file name of a complete snapshot. Returns `nil` for any other name.
     public init?(fileName: String) {
         let suffix = ".checkpoint"
         guard fileName.hasSuffix(suffix) else { return nil }
@@ -45,12 +45,12 @@ public struct SnapshotID: Hashable, Comparable, Sendable {
 
 /// The contents of a snapshot or of `bootstrap.checkpoint`: control records and metadata records.
 ///
-/// On disk: a batch with the snapshot header (and what control records there are), batches of
-/// metadata records, a batch with the snapshot footer; offsets run from 0 (KIP-630).
+/// On disk: a batch with the snapshot header and any other control records, batches of metadata
+/// records, and a batch with the snapshot footer. Offsets start at 0 (KIP-630).
 public struct SnapshotContents: Sendable {
     /// The timestamp of the last record in the log that the snapshot contains, in ms.
     public var lastTimestamp: Int64
-    /// Voters and kraft.version, where the quorum keeps them (KIP-853).
+    /// The `kraft.version` and the voters, if the quorum stores them in its log (KIP-853).
     public var kraftVersion: KRaftVersionRecord?
     public var voters: VotersRecord?
     public var records: [MetadataRecord]
@@ -65,10 +65,10 @@ public struct SnapshotContents: Sendable {
         self.records = records
     }
 
-    /// Records in one batch of a snapshot.
+    /// The maximum number of records in one batch of a snapshot.
     static let recordsPerBatch = 1024
 
-    /// The file's bytes. `version` chooses each record's version.
+    /// Returns the encoded file. `version` selects each record's version.
     public func encoded(
         epoch: LeaderEpoch, now: Int64, version: (MetadataRecord) -> Int16
     ) throws(QuorumError) -> [UInt8] {

@@ -60,7 +60,7 @@ public enum StoredRecords {
 
     /// Returns the byte range of the batches from offset `start` up to the first damaged one.
     private static func intactBatches(in bytes: [UInt8], from start: Offset) -> Range<Int> {
-        // Bytes have no padding that could be read.
+        // Safe because `UInt8` has no padding.
         let span = unsafe bytes.span.bytes
         var batches = BatchIterator(span)
         var intact = 0..<0

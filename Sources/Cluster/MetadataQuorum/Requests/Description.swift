@@ -1,7 +1,7 @@
 import KafkaProtocol
 import KafkaWire
 
-/// DescribeQuorum, of the leader: how far each voter and observer is.
+/// The leader's handling of DescribeQuorum, which reports the progress of each voter and observer.
 extension QuorumReplica {
     func describe(_ request: DescribeQuorumRequest, _ version: Int16) -> DescribeQuorumResponse {
         guard request.topics.count == 1, request.topics[0].partitions.count == 1,

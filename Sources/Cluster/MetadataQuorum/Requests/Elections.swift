@@ -1,7 +1,7 @@
 import KafkaProtocol
 import KafkaWire
 
-/// Vote, BeginQuorumEpoch and EndQuorumEpoch, as they come from other members.
+/// Handling of incoming Vote, BeginQuorumEpoch and EndQuorumEpoch requests.
 extension QuorumReplica {
     // MARK: Vote
 
@@ -10,7 +10,7 @@ extension QuorumReplica {
             case let asked = request.topics[0].partitions[0],
             Self.isMetadata(request.topics[0].topicName, asked.partitionIndex)
         else { return VoteResponse(errorCode: KafkaError.invalidRequest.rawValue) }
-        // A candidate has opened an epoch of which there can be no record yet.
+        // A candidate has just started its epoch, so its log cannot have a record of that epoch.
         let isImpossible =
             asked.preVote
             ? asked.lastOffsetEpoch > asked.replicaEpoch
@@ -49,7 +49,7 @@ extension QuorumReplica {
         }
     }
 
-    /// Votes, durably, where it may.
+    /// Grants and persists a vote if allowed. Returns whether `candidate` has this member's vote.
     private func grantsVote(
         to candidate: MemberKey, _ isUpToDate: Bool
     ) throws(QuorumError) -> Bool {
@@ -68,7 +68,7 @@ extension QuorumReplica {
         next.votedID = candidate.id.rawValue
         next.votedDirectoryID = candidate.directoryID
         try persist(next)
-        // The candidate has as good a chance as this one: it gets the time.
+        // Reset the election timeout to give the candidate time to win.
         if case .prospective = role {
             try becomeProspective()
         } else {
@@ -112,7 +112,7 @@ extension QuorumReplica {
         return beginAnswer(.none, version)
     }
 
-    /// Takes in what a leader says of itself; why it is refused, or `none`.
+    /// Applies a leader's claim to an epoch. Returns the error for rejecting it, or `none`.
     private func hear(
         of id: Int32, in number: Int32, at listeners: [QuorumListener]
     ) throws(QuorumError) -> KafkaError {
@@ -169,8 +169,8 @@ extension QuorumReplica {
         return endAnswer(.none, version)
     }
 
-    /// How long this member lets better successors try first: the first none at all, each later
-    /// one twice as long as the one before it.
+    /// Returns this member's election backoff in milliseconds, by its rank among the preferred
+    /// successors. The first does not wait, and the backoff doubles with each later rank.
     private func turn(among successors: [MemberKey]) -> Int64 {
         guard let place = successors.firstIndex(where: { $0.matches(key) }) else {
             return settings.electionBackoffMaxMs

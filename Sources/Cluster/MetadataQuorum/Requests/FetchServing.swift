@@ -1,26 +1,26 @@
 import KafkaProtocol
 import KafkaWire
 
-/// A fetch with nothing new for it, which the leader holds.
+/// A fetch that the leader delays because it has no new data.
 struct ParkedFetch {
     var ticket: QuorumTicket
     var version: Int16
     var partition: FetchRequest.FetchPartition
     var maxBytes: Int32
     var deadline: QuorumInstant
-    /// The high watermark when it was parked, for requests that do not say theirs.
+    /// The high watermark when the fetch was parked, for requests that do not carry their own.
     var highWatermark: Offset?
 }
 
-/// Fetch, of the leader (KIP-595): the offset and epoch that the follower has are its report of
-/// what it has on disk; records, a place to truncate to, or a snapshot go back.
+/// The leader's handling of Fetch (KIP-595). The request's offset and epoch report the follower's
+/// durable log end. The response carries records, a diverging epoch or a snapshot id.
 extension QuorumReplica {
-    /// More are answered at once.
+    /// The maximum number of parked fetches. Further ones get an immediate response.
     static let parkedLimit = 4096
-    /// Longest that a fetch is held.
+    /// The maximum time that a fetch is parked.
     private static let longestWaitMs: Int32 = 60_000
 
-    /// `nil` when it is held.
+    /// Handles a Fetch request. Returns `nil` if the fetch is parked.
     func fetch(
         _ request: FetchRequest, _ version: Int16, _ ticket: QuorumTicket
     ) throws(QuorumError) -> FetchResponse? {
@@ -63,7 +63,7 @@ extension QuorumReplica {
         if role.noteAlive(key) { role.quorumDeadline = now.monotonic + checkQuorumMs }
     }
 
-    /// Answers the held fetches that have something new or have waited long enough.
+    /// Responds to the parked fetches that have new data or have timed out.
     func serveParked(_ role: LeaderRole) throws(QuorumError) {
         guard !role.parked.isEmpty else { return }
         var held: [ParkedFetch] = []
@@ -79,7 +79,7 @@ extension QuorumReplica {
         role.parked = held
     }
 
-    /// What there is for a fetch; `nil` for nothing new.
+    /// Returns the response to a fetch, or `nil` if there is nothing new.
     private func news(
         for fetch: ParkedFetch, _ role: LeaderRole
     ) throws(QuorumError) -> FetchResponse? {
@@ -104,7 +104,7 @@ extension QuorumReplica {
         return answer
     }
 
-    /// Whether the follower knows an older high watermark (KIP-1166).
+    /// Returns whether the follower's high watermark is out of date (KIP-1166).
     private func isHighWatermarkNews(_ fetch: ParkedFetch, _ role: LeaderRole) -> Bool {
         guard let highWatermark = role.highWatermark else { return false }
         let known = fetch.partition.highWatermark

@@ -1,11 +1,12 @@
 import KafkaProtocol
 import KafkaWire
 
-/// How a quorum of fixed voters becomes one whose voters change: `kraft.version` goes from 0 to 1,
-/// and the voters into the log (KIP-853).
+/// The upgrade from a static to a dynamic quorum, which raises `kraft.version` from 0 to 1 and
+/// writes the voters to the log (KIP-853).
 extension QuorumReplica {
-    /// Why the active leader cannot raise `kraft.version` to 1 now; `nil` when it can. It needs to
-    /// know each voter's directory, which the voters tell by UpdateRaftVoter.
+    /// The reason that this member cannot upgrade `kraft.version` to 1 now, or `nil` if it can. It
+    /// must be the active leader and know each voter's directory id, which voters report with
+    /// UpdateRaftVoter.
     public var upgradeObstacle: String? {
         guard let role = role.leader, isActiveLeader else {
             return "This node does not lead the metadata quorum."
@@ -36,7 +37,7 @@ extension QuorumReplica {
         perform(now) {}
     }
 
-    /// The voters as they have described themselves, this one too.
+    /// Returns the voters as they have reported themselves, including this member.
     private func votersToWrite(_ role: LeaderRole) -> VoterSet {
         role.describedVoters.updating(ownVoter, ignoringDirectory: true) ?? role.describedVoters
     }

@@ -2,10 +2,10 @@ import KafkaProtocol
 import KafkaText
 import KafkaWire
 
-/// Requests of other members.
+/// Handling of requests from other members.
 extension QuorumReplica {
-    /// Takes a request of the given version. Its answer, exactly one, comes as an effect, later for
-    /// a fetch with nothing new and for a change of voters.
+    /// Handles a request of the given version. Exactly one response is emitted as an effect. It is
+    /// delayed for a fetch with no new data and for a voter change.
     public func receive(
         _ message: QuorumMessage, version: Int16, ticket: QuorumTicket, now: QuorumTime
     ) {
@@ -17,7 +17,7 @@ extension QuorumReplica {
         }
     }
 
-    /// `nil` when the answer comes later.
+    /// Returns the response to a request, or `nil` if it is delayed.
     private func answer(
         to message: QuorumMessage, _ version: Int16, _ ticket: QuorumTicket
     ) throws(QuorumError) -> (any KafkaResponse)? {
@@ -37,7 +37,7 @@ extension QuorumReplica {
         }
     }
 
-    /// The leader's number, -1 when unknown, and its address for an answer that has room for it.
+    /// The leader's id, or -1 if unknown.
     var leaderID: Int32 { state.leaderID }
     func leaderAddress(_ hasRoom: Bool) -> (id: Int32, endpoint: QuorumEndpoint)? {
         guard hasRoom, let leader = state.leader, let endpoint = endpoint(of: leader) else {
@@ -46,21 +46,22 @@ extension QuorumReplica {
         return (leader.rawValue, endpoint)
     }
 
-    /// The leader's address as the `nodeEndpoints` of an answer; empty where `leaderAddress` is.
+    /// Returns the leader's address as the `nodeEndpoints` of a response; empty if `leaderAddress`
+    /// is `nil`.
     func leaderEndpoints<Endpoint>(
         _ hasRoom: Bool, _ make: (_ nodeID: Int32, _ host: String, _ port: UInt16) -> Endpoint
     ) -> [Endpoint] {
         leaderAddress(hasRoom).map { [make($0.id, $0.endpoint.host, $0.endpoint.port)] } ?? []
     }
 
-    /// What is wrong with a request of a member that leads or wants to.
+    /// Validates a request from a leader or candidate. Returns the error, or `nil` if it is valid.
     func refusal(of node: Int32, in epoch: Int32) -> KafkaError? {
         if epoch < state.leaderEpoch { return .fencedLeaderEpoch }
-        // After the last epoch there could be no other, and no election.
+        // Reject the maximum epoch, after which no election would be possible.
         return node < 0 || epoch == .max ? .invalidRequest : nil
     }
 
-    /// What is wrong with a request to the leader of `epoch`.
+    /// Validates a request to the leader of `epoch`. Returns the error, or `nil` if it is valid.
     func refusal(byLeaderOf epoch: Int32) -> KafkaError? {
         sometimes(.quorumFetchOfOldEpoch, when: epoch < state.leaderEpoch)
         if epoch < state.leaderEpoch { return .fencedLeaderEpoch }
@@ -69,7 +70,8 @@ extension QuorumReplica {
         return role.leader == nil ? .notLeaderOrFollower : nil
     }
 
-    /// Whether a request names this member; one of an old version names nobody.
+    /// Returns whether a request is addressed to this member. Old versions name no voter and always
+    /// match.
     func isAddressee(_ id: Int32, _ directoryID: KafkaUUID) -> Bool {
         id < 0 || MemberKey(BrokerID(id), directoryID).matches(key)
     }
@@ -80,7 +82,7 @@ extension QuorumReplica {
 }
 
 extension QuorumMessage {
-    /// The cluster that the sender means; `nil` when it does not say.
+    /// The cluster id in the request, or `nil` if it has none.
     var clusterID: String? {
         switch self {
         case .vote(let request): request.clusterID
@@ -95,7 +97,7 @@ extension QuorumMessage {
         }
     }
 
-    /// The answer that the whole request has failed.
+    /// Returns a response with `error` as its top-level error.
     func failure(_ error: KafkaError) -> any KafkaResponse {
         let code = error.rawValue
         switch self {

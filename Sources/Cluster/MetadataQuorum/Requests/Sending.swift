@@ -1,9 +1,10 @@
 import KafkaProtocol
 import KafkaWire
 
-/// Requests to other members, and what all their answers have in common.
+/// Outgoing requests, and the handling common to all their responses.
 extension QuorumReplica {
-    /// Sends, unless a request is under way there or one has just failed.
+    /// Sends a request, unless one is in flight to that endpoint and lane or the endpoint is in
+    /// backoff. Returns whether it was sent.
     @discardableResult
     func send(
         _ message: any KafkaRequest, to endpoint: QuorumEndpoint, _ node: BrokerID,
@@ -22,7 +23,7 @@ extension QuorumReplica {
         return true
     }
 
-    /// Takes what came of a request; after a failure its endpoint gets a pause.
+    /// Handles the outcome of a request. A failure puts the endpoint into backoff.
     func take(
         _ outcome: QuorumOutcome, of ended: OutgoingRequests.Pending
     ) throws(QuorumError) {
@@ -33,7 +34,7 @@ extension QuorumReplica {
             isGood = try takeAnswer(body, version, of: ended)
         case .unsupportedVersion:
             if case .vote(_, isPreVote: true) = ended.purpose, case .prospective = role {
-                // That one cannot say whether it would vote: find out.
+                // The voter does not support pre-vote, so start a real election.
                 return try becomeCandidate()
             }
         case .disconnected: noteDisconnected(ended)
@@ -41,13 +42,13 @@ extension QuorumReplica {
         }
         guard !isGood else { return }
         if case .apiVersions(let key) = ended.purpose { newVoterIsSilent(key) }
-        // A new role has no memory of failures.
+        // A new role starts without backoff.
         guard transitions == before else { return }
         requests.pause(
             ended.target.endpoint, until: now.monotonic + settings.retryBackoffMs)
     }
 
-    /// Whether the answer was one to go on with.
+    /// Decodes and handles a response. Returns `false` if the endpoint should go into backoff.
     private func takeAnswer(
         _ body: [UInt8], _ version: Int16, of ended: OutgoingRequests.Pending
     ) throws(QuorumError) -> Bool {
@@ -93,9 +94,10 @@ extension QuorumReplica {
 
     // MARK: Leader and epoch
 
-    /// Takes over what an answer says of leader and epoch.
+    /// Applies the leader and epoch in a response.
     ///
-    /// - Returns: `nil` when the answer itself is to be looked at; else whether it was of use.
+    /// - Returns: `nil` if the caller should process the rest of the response; otherwise whether
+    ///   the response was handled successfully.
     func takeCommon(
         _ errorCode: Int16, leader: Int32, epoch: Int32, _ endpoints: [(Int32, QuorumEndpoint)]
     ) throws(QuorumError) -> Bool? {
@@ -110,7 +112,7 @@ extension QuorumReplica {
         {
             return try learn(leader, LeaderEpoch(epoch), endpoint)
         }
-        // A restart forgets where the leader was, unless its log has the voters.
+        // After a restart, the leader's endpoint is unknown unless the log contains the voters.
         if leader != nil, state.leader == nil || role.isUnattached {
             guard try learn(leader, LeaderEpoch(epoch), endpoint) else { return false }
             return error == .none ? nil : true
@@ -124,7 +126,7 @@ extension QuorumReplica {
         }
     }
 
-    /// Follows what a message says of leader and epoch. Whether that was news.
+    /// Transitions to the leader and epoch in a message. Returns whether they were new information.
     func learn(
         _ leader: BrokerID?, _ epoch: LeaderEpoch, _ endpoint: QuorumEndpoint?
     ) throws(QuorumError) -> Bool {
@@ -144,8 +146,8 @@ extension QuorumReplica {
         return true
     }
 
-    /// Whether this leader may be the epoch's; there is only one, and this member knows whether it
-    /// is itself.
+    /// Returns whether `leader` is consistent with the known leader of `epoch`. An epoch has only
+    /// one leader, and this member knows whether it is that leader.
     func agrees(_ leader: BrokerID?, _ epoch: LeaderEpoch) -> Bool {
         guard let leader else { return true }
         if leader == nodeID { return epoch == self.epoch && role.leader != nil }
@@ -154,7 +156,7 @@ extension QuorumReplica {
 
     // MARK: Time
 
-    /// When `tick` has something to do, in monotonic milliseconds; `nil` for never.
+    /// The next time to call `tick`, in monotonic milliseconds, or `nil` if nothing is scheduled.
     public var nextDeadline: Int64? {
         guard failure == nil else { return nil }
         let ofRole =
@@ -176,7 +178,7 @@ extension QuorumReplica {
 }
 
 extension RecordsField {
-    /// The records' bytes; `nil` where they are not in memory.
+    /// Returns the records' bytes, or `nil` if they are not in memory.
     func bytes(in frame: [UInt8]) -> [UInt8]? {
         switch self {
         case .null: []

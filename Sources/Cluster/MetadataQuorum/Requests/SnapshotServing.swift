@@ -2,9 +2,9 @@ import KafkaProtocol
 import KafkaWire
 import LogStorage
 
-/// FetchSnapshot, of the leader (KIP-630): a piece of a snapshot's file.
+/// The leader's handling of FetchSnapshot, which returns a chunk of a snapshot file (KIP-630).
 extension QuorumReplica {
-    /// Most bytes of one piece.
+    /// The maximum size of one chunk, in bytes.
     private static let pieceLimit = 8 << 20
 
     func fetchSnapshot(_ request: FetchSnapshotRequest, _ version: Int16) -> FetchSnapshotResponse {

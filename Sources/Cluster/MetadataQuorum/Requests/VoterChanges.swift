@@ -1,22 +1,22 @@
 import KafkaProtocol
 import KafkaWire
 
-/// A change of the voters that the leader works on; one at a time (KIP-853).
+/// A voter change in progress on the leader. At most one runs at a time (KIP-853).
 struct VoterChange {
     enum Kind { case add, remove }
     var kind: Kind
-    /// Who waits for it; `nil` once answered.
+    /// The request that awaits the change, or `nil` once it has been responded to.
     var ticket: QuorumTicket?
     /// The voter to add, before its versions are known.
     var voter: Voter?
     var ackWhenCommitted = true
-    /// Where the voters record is, once it is written.
+    /// The offset of the voters record, once it is written.
     var offset: Offset?
     var deadline: QuorumInstant
 }
 
-/// AddRaftVoter and RemoveRaftVoter, of the leader. Voters change one by one, and only when the
-/// change before is committed, so that any two majorities have a member in common.
+/// The leader's handling of AddRaftVoter and RemoveRaftVoter. Voters change one at a time, and only
+/// after the previous change is committed, so that any two majorities overlap.
 extension QuorumReplica {
     func addVoter(_ request: AddRaftVoterRequest, _ ticket: QuorumTicket) -> AddRaftVoterResponse? {
         guard let role = role.leader else { return added(.notLeaderOrFollower) }
@@ -37,7 +37,7 @@ extension QuorumReplica {
         guard voters[voter.key.id] == nil else {
             return added(.duplicateVoter, "Node \(request.voterID) is a voter already.")
         }
-        // The change begins with what the new voter can do.
+        // First query the new voter's supported versions.
         guard askVersions(of: voter, at: listener.endpoint) else {
             return added(.requestTimedOut, "The new voter cannot be reached at the moment.")
         }
@@ -71,7 +71,7 @@ extension QuorumReplica {
         return nil
     }
 
-    /// Why the voters cannot change now.
+    /// Returns the reason that the voters cannot change now, or `nil` if they can.
     func obstacle(to role: LeaderRole) -> (KafkaError, String)? {
         if role.change != nil {
             sometimes(.voterChangeUnderWay)
@@ -101,7 +101,8 @@ extension QuorumReplica {
 
     // MARK: The new voter
 
-    /// From version 4 on an answer names features that begin at level 0, as `kraft.version` does.
+    /// Sends ApiVersions to the new voter. Only version 4 and later list features whose minimum
+    /// level is 0, such as `kraft.version`.
     private func askVersions(of voter: Voter, at endpoint: QuorumEndpoint) -> Bool {
         var request = ApiVersionsRequest()
         request.clientSoftwareName = "martlet"
@@ -110,7 +111,7 @@ extension QuorumReplica {
             request, to: endpoint, voter.key.id, for: .apiVersions(voter.key), versions: 3...4)
     }
 
-    /// Adds the voter if it can do what the quorum does, and has the log.
+    /// Adds the voter if it supports the quorum's `kraft.version` and has caught up.
     func take(_ response: ApiVersionsResponse, of key: MemberKey) throws(QuorumError) -> Bool {
         guard let role = role.leader, var voter = role.change?.voter, voter.key == key,
             role.change?.offset == nil
@@ -142,7 +143,7 @@ extension QuorumReplica {
         return true
     }
 
-    /// The new voter did not say what it can do.
+    /// Fails the change because the new voter's ApiVersions request did not succeed.
     func newVoterIsSilent(_ key: MemberKey) {
         guard let role = role.leader, role.change?.voter?.key == key, role.change?.offset == nil
         else { return }

@@ -1,12 +1,13 @@
 import KafkaProtocol
 import KafkaWire
 
-/// How a member keeps its own place among the voters right (KIP-853, KIP-1186), and the leader's
-/// answer.
+/// Keeps a member's own entry in the voter set current (KIP-853, KIP-1186), on both the member's
+/// and the leader's side.
 extension QuorumReplica {
     // MARK: The member's side
 
-    /// Tells the leader of new listeners or versions; joins the voters if it shall by itself.
+    /// Reports changed listeners or versions to the leader, or joins the voters if auto-join is
+    /// enabled.
     func seeToOwnVoter(_ role: FollowerRole, _ leader: QuorumEndpoint) {
         var wasSent = true
         if isVoter {
@@ -39,7 +40,7 @@ extension QuorumReplica {
 
     private func joinVoters(_ role: FollowerRole, _ leader: QuorumEndpoint) -> Bool {
         if let old = voters[nodeID] {
-            // This node as it was before it lost its disk.
+            // The voter set has this node's old directory id, from before it lost its disk.
             sometimes(.formerSelfRemoved)
             let request = RemoveRaftVoterRequest(
                 clusterID: clusterID, voterID: nodeID.rawValue,
@@ -56,7 +57,8 @@ extension QuorumReplica {
         return send(request, to: leader, role.leader, for: .addVoter)
     }
 
-    /// Of AddRaftVoter and RemoveRaftVoter; what did not work is tried again in due time.
+    /// Handles an AddRaftVoter or RemoveRaftVoter response. A failed change is retried at the next
+    /// voter update.
     func takeVoterAnswer(_ errorCode: Int16, besides expected: KafkaError) -> Bool {
         role.follower?.voterUpdateDue = now.monotonic + settings.fetchTimeoutMs
         switch KafkaError(rawValue: errorCode) {
@@ -117,7 +119,7 @@ extension QuorumReplica {
             guard let next = voters.updating(voter) else { return updated(.voterNotFound) }
             if next != voters { try appendControls([.voters(next.record)]) }
         } else {
-            // It cannot go into the log, but is needed to raise kraft.version.
+            // The update cannot be written to the log, but is needed for upgrading `kraft.version`.
             guard
                 let next = role.describedVoters.updating(voter, ignoringDirectory: true)
             else { return updated(.voterNotFound) }

@@ -5,13 +5,14 @@ import LogStorage
 /// A member that fetches from the leader of the epoch; voter or observer.
 final class FollowerRole {
     let leader: BrokerID
-    /// A voter that has fetched nothing until then asks for votes.
+    /// The time at which a voter starts an election unless a fetch has succeeded.
     var fetchDeadline: QuorumInstant
-    /// The leader has answered a fetch, so it works: no pre-votes against it.
+    /// Whether the leader has responded to a fetch. If so, it is considered alive and pre-votes are
+    /// rejected.
     var hasFetched = false
-    /// The snapshot on its way.
+    /// The snapshot being fetched.
     var snapshot: PartialSnapshot?
-    /// When to see to this member's place among the voters (KIP-853, KIP-1186).
+    /// When to next check this member's entry in the voter set (KIP-853, KIP-1186).
     var voterUpdateDue: QuorumInstant
     /// The leader knows this voter's listeners and versions (kraft.version 0).
     var hasUpdatedLeader = false
@@ -51,7 +52,7 @@ extension QuorumReplica {
         guard let leaderEndpoint else { return fetchFromAnyone() }
         if now.monotonic >= role.voterUpdateDue { seeToOwnVoter(role, leaderEndpoint) }
         if requests.isPausing(leaderEndpoint, now: now.monotonic) {
-            // Another one may know of another leader.
+            // The leader is in backoff, and another member may know of a newer one.
             return fetchFromAnyone()
         }
         guard !requests.isBusy(.fetch) else { return }
@@ -66,7 +67,7 @@ extension QuorumReplica {
 
     // MARK: Requests
 
-    /// Looks for the leader at one of the endpoints known, chosen at random.
+    /// Sends a fetch to a random known endpoint to discover the leader.
     func fetchFromAnyone() {
         guard !requests.isBusy(.fetch) else { return }
         let ready = discoveryEndpoints.filter {
@@ -77,11 +78,11 @@ extension QuorumReplica {
         send(fetchRequest(), to: endpoint, node, for: .fetch, lane: .fetch)
     }
 
-    /// Bootstrap servers and voters, but for this member itself.
+    /// The bootstrap servers and voters, excluding this member.
     private var discoveryEndpoints: [(node: BrokerID, endpoint: QuorumEndpoint)] {
         var found: [(node: BrokerID, endpoint: QuorumEndpoint)] = []
         for (index, endpoint) in settings.bootstrap.enumerated() {
-            // Kafka's numbers for nodes of which only the address is known.
+            // As in Kafka, nodes known only by address get negative ids.
             found.append((BrokerID(Int32(-2 - index)), endpoint))
         }
         for voter in voters.voters where voter.key.id != nodeID {
@@ -135,7 +136,7 @@ extension QuorumReplica {
         return true
     }
 
-    /// The leader's process may be gone: its voters need not wait for the whole timeout.
+    /// Shortens the fetch timeout after a disconnect from the leader, whose process may have died.
     func noteDisconnected(_ ended: OutgoingRequests.Pending) {
         guard case .fetch = ended.purpose, let role = role.follower, role.hasFetched,
             ended.target.endpoint == leaderEndpoint
@@ -187,7 +188,8 @@ extension QuorumReplica {
         return true
     }
 
-    /// Appends what the leader sent, if it is a sound continuation of the log.
+    /// Appends fetched batches if they are intact and continue the log. Returns whether they were
+    /// accepted.
     private func appendFetched(_ bytes: [UInt8]) throws(QuorumError) -> Bool {
         let batches: [MetadataBatch]
         let size: Int

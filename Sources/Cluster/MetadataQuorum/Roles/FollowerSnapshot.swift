@@ -2,7 +2,8 @@ import KafkaProtocol
 import KafkaWire
 import LogStorage
 
-/// How a follower that lies before the leader's log gets a snapshot, piece by piece (KIP-630).
+/// Fetches a snapshot in chunks for a follower that is behind the start of the leader's log
+/// (KIP-630).
 extension QuorumReplica {
     func fetchSnapshotRequest(_ snapshot: PartialSnapshot) -> FetchSnapshotRequest {
         let partition = FetchSnapshotRequest.PartitionSnapshot(
@@ -31,7 +32,7 @@ extension QuorumReplica {
         if let common { return common }
         guard let role = role.follower, let partial = role.snapshot else { return false }
         if answer.errorCode == KafkaError.snapshotNotFound.rawValue {
-            // The leader has a newer one by now, which the next fetch will name.
+            // The leader now has a newer snapshot, which the next Fetch response will name.
             try drop(partial, role)
             noteFetched(role)
             return true
@@ -51,7 +52,8 @@ extension QuorumReplica {
         try log.onDisk { () throws(FileError) in try partial.discard(in: log) }
     }
 
-    /// Whether the piece was one to go on with.
+    /// Appends a chunk, and installs the snapshot once it is complete. Returns whether the chunk
+    /// was valid.
     private func add(
         _ answer: FetchSnapshotResponse.PartitionSnapshot,
         in body: [UInt8], to partial: PartialSnapshot, _ role: FollowerRole

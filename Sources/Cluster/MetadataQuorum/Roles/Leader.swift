@@ -1,14 +1,14 @@
 import KafkaProtocol
 import KafkaWire
 
-/// How far a replica is, as its fetches show.
+/// The replication progress of a replica, derived from its fetches.
 struct ReplicaProgress {
     var key: MemberKey
-    /// What it has on disk, which is what it fetches next; `nil` until it has fetched.
+    /// The replica's durable log end, which is its fetch offset, or `nil` before its first fetch.
     var endOffset: Offset?
     var lastFetch: QuorumInstant?
     var lastCaughtUp: QuorumInstant?
-    /// Where the leader's log ended at the fetch before.
+    /// The leader's log end offset at the previous fetch.
     private var leaderEndAtLastFetch: Offset?
 
     init(_ key: MemberKey) { self.key = key }
@@ -25,29 +25,30 @@ struct ReplicaProgress {
     }
 }
 
-/// The leader of an epoch: where the voters and observers are, and who waits for what.
+/// The state of an epoch's leader: the progress of voters and observers, and the delayed requests.
 final class LeaderRole {
     private let own: MemberKey
-    /// Where its epoch begins in the log.
+    /// The start offset of this epoch.
     let epochStart: Offset
-    /// What a majority has; `nil` until that includes a record of its own epoch.
+    /// The offset that a majority has reached, or `nil` until that includes a record of this epoch.
     fileprivate(set) var highWatermark: Offset?
     private(set) var voters: [BrokerID: ReplicaProgress] = [:]
     private(set) var observers: [MemberKey: ReplicaProgress] = [:]
-    /// Voters that have fetched since the last time that a majority had.
+    /// The voters that have fetched since the last successful quorum check.
     private var fetched: Set<BrokerID> = []
     var quorumDeadline: QuorumInstant
     var announcementDue: QuorumInstant
     var parked: [ParkedFetch] = []
     var change: VoterChange?
-    /// Voters as they describe themselves, where the log cannot say so (kraft.version 0).
+    /// The voters as they have reported themselves, for when the log cannot store them
+    /// (`kraft.version` 0).
     var describedVoters: VoterSet
-    /// It is not a voter any more, and the rest of them know.
+    /// Whether this leader's removal from the voters is committed.
     fileprivate(set) var mustResign = false
 
-    /// Observers beyond this many are served but not remembered.
+    /// The maximum number of tracked observers. Further ones are served but not tracked.
     static let observerLimit = 4096
-    /// After this long an observer is forgotten.
+    /// The time without a fetch after which an observer is no longer tracked.
     static let observerSessionMs: Int64 = 300_000
     /// An observer that has fetched within this time may become a voter.
     static let joinWindowMs: Int64 = 3_600_000
@@ -66,7 +67,7 @@ final class LeaderRole {
 
     var isOnlyVoter: Bool { voters.count == 1 && voters[own.id]?.key.matches(own) == true }
 
-    /// Makes `next` the voters; what is known of a replica stays known.
+    /// Replaces the voters with `next`, keeping each replica's progress.
     func adopt(_ next: VoterSet) {
         var old = voters
         voters = [:]
@@ -89,7 +90,7 @@ final class LeaderRole {
         return observers[key]
     }
 
-    /// Notes what this member itself has on disk.
+    /// Records the leader's own durable log end.
     func noteOwn(_ end: Offset) {
         if voters[own.id]?.key.matches(own) == true { voters[own.id]?.endOffset = end }
     }
@@ -104,25 +105,26 @@ final class LeaderRole {
             offset, leaderEnd: leaderEnd, now: now)
     }
 
-    /// Counts a sign of life of a voter. Whether a majority has given one since the last time.
+    /// Records contact from a voter. Returns whether a majority has made contact since this last
+    /// returned `true`.
     func noteAlive(_ key: MemberKey) -> Bool {
         guard key.id != own.id, voters[key.id]?.key.matches(key) == true else { return false }
         fetched.insert(key.id)
-        // It counts itself, as long as it is a voter.
+        // The leader counts toward the majority while it is a voter.
         let others = voters.count / 2 + (voters[own.id]?.key.matches(own) == true ? 0 : 1)
         guard fetched.count >= others else { return false }
         fetched = []
         return true
     }
 
-    /// The voters, those that have most of the log first.
+    /// The voters, in descending order of log end offset.
     var votersByProgress: [ReplicaProgress] {
         voters.values.sorted {
             ($1.endOffset ?? Offset(-1), $0.key) < ($0.endOffset ?? Offset(-1), $1.key)
         }
     }
 
-    /// Voters to be told that there is a leader: those that do not fetch.
+    /// Returns the voters that have not fetched since `since`, which need a BeginQuorumEpoch.
     func silentVoters(since: QuorumInstant) -> [BrokerID] {
         voters.values.filter { $0.key.id != own.id && $0.lastFetch ?? .min < since }
             .map(\.key.id).sorted()
@@ -132,11 +134,13 @@ final class LeaderRole {
         observers = observers.filter { $0.value.lastFetch ?? .min >= before }
     }
 
-    /// Raises the high watermark to what a majority has. Whether it rose.
+    /// Advances the high watermark to the offset that a majority has reached. Returns whether it
+    /// moved.
     fileprivate func advance() -> Bool {
         let place = PlantedBug.lonelyCommit.isPlanted ? 0 : voters.count / 2
         let majority = votersByProgress[place].endOffset ?? Offset(-1)
-        // Records of older epochs commit only under one of its own (Raft, section 5.4.2).
+        // Records of older epochs commit only together with one of the current epoch (Raft, section
+        // 5.4.2).
         guard majority > epochStart || PlantedBug.oldEpochCommit.isPlanted,
             majority > highWatermark ?? .zero
         else { return false }
@@ -158,7 +162,7 @@ extension QuorumReplica {
         try appendControls(firstControls(grantedBy: voters))
     }
 
-    /// What an epoch begins with.
+    /// Returns the control records that start an epoch.
     private func firstControls(grantedBy granting: Set<BrokerID>) -> [QuorumControlRecord] {
         var controls: [QuorumControlRecord] = [
             .leaderChange(
@@ -170,7 +174,8 @@ extension QuorumReplica {
         guard self.controls.isReconfigurable, let offset = self.controls.votersOffset else {
             return controls
         }
-        // The first voters are not in the log yet, or others would not find this one.
+        // Write the voters if the initial set is not in the log yet, or if this member's entry is
+        // stale.
         var next = voters
         if !settings.listeners.isEmpty, let updated = voters.updating(ownVoter) { next = updated }
         if offset == ControlHistory.formatted || next != voters {
@@ -205,14 +210,14 @@ extension QuorumReplica {
         }
         let wasAlone = role.isOnlyVoter
         role.adopt(voters)
-        // Until now nobody had to fetch.
+        // A sole voter needed no fetches, so restart the check-quorum timer.
         if wasAlone { role.quorumDeadline = now.monotonic + checkQuorumMs }
         role.noteOwn(endOffset)
         try advance(role)
         try serveParked(role)
     }
 
-    /// Commits what a majority has.
+    /// Commits the records that a majority has replicated.
     func advance(_ role: LeaderRole) throws(QuorumError) {
         guard role.advance(), let highWatermark = role.highWatermark else { return }
         commit(upTo: highWatermark)
@@ -238,7 +243,7 @@ extension QuorumReplica {
         for id in role.silentVoters(since: now.monotonic - announcementMs) { announce(to: id) }
     }
 
-    /// Tells a voter who leads.
+    /// Sends BeginQuorumEpoch to a voter.
     private func announce(to id: BrokerID) {
         guard let voter = voters[id], let endpoint = voter.endpoint(settings.listenerName) else {
             return
@@ -269,7 +274,8 @@ extension QuorumReplica {
         return common ?? (answer.errorCode == KafkaError.none.rawValue)
     }
 
-    /// Tells everybody who waits on this leader that it leads no more. Called before it is not.
+    /// Fails all delayed requests with NOT_LEADER_OR_FOLLOWER. Called just before leaving the
+    /// leader role.
     func leave(_ role: LeaderRole) {
         let parked = role.parked
         role.parked = []

@@ -1,11 +1,11 @@
 import KafkaProtocol
 import KafkaWire
 
-/// Prospective and candidate: the elections (KIP-595, KIP-996).
+/// The prospective and candidate roles, which run elections (KIP-595, KIP-996).
 ///
-/// A prospective member asks, in the epoch as it is, whether it would be elected, so that one that
-/// is cut off, or lags, does not disturb a working leader by new epochs. Only with a majority of
-/// such pre-votes it opens the next epoch, votes for itself, and asks for votes.
+/// A prospective member requests pre-votes without bumping the epoch, so that a partitioned or
+/// lagging member cannot disrupt a healthy leader. Only with a majority of pre-votes does it start
+/// the next epoch, vote for itself and request votes.
 extension QuorumReplica {
     func becomeProspective() throws(QuorumError) {
         let former = leaderEndpoint == nil ? nil : state.leader
@@ -49,7 +49,7 @@ extension QuorumReplica {
 
     func poll(candidate role: NomineeRole) throws(QuorumError) {
         guard mayStand else { return try becomeUnattached(in: epoch) }
-        // After a lost election the rest of the timeout is its back-off.
+        // After a lost election, the rest of the timeout serves as the backoff.
         if now.monotonic >= role.electionDeadline {
             sometimes(.candidateTimesOut)
             return try becomeProspective()
@@ -68,7 +68,7 @@ extension QuorumReplica {
     private func requestVotes(_ role: NomineeRole, isPreVote: Bool) {
         for voter in role.votes.open {
             guard let endpoint = voter.endpoint(settings.listenerName) else { continue }
-            // Only version 2 can say that a vote is not meant yet.
+            // Only version 2 supports pre-vote.
             send(
                 voteRequest(to: voter, isPreVote: isPreVote), to: endpoint, voter.key.id,
                 for: .vote(voter.key.id, isPreVote: isPreVote),
@@ -87,7 +87,7 @@ extension QuorumReplica {
             topics: [.init(topicName: Self.topicPartition.topic, partitions: [partition])])
     }
 
-    /// A voter's answer.
+    /// Handles a Vote response.
     func take(
         _ response: VoteResponse, from voter: BrokerID, isPreVote: Bool
     ) throws(QuorumError) -> Bool {

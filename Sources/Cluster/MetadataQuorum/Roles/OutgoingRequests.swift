@@ -1,6 +1,6 @@
 import KafkaWire
 
-/// What the answer to a request is for.
+/// The purpose of an outgoing request, which determines how its response is handled.
 enum RequestPurpose: Equatable {
     case vote(BrokerID, isPreVote: Bool)
     case beginQuorumEpoch(BrokerID)
@@ -13,9 +13,9 @@ enum RequestPurpose: Equatable {
     case updateVoter
 }
 
-/// The requests under way: at most one to each endpoint and lane, and a pause after each failure.
+/// The requests in flight, at most one per endpoint and lane, and the backoff after each failure.
 ///
-/// Forgotten as a whole when the role changes; answers to what is forgotten are ignored.
+/// A role change clears all of it, and responses to cleared requests are ignored.
 struct OutgoingRequests {
     struct Target: Hashable {
         var endpoint: QuorumEndpoint
@@ -40,7 +40,7 @@ struct OutgoingRequests {
     }
     func isBusy(_ lane: QuorumLane) -> Bool { busy.contains { $0.lane == lane } }
 
-    /// Notes a request, and gives its id.
+    /// Registers a request and returns its id.
     mutating func begin(_ purpose: RequestPurpose, _ target: Target, _ node: BrokerID) -> UInt64 {
         let id = nextID
         nextID += 1
@@ -49,7 +49,7 @@ struct OutgoingRequests {
         return id
     }
 
-    /// The request that an outcome is for; `nil` when it is not waited for any more.
+    /// Removes and returns the request `id`, or returns `nil` if it is no longer awaited.
     mutating func end(_ id: UInt64) -> Pending? {
         guard let ended = pending.removeValue(forKey: id) else { return nil }
         busy.remove(ended.target)
@@ -66,7 +66,7 @@ struct OutgoingRequests {
         pauses = [:]
     }
 
-    /// When the next pause ends.
+    /// Returns the time at which the next backoff ends.
     func nextPauseEnd(after now: QuorumInstant) -> QuorumInstant? {
         pauses.values.lazy.filter { $0 > now }.min()
     }

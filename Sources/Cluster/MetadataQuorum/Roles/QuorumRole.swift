@@ -1,14 +1,14 @@
 import KafkaWire
 
-/// What a quorum member is at the moment; one file for each, with its transitions.
+/// The current role of a quorum member. Each role has its own file, with its transitions.
 ///
 ///     unattached ── election timeout ──▶ prospective ── majority of pre-votes ──▶ candidate
 ///         ▲                                   │                                       │
-///         │ higher epoch                      │ refused                    majority   ▼
+///         │ higher epoch                      │ rejected                   majority   ▼
 ///     resigned ◀── no majority fetches ── leader ◀───────────────────────────── of votes
 ///     follower ── fetch timeout ──▶ prospective;  any ── leader of the epoch known ──▶ follower
 ///
-/// Epoch, leader and vote are not here but in `QuorumReplica.state`, which is what the disk has.
+/// The epoch, leader and vote are in `QuorumReplica.state`, which mirrors the file on disk.
 enum QuorumRole {
     case unattached(UnattachedRole)
     case follower(FollowerRole)
@@ -25,7 +25,7 @@ enum QuorumRole {
 /// Instants are monotonic milliseconds.
 typealias QuorumInstant = Int64
 
-/// The votes of one election (or pre-election) as they come in.
+/// The tally of one election or pre-vote.
 struct ElectionVotes {
     private let voters: VoterSet
     private(set) var granted: Set<BrokerID> = []
@@ -44,7 +44,7 @@ struct ElectionVotes {
         }
     }
 
-    /// The voters that have not answered.
+    /// The voters that have not responded.
     var open: [Voter] {
         voters.voters.filter { !granted.contains($0.key.id) && !rejected.contains($0.key.id) }
     }
@@ -52,12 +52,13 @@ struct ElectionVotes {
     var isLost: Bool { granted.count + open.count < voters.majority }
 }
 
-/// A member that asks for votes: prospective while it asks whether it would get them (KIP-996),
-/// then candidate.
+/// The state of a member that requests pre-votes as a prospective (KIP-996) or votes as a
+/// candidate.
 final class NomineeRole {
     var votes: ElectionVotes
     let electionDeadline: QuorumInstant
-    /// The epoch's leader before the fetch timeout, to whom a lost pre-election leads back.
+    /// The epoch's leader before the fetch timeout. The member follows it again if the pre-vote is
+    /// lost.
     let formerLeader: BrokerID?
 
     init(_ votes: ElectionVotes, electionDeadline: QuorumInstant, formerLeader: BrokerID? = nil) {

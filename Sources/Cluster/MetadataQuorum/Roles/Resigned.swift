@@ -1,12 +1,11 @@
 import KafkaProtocol
 import KafkaWire
 
-/// A member that led the epoch and does not lead it any more. It tells the voters, so that they
-/// need not wait for their timeouts, and stays for one election timeout; it votes for nobody in
-/// the epoch.
+/// The state of a leader that has resigned. It notifies the voters so that they need not wait for
+/// their timeouts, and keeps this role for one election timeout. It grants no votes in the epoch.
 final class ResignedRole {
     let electionDeadline: QuorumInstant
-    /// The voters by how much of the log they have, most first.
+    /// The other voters, in descending order of log end offset.
     let successors: [MemberKey]
     var unacknowledged: Set<BrokerID>
 
@@ -20,7 +19,7 @@ final class ResignedRole {
 }
 
 extension QuorumReplica {
-    /// It has given up leading, and none of the others has confirmed yet that it knows.
+    /// Whether this member has resigned and no other voter has acknowledged that yet.
     public var isResigning: Bool {
         guard case .resigned(let role) = role, !role.successors.isEmpty else { return false }
         return role.unacknowledged.count == role.successors.count
@@ -42,7 +41,8 @@ extension QuorumReplica {
     }
 
     func poll(_ role: ResignedRole) throws(QuorumError) {
-        // Into the next epoch: in this one it is the leader, and nobody may follow it.
+        // Move to the next epoch. This member is the leader of the current one, but must not be
+        // followed.
         if now.monotonic >= role.electionDeadline {
             sometimes(.resignedLeaderMovesOn)
             return try becomeUnattached(in: nextEpoch())

@@ -1,14 +1,14 @@
 import KafkaWire
 
-/// A member that knows of no leader it could follow. A voter may have voted in the epoch; it looks
-/// for a leader, and after a random time asks for votes itself. An observer only looks.
+/// The state of a member that knows no reachable leader. A voter may have voted in the epoch; it
+/// searches for a leader and starts an election after a random timeout. An observer only searches.
 struct UnattachedRole {
     let electionDeadline: QuorumInstant
 }
 
 extension QuorumReplica {
-    /// The role to begin with: as the last run ended, but a former leader must not go on in its
-    /// epoch, of which records may have been lost.
+    /// Enters the initial role from the persisted state. A former leader must not resume its epoch,
+    /// because it may have lost records of that epoch.
     func enterFirstRole() throws(QuorumError) {
         if isVoter, voters.count == 1 { return try becomeProspective() }
         if state.leader == nodeID {
@@ -22,12 +22,12 @@ extension QuorumReplica {
         enter(.unattached(UnattachedRole(electionDeadline: mayStand ? electionDeadline() : .max)))
     }
 
-    /// Leaves what it was for an epoch of which no reachable leader is known.
+    /// Becomes unattached in an epoch that has no known reachable leader.
     func becomeUnattached(in epoch: LeaderEpoch) throws(QuorumError) {
         let deadline = remainingElectionDeadline()
         var next = QuorumState(leaderEpoch: epoch.rawValue)
         if epoch == self.epoch {
-            // It may not vote again.
+            // Keep the leader and the vote, so that the member cannot vote twice.
             next.leaderID = state.leaderID
             next.votedID = state.votedID
             next.votedDirectoryID = state.votedDirectoryID
@@ -37,8 +37,8 @@ extension QuorumReplica {
         enter(.unattached(UnattachedRole(electionDeadline: deadline)))
     }
 
-    /// An election timeout that runs goes on, so that epochs of others do not keep a voter from
-    /// ever asking for votes.
+    /// Returns the election deadline, keeping a running one so that other members' epoch bumps
+    /// cannot prevent this voter from ever starting an election.
     private func remainingElectionDeadline() -> QuorumInstant {
         guard mayStand else { return .max }
         switch role {
