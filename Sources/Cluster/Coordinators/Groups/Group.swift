@@ -1,13 +1,13 @@
 import KafkaProtocol
 import KafkaWire
 
-/// A group of a shard, by the protocol that its members speak.
+/// A group in a shard, by protocol type.
 enum Group {
     case classic(ClassicGroup)
     case consumer(ConsumerGroup)
     case streams(StreamsGroup)
 
-    /// What all kinds can be asked.
+    /// The group, through the interface common to all types.
     var common: any CoordinatedGroup {
         switch self {
         case .classic(let group): group
@@ -16,7 +16,7 @@ enum Group {
         }
     }
 
-    /// Has the group look at its topics at the next heartbeat.
+    /// Marks the group for a topic metadata refresh at its next heartbeat.
     func refreshTopics() {
         switch self {
         case .classic: break
@@ -26,38 +26,41 @@ enum Group {
     }
 }
 
-/// What offsets, lists and deletion need to know of a group, whatever its protocol.
+/// The interface that offset handling, listing and deletion use for groups of every type.
 protocol CoordinatedGroup: AnyObject {
     var groupID: String { get }
-    /// `classic`, `consumer`, `streams`: as ListGroups names it.
+    /// The group type as ListGroups reports it: `classic`, `consumer` or `streams`.
     var typeName: String { get }
     /// `consumer` for consumers, empty for groups that only hold offsets.
     var listedProtocolType: String { get }
-    /// The state as ListGroups names it: `Stable`.
+    /// The state as ListGroups reports it, such as `Stable`.
     var stateName: String { get }
     /// Whether there are no members.
     var isEmpty: Bool { get }
 
-    /// Checks who commits offsets.
+    /// Validates the sender of an offset commit.
     func commitFault(_ committer: OffsetCommitter) -> KafkaError
-    /// Checks a commit that `commitFault` lets pass, partition by partition (KIP-1251).
+    /// Validates one partition of a commit that `commitFault` has accepted (KIP-1251).
     func partitionCommitFault(
         _ committer: OffsetCommitter, _ topic: CommitTarget, partition: Int32
     ) -> KafkaError
-    /// Checks who fetches offsets.
+    /// Validates the sender of an offset fetch.
     ///
     /// - Parameters:
-    ///   - memberID: `nil` outside of a group.
-    ///   - memberEpoch: -1 outside of a group.
+    ///   - memberID: `nil` for a client outside the group.
+    ///   - memberEpoch: -1 for a client outside the group.
     func fetchFault(memberID: String?, memberEpoch: Int32) -> KafkaError
-    /// Why offsets cannot be deleted at all; `none` when they can, topic by topic.
+    /// The error that rejects a whole OffsetDelete request, or `none` if each topic is checked
+    /// individually.
     var offsetDeletionFault: KafkaError { get }
-    /// Why the group cannot be deleted: `nonEmptyGroup`, `groupIDNotFound`; `none` when it can.
+    /// The error that prevents deleting the group (`nonEmptyGroup`, `groupIDNotFound`), or `none`.
     var deletionFault: KafkaError { get }
-    /// Whether a member may read the topic, so that its offsets must stay.
+    /// Returns whether a member might be consuming the topic, in which case its offsets must be
+    /// kept.
     func isSubscribed(to topic: String) -> Bool
-    /// When the retention of a committed offset begins (ms); `nil` while nothing expires.
+    /// Returns when a committed offset's retention period starts, in milliseconds, or `nil` while
+    /// offsets cannot expire.
     func retentionStart(ofCommitAt commitMs: Int64) -> Int64?
-    /// The records that take the group out of the log, offsets aside.
+    /// Returns the tombstones that delete the group, excluding its offsets.
     func tombstones() -> [GroupRecord]
 }

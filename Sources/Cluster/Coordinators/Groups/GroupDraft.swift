@@ -1,21 +1,21 @@
 import KafkaProtocol
 
-/// What the log says of a group whose coordinator assigns: the replay of its records.
+/// The state of a group with server-side assignment, built by replaying its records.
 protocol LoggedGroup {
     var groupID: String { get }
-    /// Takes over a record; those of other groups and kinds change nothing.
+    /// Applies a record of this group. Records of other group types are ignored.
     mutating func apply(_ record: GroupRecord)
 }
 
-/// A group while an operation decides: what it would be with the records so far.
+/// The tentative state of a group during an operation, with the records generated so far.
 ///
-/// Each record is applied at once, so later decisions see it; the machine writes them all as one
-/// batch when the operation is through, and a decision that fails leaves nothing behind.
+/// Each record is applied immediately, so later steps see it. The machine writes all records as one
+/// batch when the operation completes, and a failed operation has no effect.
 struct GroupDraft<State: LoggedGroup> {
     private(set) var state: State
     private(set) var records: [GroupRecord]
 
-    /// - Parameter before: records that make room for the group, of another kind of group.
+    /// - Parameter before: The records that delete a group of another type with the same id.
     init(_ state: State, after before: [GroupRecord] = []) {
         self.state = state
         records = before
@@ -34,14 +34,14 @@ struct GroupDraft<State: LoggedGroup> {
 typealias ConsumerGroupDraft = GroupDraft<ConsumerGroupState>
 typealias StreamsGroupDraft = GroupDraft<StreamsGroupState>
 
-/// A member of such a group.
+/// A member of a group with server-side assignment.
 protocol AssignedMember {
     var id: String { get }
 }
 extension ConsumerGroupMember: AssignedMember {}
 extension StreamsGroupMember: AssignedMember {}
 
-/// Why an operation of a group is refused.
+/// The reason that a group operation is rejected.
 struct GroupFault: Error, Equatable {
     var code: KafkaError
     var message: String

@@ -1,7 +1,8 @@
 import KafkaConfig
 public import KafkaWire
 
-/// What the groups of a shard know of the world: an immutable value, exchanged whole.
+/// The settings and cluster metadata that a shard's groups use. It is immutable and is replaced as
+/// a whole.
 public final class GroupEnvironment: Sendable {
     public let settings: GroupSettings
     public let metadata: any GroupMetadataSource
@@ -11,12 +12,12 @@ public final class GroupEnvironment: Sendable {
         self.metadata = metadata
     }
 
-    /// Whether the cluster has the consumer protocol (KIP-848), and the broker is to speak it.
+    /// Whether the consumer protocol (KIP-848) is enabled in both the cluster and this broker.
     public var hasConsumerGroups: Bool {
         metadata.groupVersion >= 1 && settings.rebalanceProtocols.contains("consumer")
     }
 
-    /// The same for groups of streams applications (KIP-1071).
+    /// Whether the streams protocol (KIP-1071) is enabled in both the cluster and this broker.
     public var hasStreamsGroups: Bool {
         metadata.streamsVersion >= 1 && settings.rebalanceProtocols.contains("streams")
     }
@@ -25,35 +26,36 @@ public final class GroupEnvironment: Sendable {
     static let none = GroupEnvironment(settings: GroupSettings(), metadata: NoGroupMetadata())
 }
 
-/// The cluster's metadata as groups need it.
+/// The cluster metadata that groups need.
 public protocol GroupMetadataSource: Sendable {
-    /// Grows with each change; while it stays, so does everything below.
+    /// A version that increases with each change. All other values are constant for a given
+    /// version.
     var version: Int64 { get }
-    /// All names, sorted. Costs a sort.
+    /// All topic names, sorted on each access.
     var topicNames: [String] { get }
-    /// The level of `group.version`: from 1 on there are consumer groups (KIP-848).
+    /// The level of `group.version`. Level 1 enables consumer groups (KIP-848).
     var groupVersion: Int16 { get }
-    /// The level of `streams.version`: from 1 on there are streams groups (KIP-1071).
+    /// The level of `streams.version`. Level 1 enables streams groups (KIP-1071).
     var streamsVersion: Int16 { get }
 
-    /// The topics that have been created, changed or deleted after `version`, in order; `nil` when
-    /// too many have.
+    /// Returns the topic changes after `version`, in order, or `nil` if there were too many to
+    /// retain.
     func topicChanges(since version: Int64) -> ArraySlice<GroupTopicChange>?
     func topicID(of name: String) -> KafkaUUID?
     func topicName(of id: KafkaUUID) -> String?
-    /// `nil` for a topic that does not exist.
+    /// Returns the topic's partition count, or `nil` if it does not exist.
     func partitionCount(of topic: KafkaUUID) -> Int32?
-    /// The racks of the brokers that hold the partition, sorted, one a broker; those without a rack
-    /// are left out.
+    /// Returns the sorted racks of the partition's replicas, one per broker, omitting brokers
+    /// without a rack.
     func racks(of topic: KafkaUUID, partition: Int32) -> [String]
     /// The dynamic configs of a group, by key (`consumer.session.timeout.ms`).
     func groupConfigs(of group: String) -> ConfigSet
 }
 
-/// A topic has been created, changed or deleted.
+/// The creation, change or deletion of a topic.
 public struct GroupTopicChange: Equatable, Sendable {
     public var topic: String
-    /// Of the metadata that first have it.
+    /// The first metadata version that includes the change.
     public var version: Int64
     public var isCreation: Bool
 
@@ -64,22 +66,24 @@ public struct GroupTopicChange: Equatable, Sendable {
     }
 }
 
-/// The last changes of topics.
+/// A bounded history of recent topic changes.
 public struct GroupTopicChanges: Sendable {
-    /// Most changes that are kept; who has missed more looks at everything.
+    /// The maximum number of retained changes. A reader that misses more must refresh everything.
     public static let limit = 1000
 
     private var changes: ArraySlice<GroupTopicChange> = []
-    /// All changes after this version are here.
+    /// The version after which the history is complete.
     private var completeSince: Int64
 
-    /// - Parameter version: of the metadata at this point.
+    /// Creates an empty history.
+    ///
+    /// - Parameter version: The current metadata version.
     public init(since version: Int64) { completeSince = version }
 
     public mutating func note(_ change: GroupTopicChange) {
         changes.append(change)
         guard changes.count > Self.limit else { return }
-        // All of one version go together.
+        // Drop all changes of the oldest version together.
         completeSince = changes[changes.startIndex].version
         changes = changes.drop { $0.version <= completeSince }
     }

@@ -4,12 +4,12 @@ public import KafkaWire
 
 /// The groups and committed offsets of one partition of `__consumer_offsets`.
 ///
-/// What a protocol does is in its folder: `Classic`, `Consumer` (KIP-848), `Streams` (KIP-1071),
-/// `Offsets`, `Listing`; as extensions of this class, one file an API. Answers are those of Kafka
-/// 4.4.
+/// Each API is an extension in its own file, under `Classic`, `Consumer` (KIP-848), `Streams`
+/// (KIP-1071), `Offsets` or `Listing`. Responses match those of Kafka 4.4.
 public final class GroupMachine: CoordinatorMachine {
     public var outbox = CoordinatorOutbox<GroupRecord, GroupCommand>()
-    /// What is known of the cluster; set before any operation, replay does without.
+    /// The settings and cluster metadata. It must be set before any operation, but replay does not
+    /// need it.
     public var environment = GroupEnvironment.none {
         didSet {
             if environment.metadata.version != oldValue.metadata.version { noteTopicChanges() }
@@ -22,9 +22,9 @@ public final class GroupMachine: CoordinatorMachine {
     var topicSubscriptions = TopicSubscriptions()
     var random: any RandomNumberGenerator & Sendable
 
-    /// A machine that knows nothing yet: its log is replayed into it.
+    /// Creates an empty machine, into which the log is then replayed.
     ///
-    /// - Parameter random: makes the ids of members.
+    /// - Parameter random: The generator for member ids.
     public init(random: any RandomNumberGenerator & Sendable) { self.random = random }
 
     var settings: GroupSettings { environment.settings }
@@ -99,7 +99,7 @@ public final class GroupMachine: CoordinatorMachine {
 
     // MARK: Effects
 
-    /// Answers a caller; with what `onLoss` gives if something written before is lost.
+    /// Responds to a caller. If an earlier write is lost, the result of `onLoss` is sent instead.
     func reply(
         to caller: Caller, _ message: any KafkaMessage,
         onLoss: @escaping @Sendable (KafkaError) -> any KafkaMessage
@@ -107,15 +107,15 @@ public final class GroupMachine: CoordinatorMachine {
         outbox.reply(CoordinatorReply(message, to: caller, onLoss: onLoss))
     }
 
-    /// Has records appended whose effect the state has already: classic groups change by soft
-    /// state, and tell the log what must survive.
+    /// Appends records without replaying them, because the state already reflects them. Classic
+    /// groups change in memory and persist only the state that must survive.
     func writeWithoutReplay(_ records: [GroupRecord]) {
         outbox.append(records, as: .coordinator)
     }
 }
 
-/// What groups need to be done elsewhere.
+/// Actions that the group coordinator delegates to the broker.
 public enum GroupCommand: Sendable {
-    /// Topics of a streams application; `topicsCreated` gets the answer.
+    /// Creates the topics of a streams application. The result is passed to `topicsCreated`.
     case createTopics([CreateTopicsRequest.CreatableTopic], group: String)
 }

@@ -56,7 +56,7 @@ public enum GroupRecord: CoordinatorRecord, Equatable {
     }
 
     public func encodedKey() throws(WireError) -> [UInt8] {
-        // The one that is written most, without the detour over an existential.
+        // Fast path for the most frequent record, which avoids the existential.
         if case .offsetCommit(let key, _) = self { return try key.coordinatorKey() }
         return try parts.key.coordinatorKey()
     }
@@ -64,7 +64,7 @@ public enum GroupRecord: CoordinatorRecord, Equatable {
     public func encodedValue() throws(WireError) -> [UInt8]? {
         switch self {
         case .offsetCommit(_, let value?):
-            // Version 1 is the one that can say when the offset expires.
+            // Only version 1 has an expiration timestamp.
             try value.coordinatorValue(version: value.expireTimestamp == -1 ? 4 : 1)
         case .groupMetadata(_, let value?): try value.coordinatorValue(version: 3)
         default:

@@ -1,6 +1,6 @@
 import KafkaConfig
 
-/// The broker's configs of the group coordinator, as they stand at one moment. Times are in ms.
+/// A snapshot of the broker's group coordinator configs. Times are in milliseconds.
 public struct GroupSettings: Equatable, Sendable {
     /// `group.coordinator.rebalance.protocols`
     public var rebalanceProtocols = ["classic", "consumer", "streams"]
@@ -11,10 +11,10 @@ public struct GroupSettings: Equatable, Sendable {
     public var maxSessionTimeoutMs: Int32 = 1_800_000
     /// `group.initial.rebalance.delay.ms`
     public var initialRebalanceDelayMs: Int32 = 3000
-    /// `group.max.size`: most members of a classic group.
+    /// `group.max.size`: the maximum number of members in a classic group.
     public var maxSize: Int32 = .max
 
-    /// `offset.metadata.max.bytes`: most bytes of text with a committed offset.
+    /// `offset.metadata.max.bytes`: the maximum size of the metadata of a committed offset.
     public var offsetMetadataMaxBytes: Int32 = 4096
     /// `offsets.retention.minutes`, in ms.
     public var offsetsRetentionMs: Int64 = 10_080 * 60_000
@@ -26,44 +26,44 @@ public struct GroupSettings: Equatable, Sendable {
 
     /// The `group.streams.` keys (KIP-1071).
     public struct Streams: Equatable, Sendable {
-        /// `session.timeout.ms`, with what a group may set it to.
+        /// `session.timeout.ms`, and the range allowed for group overrides.
         public var sessionTimeoutMs: Int32 = 45_000
         public var sessionTimeoutRange: ClosedRange<Int32> = 45_000...60_000
-        /// `heartbeat.interval.ms`, with what a group may set it to.
+        /// `heartbeat.interval.ms`, and the range allowed for group overrides.
         public var heartbeatIntervalMs: Int32 = 5000
         public var heartbeatIntervalRange: ClosedRange<Int32> = 5000...15_000
-        /// `assignment.interval.ms`, with what a group may set it to.
+        /// `assignment.interval.ms`, and the range allowed for group overrides.
         public var assignmentIntervalMs: Int32 = 1000
         public var assignmentIntervalRange: ClosedRange<Int32> = 0...15_000
-        /// `task.offset.interval.ms`, with the least that a group may set it to.
+        /// `task.offset.interval.ms`, and the minimum allowed for group overrides.
         public var offsetIntervalMs: Int32 = 60_000
         public var minOffsetIntervalMs: Int32 = 15_000
         /// `initial.rebalance.delay.ms`
         public var initialDelayMs: Int32 = 3000
         /// `acceptable.recovery.lag`
         public var acceptableLag: Int64 = 10_000
-        /// `num.standby.replicas`, with the most that a group may set it to.
+        /// `num.standby.replicas`, and the maximum allowed for group overrides.
         public var standbys: Int32 = 0
         public var maxStandbys: Int32 = 2
         /// `rack.aware.assignment.tags`
         public var tags: [String] = []
-        /// `max.size`: most members of a group.
+        /// `max.size`: the maximum number of members in a group.
         public var maxSize: Int32 = .max
         public init() {}
     }
 
     /// The `group.consumer.` keys (KIP-848).
     public struct Consumer: Equatable, Sendable {
-        /// `session.timeout.ms`, with what a group may set it to.
+        /// `session.timeout.ms`, and the range allowed for group overrides.
         public var sessionTimeoutMs: Int32 = 45_000
         public var sessionTimeoutRange: ClosedRange<Int32> = 45_000...60_000
-        /// `heartbeat.interval.ms`, with what a group may set it to.
+        /// `heartbeat.interval.ms`, and the range allowed for group overrides.
         public var heartbeatIntervalMs: Int32 = 5000
         public var heartbeatIntervalRange: ClosedRange<Int32> = 5000...15_000
-        /// `assignment.interval.ms`, with what a group may set it to.
+        /// `assignment.interval.ms`, and the range allowed for group overrides.
         public var assignmentIntervalMs: Int32 = 1000
         public var assignmentIntervalRange: ClosedRange<Int32> = 0...15_000
-        /// `max.size`: most members of a group.
+        /// `max.size`: the maximum number of members in a group.
         public var maxSize: Int32 = .max
         /// `assignors`, the first being the default: names or Kafka's class names.
         public var assignors = ["uniform", "range"]
@@ -77,7 +77,7 @@ public struct GroupSettings: Equatable, Sendable {
     /// Kafka's defaults.
     public init() {}
 
-    /// Reads every key through `value`, `nil` for what is not set.
+    /// Reads every key through `value`, which returns `nil` for an unset key.
     public init(_ value: (String) -> ConfigValue?) {
         self.init()
         read(value("group.min.session.timeout.ms"), &minSessionTimeoutMs)
@@ -118,7 +118,7 @@ public struct GroupSettings: Equatable, Sendable {
         read(streams("max.size"), &self.streams.maxSize)
     }
 
-    /// What a group may set a key to.
+    /// Returns the range allowed for group overrides of a key.
     private func range(
         _ value: (String) -> ConfigValue?, _ key: String, _ default: ClosedRange<Int32>
     ) -> ClosedRange<Int32> {

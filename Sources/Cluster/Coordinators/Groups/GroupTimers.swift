@@ -1,30 +1,30 @@
 import HeapModule
 import KafkaText
 
-/// Names a timer: what is due, of which group and member (empty where there is none).
+/// Identifies a timer by its kind, group and member. The last two are empty if they do not apply.
 struct GroupTimer: Hashable {
     enum Kind: UInt8 {
-        /// A classic member has been silent for its session timeout, or never came back to join.
+        /// The session of a classic member, or of a pending member id, has expired.
         case classicSession
-        /// The time for members to join a classic group's next generation is over.
+        /// The join phase of a classic group's rebalance has timed out.
         case classicJoin
-        /// Members of a new classic generation have not asked for their assignment.
+        /// Members of a new classic generation have not sent SyncGroup in time.
         case classicSync
-        /// A member of a consumer group has been silent for its session timeout.
+        /// The session of a consumer group member has expired.
         case consumerSession
-        /// It has not given up partitions within its rebalance timeout.
+        /// A consumer group member has not revoked its partitions within its rebalance timeout.
         case consumerRevocation
-        /// A member of a consumer group that speaks the classic protocol has not joined again.
+        /// A classic protocol member of a consumer group has not rejoined in time.
         case consumerJoin
-        /// It has not asked for its assignment.
+        /// A classic protocol member of a consumer group has not sent SyncGroup in time.
         case consumerSync
-        /// A member of a streams group has been silent for its session timeout.
+        /// The session of a streams group member has expired.
         case streamsSession
-        /// It has not given up tasks within its rebalance timeout.
+        /// A streams group member has not revoked its tasks within its rebalance timeout.
         case streamsRevocation
-        /// Others have had time to join a new streams group.
+        /// The initial rebalance delay of a streams group has ended.
         case streamsDelay
-        /// Committed offsets are looked through for expired ones.
+        /// The periodic check for expired offsets is due.
         case offsetExpiry
     }
     var kind: Kind
@@ -34,13 +34,13 @@ struct GroupTimer: Hashable {
 
 /// The timers of a shard's groups.
 ///
-/// Cheap to put off: `set` only notes the new deadline; the queue's entry is looked at when it
-/// comes up, and goes back in with the deadline that holds by then. Equal instants are due in the
-/// order in which they were queued.
+/// Postponing is cheap: `set` only records the new deadline, and the heap entry is requeued with
+/// the current deadline when it is popped. Timers with equal times fire in the order in which they
+/// were queued.
 struct GroupTimers {
     private struct State {
         var deadline: Int64
-        /// The instant of the queue's entry that stands for this timer, never after `deadline`.
+        /// The time of this timer's heap entry, which is never after `deadline`.
         var queuedAt: Int64
     }
     private struct Entry: Comparable {
@@ -55,7 +55,8 @@ struct GroupTimers {
     private var heap = Heap<Entry>()
     private var nextSequence: UInt64 = 0
 
-    /// When `popDue` may have something, in monotonic ms; never late, at times early.
+    /// The next time to call `popDue`, in monotonic milliseconds. It may be early but is never
+    /// late.
     var next: Int64? { heap.min?.instant }
 
     /// The deadline of a timer that is set.

@@ -1,4 +1,5 @@
-/// A random identifier as Java writes it: `123e4567-e89b-42d3-a456-426614174000`, version 4.
+/// Generates random version 4 UUIDs in Java's format, such as
+/// `123e4567-e89b-42d3-a456-426614174000`.
 enum JavaUUID {
     static func random(using generator: inout any RandomNumberGenerator & Sendable) -> String {
         let high = generator.next() & ~0xF000 | 0x4000

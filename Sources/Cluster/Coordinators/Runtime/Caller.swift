@@ -1,6 +1,6 @@
-/// Names a request that waits for a coordinator: the event loop that has it, and its number there.
+/// Identifies a request that awaits a coordinator by its event loop and its number on that loop.
 ///
-/// A caller outlives its request harmlessly: a loop ignores a number that it no longer knows.
+/// A caller can safely outlive its request, because a loop ignores unknown numbers.
 public struct Caller: Hashable, Sendable {
     public var loop: Int32
     public var request: UInt64
@@ -11,11 +11,11 @@ public struct Caller: Hashable, Sendable {
     }
 }
 
-/// The time of an event, as the shell's clocks said.
+/// The time of an event, according to the shell's clocks.
 public struct Moment: Equatable, Sendable {
-    /// Milliseconds since 1970; may jump. For what is written to logs.
+    /// Milliseconds since 1970, which may jump. Used for timestamps in logs.
     public var wallMs: Int64
-    /// Milliseconds since some instant; never goes back. For timers.
+    /// Monotonic milliseconds since an arbitrary instant. Used for timers.
     public var monotonicMs: Int64
 
     public init(wallMs: Int64, monotonicMs: Int64) {

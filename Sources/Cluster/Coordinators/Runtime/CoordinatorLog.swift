@@ -2,13 +2,13 @@ public import KafkaProtocol
 import KafkaRecords
 public import KafkaWire
 
-/// The log of a coordinator's partition, as its shard writes to it.
+/// The interface through which a shard writes to its coordinator partition.
 public protocol CoordinatorLog {
     /// The offset that the next record gets.
     var endOffset: Offset { get }
-    /// Everything below is held by all in-sync replicas.
+    /// The offset below which all in-sync replicas have every record.
     var highWatermark: Offset { get }
-    /// Appends one batch, which gets its offsets there; the offset of its first record.
+    /// Appends one batch, assigning its offsets. Returns the offset of its first record.
     mutating func append(
         _ batch: [UInt8], transactionVersion: Int16
     ) -> Result<Offset, KafkaError>
@@ -16,7 +16,7 @@ public protocol CoordinatorLog {
 
 /// Writes a coordinator's records as batches.
 enum CoordinatorBatch {
-    /// One batch of `records`.
+    /// Encodes `records` as one batch.
     static func encode<Record: CoordinatorRecord>(
         _ records: [Record], _ writer: RecordWriter, compression: CompressionType, now: Int64
     ) throws -> [UInt8] {
@@ -37,7 +37,7 @@ enum CoordinatorBatch {
 }
 
 extension CoordinatorMarker {
-    /// The marker as a batch of its own; `now` in milliseconds since 1970.
+    /// Encodes the marker as a control batch. `now` is in milliseconds since 1970.
     public func batch(now: Int64) -> [UInt8] {
         do throws(CompressionError) {
             return try marker.batch(

@@ -1,35 +1,36 @@
 public import KafkaProtocol
 public import KafkaWire
 
-/// A coordinator's state for one partition of its topic: decide, append, replay.
+/// A coordinator's state machine for one partition of its topic.
 ///
-/// An operation decides on records, hands them to `write`, and answers through the outbox. Replay
-/// of records is the only thing that changes the state that the log holds; it is the same code when
-/// a log is loaded and when a decision has just been made. Soft state (who waits for whom, timers)
-/// lives beside it and is gone after a load.
+/// An operation generates records, passes them to `write`, and responds through the outbox.
+/// Persistent state changes only by replaying records, with the same code during a load and after
+/// an operation. Soft state, such as pending requests and timers, is kept alongside and does not
+/// survive a load.
 ///
-/// An append that fails does not roll the state back: the shard drops the machine and loads a new
-/// one from the log (ADR 4).
+/// A failed append does not roll the state back. Instead, the shard drops the machine and loads a
+/// new one from the log (ADR 4).
 public protocol CoordinatorMachine: AnyObject, SendableMetatype {
     associatedtype Record: CoordinatorRecord
-    /// What is to be done elsewhere once it is decided durably.
+    /// An external action to perform once the preceding records are committed.
     associatedtype Command: Sendable
 
     var outbox: CoordinatorOutbox<Record, Command> { get set }
 
-    /// Takes over a record at `offset`; one of a producer's transaction counts when that commits.
+    /// Applies the record at `offset`. A transactional record takes effect when its transaction
+    /// commits.
     func replay(_ record: Record, at offset: Offset, by writer: RecordWriter)
 
-    /// Takes over the end of a producer's transaction.
+    /// Applies a transaction marker.
     func replay(_ marker: CoordinatorMarker)
 
-    /// The log has been replayed: timers begin.
+    /// Called once the log has been replayed. Starts the timers.
     func loaded(_ now: Moment)
 
-    /// The partition moves away or its log failed: all that wait are answered with `error`.
+    /// Called when the partition moves or its log fails. Fails all pending requests with `error`.
     func unload(_ error: KafkaError)
 
-    /// Does what is due.
+    /// Runs the timers that are due.
     func timersDue(_ now: Moment)
 
     /// When `timersDue` is to be called next, in monotonic milliseconds.
@@ -37,11 +38,11 @@ public protocol CoordinatorMachine: AnyObject, SendableMetatype {
 }
 
 extension CoordinatorMachine {
-    /// Has records that were decided on appended as one batch, and replays them.
+    /// Appends records as one batch and replays them.
     ///
-    /// The coordinator's own are replayed at once, so that the operation can build on them. Those
-    /// of a producer are replayed once the log has taken them: it may refuse the producer's epoch,
-    /// and then the answer that follows is the one for that error.
+    /// The coordinator's own records are replayed immediately, so that the operation can build on
+    /// them. A producer's records are replayed once the log has accepted them. If the log rejects
+    /// the producer's epoch, the next response is replaced by that error.
     public func write(_ records: [Record], as writer: RecordWriter = .coordinator) {
         var offset = outbox.nextOffset
         outbox.append(records, as: writer)
@@ -52,6 +53,6 @@ extension CoordinatorMachine {
         }
     }
 
-    /// Has the end of a producer's transaction appended, and replays it once the log has taken it.
+    /// Appends a transaction marker, and replays it once the log has accepted it.
     public func write(_ marker: CoordinatorMarker) { outbox.append(marker) }
 }

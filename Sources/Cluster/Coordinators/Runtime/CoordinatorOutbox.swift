@@ -2,11 +2,11 @@ public import KafkaProtocol
 public import KafkaRecords
 public import KafkaWire
 
-/// An answer that a coordinator owes to a caller.
+/// A coordinator's response to a caller.
 public struct CoordinatorReply: Sendable {
     public let caller: Caller
     public let message: any KafkaMessage
-    /// What the caller is told instead when something written before the answer was lost.
+    /// Builds the response to send instead if an earlier write is lost.
     public let onLoss: @Sendable (KafkaError) -> any KafkaMessage
 
     public init(
@@ -19,11 +19,11 @@ public struct CoordinatorReply: Sendable {
     }
 }
 
-/// In whose name records are written.
+/// The party on whose behalf records are written.
 public enum RecordWriter: Equatable, Sendable {
     /// The coordinator itself.
     case coordinator
-    /// A transactional producer: the records count once its transaction has committed.
+    /// A transactional producer, whose records take effect when its transaction commits.
     case producer(ProducerID, epoch: Int16)
 }
 
@@ -32,7 +32,8 @@ public struct CoordinatorMarker: Equatable, Sendable {
     public var producerID: ProducerID
     public var producerEpoch: Int16
     public var marker: TransactionMarker
-    /// Of the transaction (KIP-890): from 2 on, a marker's epoch must be newer than the records'.
+    /// The transaction version (KIP-890). From version 2, a marker's epoch must be newer than that
+    /// of the records.
     public var transactionVersion: Int16
 
     public init(
@@ -46,11 +47,11 @@ public struct CoordinatorMarker: Equatable, Sendable {
     }
 }
 
-/// What a machine wants done, in order. Answers and commands leave once all that was written
-/// before them is committed; so nobody ever sees what may yet be lost.
+/// A machine's pending effects, in order. Responses and commands are released only after all
+/// earlier writes are committed, so uncommitted state is never exposed.
 public struct CoordinatorOutbox<Record: CoordinatorRecord, Command: Sendable> {
     enum Item {
-        /// Appended as one batch: all of the records or none.
+        /// Records to append atomically as one batch.
         case append([Record], RecordWriter)
         case appendMarker(CoordinatorMarker)
         case reply(CoordinatorReply)
@@ -73,10 +74,10 @@ public struct CoordinatorOutbox<Record: CoordinatorRecord, Command: Sendable> {
         nextOffset = nextOffset + 1
     }
 
-    /// Answers a caller.
+    /// Queues a response.
     public mutating func reply(_ reply: CoordinatorReply) { items.append(.reply(reply)) }
 
-    /// Has something done outside of the coordinator.
+    /// Queues a command to run outside the coordinator.
     public mutating func perform(_ command: Command) { items.append(.perform(command)) }
 
     mutating func takeItems() -> [Item] {

@@ -1,7 +1,7 @@
-/// Which partition of a coordinator's topic a group or a transactional id belongs to.
+/// Maps a group id or transactional id to a partition of the coordinator's topic.
 public enum CoordinatorPartition {
-    /// Kafka's rule: the absolute value of Java's `String.hashCode` (over UTF-16), modulo the
-    /// number of partitions; the hash whose absolute value does not exist counts as 0.
+    /// Returns the partition by Kafka's rule: the absolute value of Java's `String.hashCode` (over
+    /// UTF-16), modulo the number of partitions. A hash of `Int32.min` counts as 0.
     public static func of(_ name: String, partitions: Int32) -> Int32 {
         var hash: Int32 = 0
         for unit in name.utf16 { hash = hash &* 31 &+ Int32(unit) }

@@ -1,18 +1,18 @@
 public import KafkaProtocol
 public import KafkaWire
 
-/// A record of a coordinator's log: what a key of its topic and the value under it stand for.
+/// A decoded key and value of a coordinator's log.
 public protocol CoordinatorRecord: Sendable {
     /// The key: the record type as an int16, then the key's fields in version 0.
     func encodedKey() throws(WireError) -> [UInt8]
     /// The value: its version as an int16, then its fields; `nil` for a tombstone.
     func encodedValue() throws(WireError) -> [UInt8]?
-    /// Reads a record; `nil` for a type that this build does not know, which is passed over.
+    /// Decodes a record. Returns `nil` for a type that this build does not know, which is skipped.
     static func decode(key: RawSpan, value: RawSpan?) throws(WireError) -> Self?
 }
 
 extension CoordinatorRecordKey {
-    /// The key as it stands in the log.
+    /// Returns the key encoded for the log.
     public func coordinatorKey() throws(WireError) -> [UInt8] {
         var writer = WireWriter()
         writer.write(Self.recordType)
@@ -22,7 +22,7 @@ extension CoordinatorRecordKey {
 }
 
 extension CoordinatorRecordValue {
-    /// The value as it stands in the log, in `version`.
+    /// Returns the value encoded for the log in `version`.
     public func coordinatorValue(version: Int16) throws(WireError) -> [UInt8] {
         var writer = WireWriter()
         writer.write(version)
@@ -30,7 +30,7 @@ extension CoordinatorRecordValue {
         return writer.toArray()
     }
 
-    /// Reads a value as it stands in the log; `nil` stays `nil`.
+    /// Decodes a value from the log. Returns `nil` for a tombstone.
     public static func read(_ bytes: RawSpan?) throws(WireError) -> Self? {
         guard let bytes else { return nil }
         var reader = WireReader(bytes)

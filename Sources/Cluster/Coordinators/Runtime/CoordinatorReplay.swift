@@ -3,7 +3,7 @@ public import KafkaWire
 
 /// Replays the log of a coordinator's partition into a machine.
 public struct CoordinatorReplay {
-    /// Most bytes that a compressed batch may unpack to.
+    /// The maximum decompressed size of a batch, in bytes.
     static let decompressedLimit = 256 << 20
 
     /// The number of records that were skipped because they have no key or are of an unknown type.
@@ -25,10 +25,10 @@ public struct CoordinatorReplay {
 
     public init() {}
 
-    /// Replays the batches in `bytes` (whole ones, checked by the log) from `start` on; where to
-    /// read on.
+    /// Replays the batches in `bytes` from offset `start` and returns the next offset to read. The
+    /// batches must be complete and verified by the log.
     ///
-    /// - Throws: `BatchError` for a batch that makes no sense: the partition cannot be served.
+    /// - Throws: `BatchError` for a malformed batch, in which case the partition cannot be served.
     public mutating func replay<Machine: CoordinatorMachine>(
         _ bytes: RawSpan, from start: Offset, into machine: Machine
     ) throws(BatchError) -> Offset {
@@ -69,7 +69,7 @@ public struct CoordinatorReplay {
             header.isTransactional
             ? .producer(header.producerID, epoch: header.producerEpoch) : .coordinator
         do throws(WireError) {
-            // Bytes have no padding.
+            // Safe because `UInt8` has no padding.
             let keySpan = unsafe key.span.bytes
             let decoded: Machine.Record?
             if let value = record.value {

@@ -2,17 +2,19 @@ public import KafkaProtocol
 public import KafkaRecords
 public import KafkaWire
 
-/// One partition of a coordinator: its machine, where it stands in its log, and the answers that
-/// wait for the log to be committed.
+/// One partition of a coordinator: its machine, its load state, and the responses that wait for the
+/// log to be committed.
 ///
-/// States: `inactive` (another broker leads, or nobody), `loading` (the log is being replayed),
-/// `active`. Leadership makes it load; a failed append makes it inactive until it is loaded again.
+/// States: `inactive` (this broker is not the leader), `loading` (the log is being replayed),
+/// `active`. Becoming the leader starts a load. A failed append makes the shard inactive until it
+/// is reloaded.
 ///
-/// Invariants: the active machine's state is the replay of the whole log; an answer leaves only
-/// once everything written before it lies below the high watermark. So an answer tells of nothing
-/// that a failover could take back (reads included), and the state needs no versions to roll back.
+/// Invariants: the active machine's state is the replay of the whole log, and a response is
+/// released only once all earlier writes are below the high watermark. No response, even to a read,
+/// therefore exposes state that a failover could revert, and the state needs no versioning for
+/// rollback.
 ///
-/// Not for several threads at once: the owner holds a lock.
+/// This class is not thread-safe; the owner holds a lock.
 public final class CoordinatorShard<Machine: CoordinatorMachine> {
     public enum State: Equatable, Sendable {
         case inactive
@@ -20,13 +22,13 @@ public final class CoordinatorShard<Machine: CoordinatorMachine> {
         case active(LeaderEpoch)
     }
 
-    /// What the owner has to do after a call, in order.
+    /// The actions that the owner must perform after a call, in order.
     public struct Output {
-        /// Answers that may leave.
+        /// The responses that can now be sent.
         public var replies: [(caller: Caller, message: any KafkaMessage)] = []
-        /// What is to be done elsewhere.
+        /// The commands to run outside the coordinator.
         public var commands: [Machine.Command] = []
-        /// The log failed: the partition is to be loaded again.
+        /// The error with which the log failed, if any. The partition must then be reloaded.
         public var failure: KafkaError?
         public init() {}
     }
@@ -37,7 +39,7 @@ public final class CoordinatorShard<Machine: CoordinatorMachine> {
     }
 
     public private(set) var state = State.inactive
-    /// For records that are appended (`offsets.topic.compression.codec`).
+    /// The compression for appended records (`offsets.topic.compression.codec`).
     public var compression = CompressionType.none
     private var machine: Machine?
     private var held: [(required: Offset, item: Held)] = []
@@ -45,13 +47,13 @@ public final class CoordinatorShard<Machine: CoordinatorMachine> {
 
     public init() {}
 
-    /// The offset that the high watermark must reach before anything more can leave.
+    /// The offset that the high watermark must reach to release the next held item.
     public var waitsFor: Offset? { heldStart < held.count ? held[heldStart].required : nil }
     /// When `timersDue` is to be called, in monotonic milliseconds.
     public var nextDeadline: Int64? { isActive ? machine?.nextDeadline : nil }
     public var isActive: Bool { if case .active = state { true } else { false } }
 
-    /// Why no operation is taken now; `nil` when active.
+    /// The error with which operations are currently rejected, or `nil` if the shard is active.
     public var refusal: KafkaError? {
         switch state {
         case .inactive: .notCoordinator
@@ -60,19 +62,20 @@ public final class CoordinatorShard<Machine: CoordinatorMachine> {
         }
     }
 
-    /// Looks at the machine's state; `nil` while the shard is not active.
+    /// Runs `body` on the machine's state. Returns `nil` if the shard is not active.
     public func read<R>(_ body: (Machine) -> R) -> R? { isActive ? machine.map(body) : nil }
 
     // MARK: Loading
 
-    /// This broker leads the partition in `epoch` from now on: what was is given up.
+    /// Starts loading as the leader in `epoch`, discarding any previous state.
     public func beginLoading(_ epoch: LeaderEpoch) -> Output {
         let output = deactivate(.notCoordinator)
         state = .loading(epoch)
         return output
     }
 
-    /// The log has been replayed into `machine`; ignored when leadership has moved on meanwhile.
+    /// Activates `machine`, into which the log has been replayed. Does nothing if leadership has
+    /// changed since.
     public func finishLoading(
         _ epoch: LeaderEpoch, _ machine: Machine, _ log: inout some CoordinatorLog, now: Moment
     ) -> Output {
@@ -82,7 +85,7 @@ public final class CoordinatorShard<Machine: CoordinatorMachine> {
         return run(&log, now: now) { $0.loaded(now) }
     }
 
-    /// Gives the partition up: all that wait learn `error`.
+    /// Deactivates the shard and fails all pending requests with `error`.
     public func deactivate(_ error: KafkaError) -> Output {
         var output = Output()
         machine?.unload(error)
@@ -94,9 +97,10 @@ public final class CoordinatorShard<Machine: CoordinatorMachine> {
 
     // MARK: Operations
 
-    /// Runs an operation on the machine, appends what it decided, and gives out what may leave.
+    /// Runs an operation on the machine, appends its records, and returns the releasable responses
+    /// and commands.
     ///
-    /// - Precondition: the shard is active (`refusal` is `nil`).
+    /// - Precondition: The shard is active (`refusal` is `nil`).
     public func run(
         _ log: inout some CoordinatorLog, now: Moment, _ operation: (Machine) -> Void
     ) -> Output {
@@ -120,17 +124,18 @@ public final class CoordinatorShard<Machine: CoordinatorMachine> {
         return output
     }
 
-    /// The high watermark has moved: gives out what may leave.
+    /// Returns the responses and commands released by a new high watermark.
     public func committed(upTo highWatermark: Offset) -> Output {
         var output = Output()
         release(upTo: highWatermark, &output)
         return output
     }
 
-    /// Appends or holds one item; the error after which the machine's state is not the log's.
+    /// Appends or holds one item. Returns an error if the machine's state no longer matches the
+    /// log.
     ///
-    /// - Parameter refused: why the log did not take the last write of a producer; told to the
-    ///   caller whose answer follows.
+    /// - Parameter refused: The error with which the log rejected a producer's last write. It
+    ///   replaces the next response.
     private func take(
         _ item: CoordinatorOutbox<Machine.Record, Machine.Command>.Item, _ machine: Machine,
         _ log: inout some CoordinatorLog, _ now: Moment, _ refused: inout KafkaError?
@@ -198,7 +203,7 @@ public final class CoordinatorShard<Machine: CoordinatorMachine> {
         }
     }
 
-    /// Tells all whose answers have not left that they are lost.
+    /// Fails all unreleased responses with `error`.
     private func lose(
         _ error: KafkaError,
         _ items: some Sequence<CoordinatorOutbox<Machine.Record, Machine.Command>.Item>,

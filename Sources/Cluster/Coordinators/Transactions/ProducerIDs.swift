@@ -1,11 +1,11 @@
 public import KafkaProtocol
 public import KafkaWire
 
-/// An operation that goes on once there is a producer id for it.
+/// An operation that resumes once a producer id is available.
 enum Deferred {
     case initialize(InitTransactionalID, Respondent<ProducerIdentity>)
     case end(TransactionOutcome, Respondent<ProducerIdentity>)
-    /// Fencing of whom the id had then.
+    /// Fences the producer that held the transactional id when the operation was deferred.
     case fence(String, ProducerIdentity, Respondent<ProducerIdentity>?)
 
     func fail(
@@ -21,10 +21,10 @@ enum Deferred {
     }
 }
 
-/// Producer ids come from the controller: an operation that needs one waits, and is then decided
-/// anew.
+/// Producer id allocation. The controller issues the ids, so an operation that needs one waits and
+/// is then retried.
 extension TransactionMachine {
-    /// A producer id that nobody has had; `nil` when there is none, and `operation` comes again.
+    /// Returns an unused producer id. If none is available, defers `operation` and returns `nil`.
     func takeProducerID(orDefer operation: Deferred) -> ProducerID? {
         if let spare = spareProducerIDs.popLast() { return spare }
         awaitingProducerID.append(operation)
@@ -32,10 +32,10 @@ extension TransactionMachine {
         return nil
     }
 
-    /// The controller's answer to `allocateProducerID`.
+    /// Handles the controller's response to `allocateProducerID`.
     public func producerIDAllocated(_ result: Result<ProducerID, KafkaError>, _ now: Moment) {
         if case .success(let id) = result { spareProducerIDs.append(id) }
-        // After a load nobody waits; the id is kept for the next who needs one.
+        // After a reload, no operation is waiting. The id is kept as a spare.
         guard !awaitingProducerID.isEmpty else { return }
         sometimes(.producerIDAwaited)
         let operation = awaitingProducerID.removeFirst()
@@ -50,7 +50,7 @@ extension TransactionMachine {
             guard let transaction = transactions[id], transaction.state == .ongoing,
                 transaction.producer == producer
             else {
-                // Ended meanwhile: whoever asked comes again.
+                // The transaction has ended in the meantime, so the client must retry.
                 if let respondent {
                     outbox.reply(respondent.reply(.failure(.concurrentTransactions)))
                 }
@@ -62,8 +62,8 @@ extension TransactionMachine {
 
     // MARK: InitProducerId
 
-    /// Gives a producer its id and the next epoch, which fences all before it; an open transaction
-    /// is aborted first, and the client comes again.
+    /// Returns a producer's id with a bumped epoch, which fences earlier producers. If a
+    /// transaction is open, it is aborted and the client must retry.
     public func initProducerID(
         _ request: InitTransactionalID, _ respondent: Respondent<ProducerIdentity>, _ now: Moment
     ) {
@@ -128,11 +128,11 @@ extension TransactionMachine {
 
     private enum NextProducer {
         case epoch(Int16, last: Int16)
-        /// Its epochs are used up: a new id.
+        /// The epochs are exhausted, so the producer gets a new id.
         case rotate
     }
 
-    /// How a producer goes on that has no transaction open (KIP-360).
+    /// Returns the next epoch or id for a producer without an open transaction (KIP-360).
     private static func decision(
         _ expected: ProducerIdentity?, _ present: Transaction
     ) -> Result<NextProducer, KafkaError> {
@@ -146,7 +146,7 @@ extension TransactionMachine {
             return .success(
                 present.producer.isExhausted ? .rotate : .epoch(epoch + 1, last: epoch))
         }
-        // The answer to an earlier request got lost: the same once more.
+        // This is a retry after a lost response, so return the same epoch.
         if expected.epoch == present.lastEpoch {
             return .success(.epoch(epoch, last: present.lastEpoch))
         }

@@ -1,7 +1,7 @@
 import KafkaProtocol
 public import KafkaWire
 
-/// A producer as one of its incarnations: the id, and the epoch that fences those before it.
+/// One incarnation of a producer: its id, and the epoch that fences earlier incarnations.
 public struct ProducerIdentity: Hashable, Sendable {
     public var id: ProducerID
     public var epoch: Int16
@@ -11,37 +11,37 @@ public struct ProducerIdentity: Hashable, Sendable {
         self.epoch = epoch
     }
 
-    /// Nobody.
+    /// No producer.
     public static let none = ProducerIdentity(id: .none, epoch: -1)
 
-    /// Whether a producer may not get a higher epoch: the highest of all, `Int16.max`, is kept for
-    /// the coordinator, so that it can always fence.
+    /// Whether the producer cannot be given a higher epoch. `Int16.max` is reserved so that the
+    /// coordinator can always fence.
     var isExhausted: Bool { epoch >= Int16.max - 1 }
 }
 
-/// What the coordinator knows of one transactional id: the record of its log, and who was there
-/// before.
+/// The coordinator's state for one transactional id: its log record and its previous producer.
 public struct Transaction: Equatable, Sendable {
     public internal(set) var producer: ProducerIdentity
     /// The producer id before this state.
     var previousID = ProducerID.none
-    /// The id that the producer goes on with once this transaction is complete, where the epochs of
-    /// the present one are used up.
+    /// The id that the producer switches to once this transaction completes, if the current id's
+    /// epochs are exhausted.
     var nextID = ProducerID.none
-    /// The epoch before this one, when a retry of the request that raised it may still come. Not in
-    /// the log.
+    /// The previous epoch, kept while the request that bumped it may still be retried. It is not
+    /// persisted.
     var lastEpoch: Int16 = -1
-    /// Milliseconds after which the coordinator aborts; `Int32.max` for never.
+    /// The timeout in milliseconds after which the coordinator aborts, or `Int32.max` for none.
     public internal(set) var timeoutMs: Int32
     public internal(set) var state = TransactionState.empty
     public internal(set) var partitions: Set<TopicPartition> = []
-    /// When it began, in milliseconds since 1970; -1 when there is none.
+    /// When the transaction began, in milliseconds since 1970, or -1 if there is none.
     public internal(set) var startMs: Int64 = -1
     var lastUpdateMs: Int64
-    /// `transaction.version` of the client: from 2 on, each transaction has an epoch (KIP-890).
+    /// The client's `transaction.version`. From version 2, each transaction has its own epoch
+    /// (KIP-890).
     var version: Int16 = 0
 
-    /// One that nobody has used yet.
+    /// Creates the state of an unused transactional id.
     init(id: ProducerID, timeoutMs: Int32, now: Int64) {
         producer = ProducerIdentity(id: id, epoch: -1)
         self.timeoutMs = timeoutMs
@@ -49,11 +49,11 @@ public struct Transaction: Equatable, Sendable {
     }
 
     var raisesEpochs: Bool { version >= 2 }
-    /// Who goes on once the markers are written.
+    /// The producer identity to use once the markers are written.
     var successor: ProducerIdentity {
         raisesEpochs && nextID != .none ? ProducerIdentity(id: nextID, epoch: 0) : producer
     }
-    /// Whether the transaction is over its time.
+    /// Returns whether the transaction has exceeded its timeout.
     func isTimedOut(_ now: Int64) -> Bool {
         state == .ongoing && timeoutMs != .max
             && now.saturatingDifference(startMs) > Int64(timeoutMs)
@@ -69,7 +69,8 @@ public struct Transaction: Equatable, Sendable {
         return next
     }
 
-    /// A producer (re)begins, with `producer` from now on; `last` as `lastEpoch`.
+    /// Returns the state after InitProducerId, with `producer` as the identity and `last` as
+    /// `lastEpoch`.
     func initialized(
         as producer: ProducerIdentity, last: Int16, timeoutMs: Int32, now: Int64
     ) -> Transaction {
@@ -82,7 +83,7 @@ public struct Transaction: Equatable, Sendable {
         return next
     }
 
-    /// Partitions join the transaction, which begins with the first of them.
+    /// Returns the state with partitions added. The first addition starts the transaction.
     func adding(
         _ added: some Sequence<TopicPartition>, version: Int16, now: Int64
     ) -> Transaction {
@@ -93,8 +94,8 @@ public struct Transaction: Equatable, Sendable {
         return next
     }
 
-    /// The outcome is decided. From version 2 on that raises the epoch, and `nextID` is set when
-    /// there is no epoch left after it.
+    /// Returns the state once the outcome is decided. From version 2, this bumps the epoch, and
+    /// `nextID` is set if the epochs are then exhausted.
     func prepared(commits: Bool, version: Int16, nextID: ProducerID, now: Int64) -> Transaction {
         var next = next(commits ? .prepareCommit : .prepareAbort, now)
         if version >= 2 {
@@ -107,7 +108,7 @@ public struct Transaction: Equatable, Sendable {
         return next
     }
 
-    /// All markers are written.
+    /// Returns the state once all markers are written.
     func completed(now: Int64) -> Transaction {
         var next = next(state == .prepareCommit ? .completeCommit : .completeAbort, now)
         next.producer = successor

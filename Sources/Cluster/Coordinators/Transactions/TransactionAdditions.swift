@@ -2,7 +2,7 @@ public import KafkaProtocol
 import KafkaText
 public import KafkaWire
 
-/// An addition that waits for the transaction before to be complete.
+/// A request to add partitions that waits for the previous transaction to complete.
 struct ParkedAddition {
     var addition: PartitionAddition
     var respondent: Respondent<Void>
@@ -42,7 +42,7 @@ extension TransactionMachine {
         outbox.reply(respondent.reply(.success(())))
     }
 
-    /// Says of each partition whether it belongs to the producer's transaction.
+    /// Responds with whether each partition belongs to the producer's transaction.
     public func verifyPartitions(
         _ addition: PartitionAddition, _ respondent: Respondent<[TopicPartition: KafkaError]>
     ) {
@@ -70,7 +70,7 @@ extension TransactionMachine {
 
     // MARK: Waiting
 
-    /// The id's transaction is complete: what waited for that goes on.
+    /// Resumes the additions that waited for this id's transaction to complete.
     func resumeParked(_ id: String, _ now: Moment) {
         guard parked.contains(where: { $0.addition.transactionalID.hasSameBytes(as: id) }) else {
             return

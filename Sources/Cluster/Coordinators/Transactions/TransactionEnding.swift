@@ -2,17 +2,18 @@ public import KafkaProtocol
 import KafkaText
 public import KafkaWire
 
-/// A transaction whose outcome is decided, and what is still to be done for it.
+/// The remaining marker writes of a transaction whose outcome is decided.
 struct Completion {
     /// Partitions that are not known to have their marker.
     var remaining: Set<TopicPartition>
-    /// Those of them that are to be tried again.
+    /// The remaining partitions whose marker must be retried.
     var failed: Set<TopicPartition> = []
 }
 
-/// EndTxn, fencing and what follows: the decision, the markers, the completion.
+/// EndTxn and fencing: deciding the outcome, writing the markers and completing the transaction.
 extension TransactionMachine {
-    /// Commits or aborts; answers, once that is decided durably, with the producer that goes on.
+    /// Commits or aborts a transaction. Once the decision is durable, responds with the producer
+    /// identity to use next.
     public func endTransaction(
         _ outcome: TransactionOutcome, _ respondent: Respondent<ProducerIdentity>, _ now: Moment
     ) {
@@ -25,7 +26,7 @@ extension TransactionMachine {
             ? Self.decideRaising(outcome, present) : Self.decideKeeping(outcome, present)
         switch decision {
         case .refuse(let error): outbox.reply(respondent.reply(.failure(error)))
-        // The client of an older version is told of no producer.
+        // Responses to older versions carry no producer identity.
         case .done:
             outbox.reply(
                 respondent.reply(.success(outcome.version >= 2 ? present.producer : .none)))
@@ -49,12 +50,13 @@ extension TransactionMachine {
 
     private enum EndDecision {
         case prepare
-        /// It had ended that way before.
+        /// The transaction has already ended with this outcome.
         case done
         case refuse(KafkaError)
     }
 
-    /// Up to transaction version 1 the epoch stays, and so the state alone tells of a retry.
+    /// Validates EndTxn for transaction versions 0 and 1. The epoch is unchanged, so only the state
+    /// identifies a retry.
     private static func decideKeeping(
         _ outcome: TransactionOutcome, _ present: Transaction
     ) -> EndDecision {
@@ -74,8 +76,8 @@ extension TransactionMachine {
         }
     }
 
-    /// From transaction version 2 on each end raises the epoch: the present epoch asks for a new
-    /// end, the one before is a retry (KIP-890).
+    /// Validates EndTxn for transaction version 2 and later, where each end bumps the epoch. The
+    /// current epoch means a new request, and the previous epoch a retry (KIP-890).
     private static func decideRaising(
         _ outcome: TransactionOutcome, _ present: Transaction
     ) -> EndDecision {
@@ -104,15 +106,16 @@ extension TransactionMachine {
             let committed = present.state == .completeCommit
             return committed == outcome.commits ? .done : .refuse(.invalidTxnState)
         }
-        // An abort of nothing: the client may not know whether anything was added.
+        // Allow aborting an empty transaction, because the client may not know whether a partition
+        // was added.
         return outcome.commits ? .refuse(.invalidTxnState) : .prepare
     }
 
     // MARK: Fencing
 
-    /// Aborts an open transaction and raises the epoch over its producer's.
+    /// Aborts an open transaction and bumps the epoch to fence its producer.
     ///
-    /// - Parameter respondent: whoever asked is told `CONCURRENT_TRANSACTIONS`, and comes again.
+    /// - Parameter respondent: The requester, which gets `CONCURRENT_TRANSACTIONS` and retries.
     func fence(
         _ id: String, _ present: Transaction, for respondent: Respondent<ProducerIdentity>?,
         _ now: Moment
@@ -127,7 +130,7 @@ extension TransactionMachine {
                 nextID = fresh
             }
         } else if present.producer.epoch < .max {
-            // Up to version 1 an end does not raise the epoch by itself.
+            // Up to version 1, ending a transaction does not bump the epoch.
             fenced.producer.epoch += 1
             fenced.lastEpoch = -1
         }
@@ -163,8 +166,8 @@ extension TransactionMachine {
                     partitions: partitions.sorted())))
     }
 
-    /// What came of the markers of `order`, by partition; `none` for those of partitions that are
-    /// gone.
+    /// Handles the per-partition results of writing the markers of `order`. Deleted partitions
+    /// report `none`.
     public func markersWritten(
         _ order: MarkerOrder, _ results: [TopicPartition: KafkaError], _ now: Moment
     ) {
@@ -176,10 +179,10 @@ extension TransactionMachine {
             switch error {
             case .none, .unsupportedForMessageFormat, .unsupportedVersion:
                 completion.remaining.remove(partition)
-            // The partition has seen a later epoch of the producer: it is over there.
+            // The partition has seen a later producer epoch, so the transaction has ended there.
             case .invalidProducerEpoch:
                 completion.remaining.remove(partition)
-            // Another coordinator has taken over, and this one will learn of that.
+            // Another coordinator has taken over, and this one will soon be unloaded.
             case .transactionCoordinatorFenced: break
             default: completion.failed.insert(partition)
             }

@@ -4,39 +4,38 @@ public import KafkaWire
 
 /// The transactional ids of one partition of `__transaction_state` (KIP-98, KIP-360, KIP-890).
 ///
-/// Invariants: a transaction is ended by markers only once its outcome (`prepareCommit`,
-/// `prepareAbort`) is committed to the log, for commands leave after that; it is complete only once
-/// every partition has its marker; until then every request for the id is told
-/// `CONCURRENT_TRANSACTIONS`. The epoch of a producer never goes back, and no client ever gets
-/// `Int16.max`.
+/// Invariants: markers are written only after the outcome (`prepareCommit`, `prepareAbort`) is
+/// committed to the log, because commands are held until then. A transaction is complete only once
+/// every partition has its marker; until then, requests for its id get `CONCURRENT_TRANSACTIONS`. A
+/// producer's epoch never decreases, and no client ever gets `Int16.max`.
 ///
-/// Where Kafka keeps a pending state beside the present one until its write is committed, here the
-/// write is replayed at once and the answers wait (ADR 4).
+/// Kafka keeps a pending state beside the current one until the write is committed. Here, the write
+/// is replayed immediately and the responses are held instead (ADR 4).
 public final class TransactionMachine: CoordinatorMachine {
     public var outbox = CoordinatorOutbox<TransactionRecord, TransactionCommand>()
-    /// As they stand; kept up to date by the owner.
+    /// The current settings, which the owner keeps up to date.
     public var settings = TransactionSettings()
     /// The leader epoch of the partition, in which markers are written.
     let coordinatorEpoch: LeaderEpoch
 
-    /// All ids, as the log says.
+    /// The state of every transactional id, as replayed from the log.
     var transactions: UTF8Dictionary<Transaction> = [:]
     /// The ids whose transaction is open.
     private(set) var open: UTF8Set = []
-    /// `nil` once the log is loaded.
+    /// The detector of merged ids, or `nil` once the log is loaded.
     private var mergedIDs: MergedTransactionalIDs? = MergedTransactionalIDs()
 
-    // What follows is not in the log.
+    // The remaining state is not persisted.
 
     /// Ended transactions, and the partitions that have no marker yet.
     var completions: UTF8Dictionary<Completion> = [:]
-    /// When markers are tried again, in monotonic milliseconds.
+    /// When to retry failed markers, in monotonic milliseconds.
     var markerRetryMs: Int64?
-    /// Additions that wait for the transaction before to be complete, in order of arrival.
+    /// The additions that wait for the previous transaction to complete, in order of arrival.
     var parked: [ParkedAddition] = []
     /// Operations that wait for a producer id, in order of arrival.
     var awaitingProducerID: [Deferred] = []
-    /// Producer ids that were got for one that did not need it any more.
+    /// Producer ids that were allocated for operations that no longer needed them.
     var spareProducerIDs: [ProducerID] = []
     private var abortCheckMs: Int64?
     private var expiryCheckMs: Int64?
@@ -56,14 +55,14 @@ public final class TransactionMachine: CoordinatorMachine {
         if transaction?.state == .ongoing { open.insert(id) } else { open.remove(id) }
     }
 
-    /// Nobody writes to this log in transactions.
+    /// Does nothing, because this log has no transactional writes.
     public func replay(_ marker: CoordinatorMarker) {}
 
-    /// Has the next state of an id written.
+    /// Writes the next state of a transactional id.
     func step(_ id: String, to next: Transaction, _ now: Moment) {
         write([TransactionRecord(id, next, level: settings.version)])
         transactions[id]?.lastEpoch = next.lastEpoch
-        // A record of version 0 has no room for these.
+        // A version 0 record does not store these fields.
         transactions[id]?.version = next.version
         transactions[id]?.previousID = next.previousID
         transactions[id]?.nextID = next.nextID

@@ -2,7 +2,7 @@ public import KafkaProtocol
 import KafkaText
 public import KafkaWire
 
-/// A record of `__transaction_state`: a transactional id and its state, `nil` once forgotten.
+/// A record of `__transaction_state`: a transactional id and its state, or `nil` for a tombstone.
 public struct TransactionRecord: CoordinatorRecord, Equatable {
     public var key: TransactionLogKey
     public var value: TransactionLogValue?
@@ -40,10 +40,10 @@ public struct TransactionRecord: CoordinatorRecord, Equatable {
 }
 
 extension TransactionRecord {
-    /// The record of `transaction`, or the tombstone of its id.
+    /// Creates the record of `transaction`, or a tombstone if it is `nil`.
     ///
-    /// - Parameter level: `transaction.version` of the cluster; at 0 the value is of version 0,
-    ///   which knows of no other producer id and no client version.
+    /// - Parameter level: The cluster's `transaction.version`. Level 0 writes a version 0 value,
+    ///   which has no previous or next producer id and no client version.
     init(_ id: String, _ transaction: Transaction?, level: Int16) {
         key = TransactionLogKey(transactionalID: id)
         valueVersion = level >= 1 ? 1 : 0
@@ -74,9 +74,9 @@ extension TransactionLogValue {
 }
 
 extension Transaction {
-    /// What a record of the log says.
+    /// Creates the state from a log record.
     ///
-    /// - Precondition: its status is one that `TransactionRecord.decode` lets through.
+    /// - Precondition: The record's status is one that `TransactionRecord.decode` accepts.
     init(_ value: TransactionLogValue) {
         self.init(
             id: ProducerID(value.producerID), timeoutMs: value.transactionTimeoutMs,
@@ -105,7 +105,7 @@ extension Transaction {
 }
 
 extension Collection where Element == TopicPartition {
-    /// The partitions by topic, both in order.
+    /// The partitions grouped by topic, both sorted.
     public var byTopic: [(topic: String, partitions: [Int32])] {
         var topics: [(topic: String, partitions: [Int32])] = []
         for partition in sorted() {

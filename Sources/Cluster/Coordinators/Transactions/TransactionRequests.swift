@@ -1,10 +1,10 @@
 public import KafkaProtocol
 public import KafkaWire
 
-/// Whom to tell the outcome of an operation, and how it is put in the response of their request.
+/// The caller that awaits an operation's result, and the conversion of that result to its response.
 public struct Respondent<Value>: Sendable {
     public let caller: Caller
-    /// The response's message.
+    /// Builds the response from the result.
     public let message: @Sendable (Result<Value, KafkaError>) -> any KafkaMessage
 
     public init(
@@ -25,7 +25,7 @@ public struct Respondent<Value>: Sendable {
 public struct InitTransactionalID: Sendable {
     public var transactionalID: String
     public var timeoutMs: Int32
-    /// Who the producer is, where it goes on after an error (KIP-360).
+    /// The producer's current identity, if it is recovering from an error (KIP-360).
     public var expected: ProducerIdentity?
 
     public init(transactionalID: String, timeoutMs: Int32, expected: ProducerIdentity?) {
@@ -42,8 +42,8 @@ public struct PartitionAddition: Sendable {
     public var partitions: [TopicPartition]
     /// `transaction.version` of the client.
     public var version: Int16
-    /// Wait for the transaction before to be complete, up to `additionPatienceMs`, rather than tell
-    /// the client to come again.
+    /// Whether to wait up to `additionPatienceMs` for the previous transaction to complete, instead
+    /// of making the client retry.
     public var waits: Bool
 
     public init(
@@ -58,7 +58,7 @@ public struct PartitionAddition: Sendable {
     }
 }
 
-/// EndTxn.
+/// An EndTxn request.
 public struct TransactionOutcome: Sendable {
     public var transactionalID: String
     public var producer: ProducerIdentity
@@ -84,14 +84,14 @@ public struct MarkerOrder: Equatable, Sendable {
     public var coordinatorEpoch: Int32
     /// `transaction.version` of the transaction.
     public var version: Int16
-    /// In order.
+    /// The partitions, sorted.
     public var partitions: [TopicPartition]
 }
 
-/// What a transaction coordinator has done elsewhere.
+/// Actions that the transaction coordinator delegates to the broker.
 public enum TransactionCommand: Equatable, Sendable {
-    /// Get a producer id from the controller; `producerIDAllocated` takes it.
+    /// Requests a producer id from the controller. The result is passed to `producerIDAllocated`.
     case allocateProducerID
-    /// Write markers; `markersWritten` takes what came of them.
+    /// Writes transaction markers. The results are passed to `markersWritten`.
     case writeMarkers(MarkerOrder)
 }

@@ -1,6 +1,6 @@
 import KafkaConfig
 
-/// What transactions are bound by.
+/// The settings of the transaction coordinator.
 public struct TransactionSettings: Equatable, Sendable {
     /// `transaction.version` of the cluster: 0, 1 (flexible records) or 2 (KIP-890).
     public var version: Int16 = 2
@@ -12,26 +12,28 @@ public struct TransactionSettings: Equatable, Sendable {
     public var abortCheckMs: Int64 = 10_000
     /// `transaction.remove.expired.transaction.cleanup.interval.ms`
     public var expiryCheckMs: Int64 = 3_600_000
-    /// `add.partitions.to.txn.retry.backoff.max.ms`: longest wait of a produce request for the
-    /// transaction before it to be complete.
+    /// `add.partitions.to.txn.retry.backoff.max.ms`: the maximum time that a produce request waits
+    /// for the previous transaction to complete.
     public var additionPatienceMs: Int64 = 100
     /// `transaction.partition.verification.enable`
     public var verifiesPartitions = true
     /// `transaction.two.phase.commit.enable`
     public var allowsTwoPhaseCommit = false
-    /// `request.timeout.ms`: longest wait for a marker to be replicated.
+    /// `request.timeout.ms`: the maximum time to wait for a marker to be replicated.
     public var markerTimeoutMs: Int64 = 30_000
-    /// Pause before markers are tried again whose partition had no leader.
+    /// The backoff before retrying failed markers, such as those for a partition without a leader.
     public static let markerRetryMs: Int64 = 100
-    /// Tombstones in one batch.
+    /// The maximum number of tombstones in one batch.
     static let tombstonesPerBatch = 1000
 
     /// Kafka's defaults.
     public init() {}
 
+    /// Reads the settings from the broker's configs.
+    ///
     /// - Parameters:
-    ///   - version: the cluster's `transaction.version`.
-    ///   - config: the value of a broker's config key.
+    ///   - version: The cluster's `transaction.version`.
+    ///   - config: Returns the value of a broker config key.
     public init(version: Int16, _ config: (String) -> ConfigValue?) {
         self.version = version
         func read<Value: FixedWidthInteger>(_ key: String, _ value: inout Value) {

@@ -1,23 +1,25 @@
-/// Where a transactional id stands.
+/// The state of a transactional id.
 ///
 ///     empty, completeCommit, completeAbort → ongoing                (partitions are added)
 ///     ongoing → prepareCommit → completeCommit                      (EndTxn, then all markers)
 ///     ongoing → prepareAbort → completeAbort                        (EndTxn, timeout or fencing)
-///     empty, completeCommit, completeAbort → prepareAbort           (abort of nothing, KIP-890)
+///     empty, completeCommit, completeAbort → prepareAbort           (empty abort, KIP-890)
 ///     empty, completeCommit, completeAbort → empty                  (InitProducerId)
 ///
 /// The raw values are those of the log.
 public enum TransactionState: Int8, CaseIterable, Sendable {
     case empty = 0
     case ongoing = 1
-    /// Decided durably: the markers are on their way, and nothing can change the outcome.
+    /// The outcome is durable and final, and the markers are being written.
     case prepareCommit = 2
     case prepareAbort = 3
     case completeCommit = 4
     case completeAbort = 5
-    /// Forgotten. Kafka keeps it for the time that the tombstone takes; here it never lasts.
+    /// The id has expired. Kafka uses this state while it writes the tombstone; Martlet never stays
+    /// in it.
     case dead = 6
-    /// An epoch is being raised over an open transaction. Here that is one step with prepareAbort.
+    /// The producer of an open transaction is being fenced. Martlet combines this step with
+    /// `prepareAbort`.
     case prepareEpochFence = 7
 
     /// The name in DescribeTransactions and ListTransactions.
@@ -34,14 +36,14 @@ public enum TransactionState: Int8, CaseIterable, Sendable {
         }
     }
 
-    /// The state of that name.
+    /// Creates the state with that name.
     public init?(name: String) {
         guard let state = Self.allCases.first(where: { $0.name == name }) else { return nil }
         self = state
     }
 
-    /// Whether the log may hold it.
+    /// Whether the state can appear in the log.
     var isLogged: Bool { rawValue <= Self.completeAbort.rawValue }
-    /// Whether markers are on their way.
+    /// Whether markers are being written.
     var isPrepared: Bool { self == .prepareCommit || self == .prepareAbort }
 }

@@ -2,13 +2,14 @@ public import KafkaProtocol
 import KafkaText
 import KafkaWire
 
-/// Which transactions ListTransactions asks for; an empty list lets all pass.
+/// The filters of a ListTransactions request. An empty list matches everything.
 public struct TransactionFilter: Sendable {
     public var states: [TransactionState] = []
-    /// Names were given, and none of them is a state's: nothing passes.
+    /// Whether all requested state names were unknown, so that nothing matches.
     public var admitsNoState = false
     public var producerIDs: Set<Int64> = []
-    /// Only those that began more than this many milliseconds ago; negative for all (KIP-994).
+    /// Matches only transactions that began more than this many milliseconds ago, or all if
+    /// negative (KIP-994).
     public var durationMs: Int64 = -1
 
     public init() {}
@@ -31,7 +32,7 @@ extension TransactionMachine {
         guard let transaction = transactions[id] else {
             return outbox.reply(respondent.reply(.failure(.transactionalIDNotFound)))
         }
-        // Partitions that have their marker belong to it no more.
+        // Partitions whose marker is written are no longer part of the transaction.
         let partitions = completions[id]?.remaining ?? transaction.partitions
         outbox.reply(
             respondent.reply(
@@ -48,7 +49,7 @@ extension TransactionMachine {
                         }))))
     }
 
-    /// The transactions that `filter` lets pass, in order of id.
+    /// Responds with the transactions that match `filter`, sorted by id.
     public func list(
         _ filter: TransactionFilter,
         _ respondent: Respondent<[ListTransactionsResponse.TransactionState]>, _ now: Moment

@@ -1,7 +1,7 @@
 import KafkaProtocol
 import KafkaWire
 
-/// What offsets, lists and deletion ask of a classic group.
+/// Offset handling, listing and deletion for a classic group.
 extension ClassicGroup: CoordinatedGroup {
     var typeName: String { "classic" }
     var listedProtocolType: String { protocolType ?? "" }
@@ -21,7 +21,8 @@ extension ClassicGroup: CoordinatedGroup {
             // A client outside of the group cannot commit while there are members.
             return .unknownMemberID
         }
-        // The member must rejoin before long; a transaction does not ask for the group's state.
+        // The member must finish the rebalance first. Transactional commits ignore the group's
+        // state.
         if !committer.isTransactional, state == .completingRebalance { return .rebalanceInProgress }
         return .none
     }

@@ -2,57 +2,58 @@ import KafkaProtocol
 import KafkaText
 import KafkaWire
 
-/// Where a classic group stands. `Dead` is the answer for a group that is not there.
+/// The state of a classic group. A group that does not exist is reported as `Dead`.
 enum ClassicGroupState: String {
     /// No members; there may be committed offsets.
     case empty = "Empty"
-    /// Members are called to join the next generation. Left when all have, or their time is over.
+    /// Members must rejoin for the next generation. The state ends when all have joined or the
+    /// rebalance times out.
     case preparingRebalance = "PreparingRebalance"
-    /// The generation is made; its leader is to say who gets what.
+    /// The generation has started and awaits the leader's assignment.
     case completingRebalance = "CompletingRebalance"
-    /// Every member can ask for its assignment.
+    /// Every member can fetch its assignment with SyncGroup.
     case stable = "Stable"
 }
 
-/// A group whose members speak the classic protocol: one of them, the leader, assigns partitions
-/// to all. A group without members that only holds committed offsets is one too.
+/// A group that uses the classic protocol, in which one member, the leader, assigns partitions to
+/// all. A group that has no members and only holds committed offsets is also a classic group.
 ///
 ///     empty ─→ preparingRebalance ─→ completingRebalance ─→ stable
 ///       ↑─────────┘ ↑─────────────────────┴───────────────────┘
 ///
-/// Invariants: all members have a protocol in common; `generation` grows with each passage to
+/// Invariants: all members have a protocol in common; `generation` grows on each transition to
 /// `completingRebalance` or `empty`; an instance id names one member; the leader is a member.
-/// What survives in the log is the last generation that was made stable, or empty.
+/// The log holds only the last generation that became stable or empty.
 final class ClassicGroup {
     let groupID: String
     private(set) var state = ClassicGroupState.empty
-    /// The state before; `nil` at first.
+    /// The previous state, or `nil` initially.
     private(set) var previousState: ClassicGroupState?
-    /// When `state` began, in ms since 1970; -1 when an old log does not say.
+    /// When `state` began, in milliseconds since 1970, or -1 if an old log does not record it.
     private(set) var stateSinceMs: Int64
-    /// What the members are; `consumer` for consumers. `nil` for a group that never had any.
+    /// The members' protocol type, such as `consumer`, or `nil` if the group never had members.
     var protocolType: String?
-    /// The protocol that the generation chose.
+    /// The protocol selected for the generation.
     var protocolName: String?
     var generation: Int32 = 0
     var leaderID: String?
     private(set) var members: UTF8Dictionary<ClassicMember> = [:]
     /// Member ids by instance id.
     private(set) var staticMembers: UTF8Dictionary<String> = [:]
-    /// Ids that were given out and have not joined yet (KIP-394).
+    /// Member ids that were issued but have not joined yet (KIP-394).
     var pendingJoinMembers: UTF8Set = []
-    /// Members of the generation that have not asked for their assignment yet.
+    /// The members of the generation that have not sent SyncGroup yet.
     var pendingSyncMembers: UTF8Set = []
-    /// What the members read; `nil` when that cannot be told.
+    /// The topics that the members subscribe to, or `nil` if they cannot be determined.
     var subscribedTopics: UTF8Set?
-    /// While a first generation is delayed: for how long yet.
+    /// The remaining initial rebalance delay, or `nil` if none is running.
     var initialDelay: InitialDelay?
     private var supporters: UTF8Dictionary<Int> = [:]
     private var nextNumber: UInt64 = 0
 
-    /// How a group's first generation waits for more members.
+    /// The state of the initial rebalance delay, during which a group waits for more members.
     struct InitialDelay {
-        /// Of the round that runs, and of those that may follow, in ms.
+        /// The length of the current round and the time left for later rounds, in milliseconds.
         var roundMs: Int32
         var remainingMs: Int32
         var memberAdded = false
@@ -63,7 +64,7 @@ final class ClassicGroup {
         self.stateSinceMs = stateSinceMs
     }
 
-    /// A group as the log has it.
+    /// Creates a group from its log record.
     convenience init(_ groupID: String, _ value: GroupMetadataValue) {
         self.init(groupID, stateSinceMs: value.currentStateTimestamp)
         protocolType = value.protocolType.isEmpty ? nil : value.protocolType
@@ -95,12 +96,14 @@ final class ClassicGroup {
         pendingJoinMembers.isEmpty && members.values.allSatisfy(\.isAwaitingJoin)
     }
 
-    /// The longest time that a member wants for a rebalance.
+    /// The largest rebalance timeout among the members.
     var rebalanceTimeoutMs: Int32 { members.values.map(\.rebalanceTimeoutMs).max() ?? 0 }
 
     func isLeader(_ memberID: String) -> Bool { leaderID.hasSameBytes(as: memberID) }
 
-    /// - Precondition: the group supports one of its protocols; its instance id is not taken.
+    /// Adds a member.
+    ///
+    /// - Precondition: The group supports one of its protocols, and its instance id is not in use.
     func add(_ member: ClassicMember, type: String) {
         if members.isEmpty { protocolType = type }
         if let instance = member.instanceID { staticMembers[instance] = member.memberID }
@@ -112,8 +115,8 @@ final class ClassicGroup {
         pendingJoinMembers.remove(member.memberID)
     }
 
-    /// Takes out a member, or an id that was only given out. The member next in line becomes leader
-    /// if it was.
+    /// Removes a member or a pending member id. If it was the leader, the oldest remaining member
+    /// becomes the leader.
     func remove(_ memberID: String) {
         if let member = members.removeValue(forKey: memberID) {
             count(member, -1)
@@ -126,7 +129,7 @@ final class ClassicGroup {
         pendingSyncMembers.remove(memberID)
     }
 
-    /// A static member comes back under a new id, in the place of the old one.
+    /// Replaces a static member with a new incarnation under a new member id.
     func replace(_ old: ClassicMember, by memberID: String) -> ClassicMember {
         let member = ClassicMember(replacing: old, memberID: memberID)
         member.number = old.number
@@ -138,7 +141,7 @@ final class ClassicGroup {
         return member
     }
 
-    /// Takes over what a member says when it joins again.
+    /// Updates a member from the JoinGroup request with which it rejoins.
     func update(_ member: ClassicMember, _ request: JoinGroupRequest) {
         count(member, -1)
         member.protocols = request.protocols
@@ -151,7 +154,7 @@ final class ClassicGroup {
         for name in member.protocolNames { supporters[name, default: 0] += step }
     }
 
-    /// Checks that `memberID` is a member, and the one that has the instance id, if any.
+    /// Checks that `memberID` is a member and, if an instance id is given, that it owns that id.
     func fault(of memberID: String, instanceID: String?) -> KafkaError {
         if let instanceID {
             guard let current = staticMembers[instanceID] else { return .unknownMemberID }
@@ -160,9 +163,9 @@ final class ClassicGroup {
         return members[memberID] == nil ? .unknownMemberID : .none
     }
 
-    /// Makes a member that waits to join the leader, if the leader does not come back.
+    /// Elects a member that has rejoined as leader if the current leader has not rejoined.
     ///
-    /// - Returns: whether the leader waits to join.
+    /// - Returns: Whether the resulting leader has rejoined.
     func electJoinedLeader() -> Bool {
         guard let leaderID else { return false }
         if members[leaderID]?.isAwaitingJoin == true { return true }
@@ -173,14 +176,15 @@ final class ClassicGroup {
 
     // MARK: Protocols
 
-    /// Whether somebody with these protocols can be a member.
+    /// Returns whether a member with this protocol type and these protocols can join.
     func supports(_ type: String, _ protocols: [ClassicMember.OfferedProtocol]) -> Bool {
         guard state != .empty else { return !type.isEmpty && !protocols.isEmpty }
         return protocolType.hasSameBytes(as: type)
             && protocols.contains { supporters[$0.name, default: 0] == members.count }
     }
 
-    /// The protocol that all support and most prefer; the oldest member decides between equals.
+    /// Returns the protocol that all members support and most prefer. The oldest member breaks
+    /// ties.
     func selectProtocol() -> String? {
         let sorted = sortedMembers
         let candidates = UTF8Set(supporters.filter { $0.value == members.count }.keys)
@@ -192,8 +196,8 @@ final class ClassicGroup {
         return sorted.first?.protocols.first { votes[$0.name] == most }?.name
     }
 
-    /// The topics that the members of a consumer group say they read; `nil` for groups of another
-    /// kind, and when a member cannot be understood.
+    /// Returns the topics that the members subscribe to. Returns `nil` if they are not consumers or
+    /// a subscription cannot be parsed.
     private func readSubscribedTopics() -> UTF8Set? {
         guard protocolType == "consumer" else { return nil }
         if members.isEmpty { return [] }
@@ -208,10 +212,10 @@ final class ClassicGroup {
         return topics
     }
 
-    /// Version 0 of the subscription begins all later ones.
+    /// Parses a subscription as version 0, which is a prefix of all later versions.
     private static func topics(inSubscription metadata: [UInt8]) -> [String]? {
         do throws(WireError) {
-            // Bytes have no padding.
+            // Safe because `UInt8` has no padding.
             var reader = unsafe WireReader(metadata.span.bytes)
             _ = try reader.readInt16()
             return try ConsumerProtocolSubscription(from: &reader, version: 0).topics
@@ -228,7 +232,7 @@ final class ClassicGroup {
         stateSinceMs = now.wallMs
     }
 
-    /// Begins the next generation with the members that there are.
+    /// Starts the next generation with the current members.
     func beginGeneration(_ now: Moment) {
         generation &+= 1
         protocolName = members.isEmpty ? nil : selectProtocol()
@@ -237,7 +241,8 @@ final class ClassicGroup {
         pendingSyncMembers = []
     }
 
-    /// Goes on where a consumer group ended: its members have what they were assigned there.
+    /// Becomes stable at the epoch of a downgraded consumer group, whose members keep their
+    /// assignments.
     func takeOver(generation: Int32, _ now: Moment) {
         self.generation = generation
         protocolName = selectProtocol()
@@ -245,7 +250,7 @@ final class ClassicGroup {
         transition(to: .stable, now)
     }
 
-    /// The group as it goes to the log.
+    /// The log record for this group.
     var record: GroupRecord {
         let protocolName = protocolName ?? ""
         return .groupMetadata(

@@ -4,10 +4,10 @@ import KafkaWire
 
 /// A member of a classic group.
 final class ClassicMember {
-    /// A protocol that the member offers, with what it tells the others about itself.
+    /// A protocol that the member supports, with the member's metadata for it.
     typealias OfferedProtocol = JoinGroupRequest.JoinGroupRequestProtocol
 
-    /// Who waits for the answer to a JoinGroup.
+    /// A JoinGroup request that awaits its response.
     struct JoinWaiter {
         var caller: Caller
         var version: Int16
@@ -18,7 +18,7 @@ final class ClassicMember {
     let instanceID: String?
     let clientID: String
     let clientHost: String
-    /// Where the member stands among those of its group: they are told in this order.
+    /// The member's position in join order, which is also the order of responses.
     var number: UInt64 = 0
     var rebalanceTimeoutMs: Int32
     var sessionTimeoutMs: Int32
@@ -27,8 +27,8 @@ final class ClassicMember {
     var assignment: [UInt8]
     var joinWaiter: JoinWaiter?
     var syncWaiter: Caller?
-    /// Whether the member waits for its first generation: it may then time out while it waits,
-    /// since it has no id yet to send heartbeats with.
+    /// Whether the member is waiting for its first generation. Its session can then expire while it
+    /// waits, because it has no member id to send heartbeats with.
     var isNew = false
 
     init(
@@ -46,7 +46,7 @@ final class ClassicMember {
         self.assignment = assignment
     }
 
-    /// The static member that takes the place of `old`, which waits for nothing.
+    /// Creates the static member that replaces `old`, with no pending requests.
     convenience init(replacing old: ClassicMember, memberID: String) {
         self.init(
             memberID: memberID, instanceID: old.instanceID, clientID: old.clientID,
@@ -57,19 +57,19 @@ final class ClassicMember {
 
     var isAwaitingJoin: Bool { joinWaiter != nil }
 
-    /// Whether the coordinator owes the member an answer, so that it cannot be asked for a
-    /// heartbeat.
+    /// Whether the member is exempt from heartbeats because it awaits a response from the
+    /// coordinator.
     var isExcusedFromHeartbeats: Bool { !isNew && (joinWaiter != nil || syncWaiter != nil) }
 
-    /// The names of its protocols, without repetition.
+    /// The distinct names of the member's protocols.
     var protocolNames: UTF8Set { UTF8Set(protocols.map(\.name)) }
 
-    /// What the member tells the others under a protocol.
+    /// Returns the member's metadata for a protocol.
     func metadata(of name: String) -> [UInt8] {
         protocols.first { $0.name.hasSameBytes(as: name) }?.metadata ?? []
     }
 
-    /// Whether it offers exactly these protocols.
+    /// Returns whether the member has exactly these protocols and metadata.
     func offers(_ other: [OfferedProtocol]) -> Bool {
         protocols.count == other.count
             && zip(protocols, other).allSatisfy {
@@ -77,7 +77,7 @@ final class ClassicMember {
             }
     }
 
-    /// The protocol of its choice among `candidates`.
+    /// Returns the member's preferred protocol among `candidates`.
     func vote(_ candidates: UTF8Set) -> String? {
         protocols.first { candidates.contains($0.name) }?.name
     }

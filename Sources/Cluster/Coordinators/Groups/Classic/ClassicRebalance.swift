@@ -2,9 +2,10 @@ import KafkaProtocol
 import KafkaText
 import KafkaWire
 
-/// How a classic group passes from one generation to the next, and what its timers do.
+/// The rebalances and timers of classic groups.
 extension GroupMachine {
-    /// Goes for a new generation, or ends the wait for one that is being prepared.
+    /// Starts a rebalance, or completes the join phase of the current one if all members have
+    /// joined.
     func rebalanceOrCompleteJoin(_ group: ClassicGroup, _ now: Moment) {
         switch group.state {
         case .empty, .completingRebalance, .stable: prepareRebalance(group, now)
@@ -12,9 +13,9 @@ extension GroupMachine {
         }
     }
 
-    /// Calls all members to join again.
+    /// Starts a rebalance, which requires all members to rejoin.
     ///
-    /// - Precondition: no generation is being prepared.
+    /// - Precondition: The group is not already preparing a rebalance.
     func prepareRebalance(_ group: ClassicGroup, _ now: Moment) {
         if group.state == .completingRebalance {
             for member in group.sortedMembers {
@@ -27,7 +28,7 @@ extension GroupMachine {
         group.pendingSyncMembers = []
         timers.cancel(GroupTimer(kind: .classicSync, group: group.groupID))
         if group.state == .empty {
-            // More members are likely to come: a first generation waits for them (KIP-134).
+            // Delay the first generation, because more members are likely to join (KIP-134).
             let delay = settings.initialRebalanceDelayMs
             group.initialDelay = ClassicGroup.InitialDelay(
                 roundMs: delay,
@@ -44,7 +45,8 @@ extension GroupMachine {
         }
     }
 
-    /// Makes the generation if all members are there. A first one waits for its delay.
+    /// Completes the join phase if all members have joined. A first generation waits for its
+    /// initial delay instead.
     func completeJoinIfAllJoined(_ group: ClassicGroup, _ now: Moment) {
         guard group.state == .preparingRebalance, group.previousState != .empty,
             group.hasAllJoined
@@ -58,7 +60,7 @@ extension GroupMachine {
             at: now.monotonicMs + Int64(delay))
     }
 
-    /// Makes the next generation of those who have joined; dynamic members who have not are out.
+    /// Starts the next generation, removing the dynamic members that have not rejoined.
     private func completeJoin(_ group: ClassicGroup, _ now: Moment) {
         timers.cancel(GroupTimer(kind: .classicJoin, group: group.groupID))
         group.initialDelay = nil
@@ -67,9 +69,9 @@ extension GroupMachine {
             cancelSession(member.memberID, of: group)
         }
         if !group.electJoinedLeader(), !group.members.isEmpty {
-            // Only static members that are away: wait until one comes or they time out.
-            // They may have asked for no time at all, and a timer that sets itself is never due at
-            // once.
+            // Only static members remain, and none has rejoined. Wait until one does or they
+            // expire. Their rebalance timeout may be 0, so wait at least 1 ms to keep the timer
+            // from looping.
             return setJoinTimer(group, afterMs: max(1, group.rebalanceTimeoutMs), now)
         }
         group.beginGeneration(now)
@@ -93,7 +95,7 @@ extension GroupMachine {
 
     // MARK: Timers
 
-    /// Gives a member until its session timeout, or another time, to be heard of.
+    /// Restarts a member's session timer, with `timeoutMs` or else its session timeout.
     func scheduleSession(
         _ member: ClassicMember, of group: ClassicGroup, _ now: Moment, timeoutMs: Int32? = nil
     ) {
@@ -107,7 +109,7 @@ extension GroupMachine {
             GroupTimer(kind: .classicSession, group: group.groupID, member: memberID))
     }
 
-    /// A member has not been heard of in time, or never came back with its id.
+    /// Handles the expired session of a member, or of a pending member id that never joined.
     func classicSessionOver(_ timer: GroupTimer, _ now: Moment) {
         guard case .classic(let group) = groups[timer.group] else { return }
         if group.pendingJoinMembers.contains(timer.member) {
@@ -124,7 +126,7 @@ extension GroupMachine {
         if group.state == .preparingRebalance, group.hasAllJoined { completeJoin(group, now) }
     }
 
-    /// The time to join a generation is over; that of a first one may have another round.
+    /// Handles the end of the join phase. The initial delay may be extended by another round.
     func classicJoinOver(_ timer: GroupTimer, _ now: Moment) {
         guard case .classic(let group) = groups[timer.group], group.state == .preparingRebalance
         else { return }
@@ -137,7 +139,7 @@ extension GroupMachine {
         setJoinTimer(group, afterMs: round, now)
     }
 
-    /// Members that joined a generation and never asked for their assignment are out.
+    /// Removes the members that joined a generation but did not send SyncGroup in time.
     func classicSyncOver(_ timer: GroupTimer, _ now: Moment) {
         guard case .classic(let group) = groups[timer.group],
             group.state == .completingRebalance || group.state == .stable,

@@ -1,9 +1,9 @@
 public import KafkaProtocol
 import KafkaWire
 
-/// Heartbeat (key 12): a member is alive, and learns whether it must join again.
+/// Heartbeat (key 12), which keeps a member's session alive and reports whether it must rejoin.
 extension GroupMachine {
-    /// Puts the end of the member's session off.
+    /// Handles a Heartbeat request, extending the member's session.
     public func heartbeat(_ request: HeartbeatRequest, _ caller: Caller, _ now: Moment) {
         let error = heartbeatOutcome(request, now)
         reply(to: caller, HeartbeatResponse(errorCode: error.rawValue)) {

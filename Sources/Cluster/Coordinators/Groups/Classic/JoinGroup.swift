@@ -2,10 +2,10 @@ public import KafkaProtocol
 import KafkaText
 import KafkaWire
 
-/// JoinGroup (key 11): how a member becomes part of a classic group's next generation.
+/// JoinGroup (key 11), with which a member joins a classic group's next generation.
 extension GroupMachine {
-    /// Takes in a member, or calls it and all others to the next generation. The answer comes when
-    /// that is made.
+    /// Adds or updates a member, starting a rebalance if needed. The response is sent when the join
+    /// phase completes.
     public func joinGroup(
         _ request: JoinGroupRequest, from client: GroupClient, _ caller: Caller, _ now: Moment
     ) {
@@ -29,8 +29,8 @@ extension GroupMachine {
         }
     }
 
-    /// - Parameter former: a group of the name without members, of another protocol, that the
-    ///   new one takes the place of.
+    /// - Parameter former: An empty group of another protocol with the same id, which the new group
+    ///   replaces.
     private func joinNewClassicGroup(
         _ join: JoinAttempt, _ now: Moment, former: (any CoordinatedGroup)? = nil
     ) {
@@ -38,7 +38,7 @@ extension GroupMachine {
         if let former { write(former.tombstones()) }
         let group = ClassicGroup(join.request.groupID, stateSinceMs: now.wallMs)
         groups[group.groupID] = .classic(group)
-        // The log learns of the group before its first generation.
+        // Persist the group before its first generation.
         writeWithoutReplay([group.record])
         joinClassicGroup(join, group, now)
     }
@@ -63,8 +63,8 @@ extension GroupMachine {
         }
     }
 
-    /// Whether the group is small enough. While it prepares a generation those who wait for it
-    /// count, since it may have been larger before.
+    /// Returns whether the size limit allows the member. During a rebalance, only members that have
+    /// rejoined count, because the group may have been larger before.
     private func hasRoom(_ group: ClassicGroup, for memberID: String) -> Bool {
         let limit = Int(settings.maxSize)
         let member = group.members[memberID]
@@ -88,8 +88,8 @@ extension GroupMachine {
                 addMember(memberID, join, group, now)
             }
         } else if join.version >= 4 {
-            // The member is to come again with the id, so that a lost answer leaves no dead member
-            // behind (KIP-394).
+            // The member must rejoin with this id, so that a lost response does not leave a dead
+            // member behind (KIP-394).
             let memberID = newMemberID(join.client.clientID)
             group.pendingJoinMembers.insert(memberID)
             timers.set(
@@ -120,11 +120,11 @@ extension GroupMachine {
         rebalanceOrCompleteJoin(group, now)
     }
 
-    /// Most bytes of what the client is called in a member's id: with a dash and the 36 characters
-    /// of a UUID behind it that is still a string of the protocol.
+    /// The maximum size in bytes of a member id's prefix, chosen so that it still fits a protocol
+    /// string with a dash and a 36-character UUID appended.
     static var memberIDPrefixBytes: Int { Int(Int16.max) - 37 }
 
-    /// A random id that begins with what the client is called.
+    /// Returns a random member id prefixed with the client id or instance id.
     private func newMemberID(_ name: String) -> String {
         var prefix = name[...]
         while prefix.utf8.count > Self.memberIDPrefixBytes { prefix.removeLast() }
@@ -142,14 +142,15 @@ extension GroupMachine {
         let isSame = member.offers(request.protocols)
         switch group.state {
         case .completingRebalance where isSame:
-            // The answer may have been lost: the generation stands.
+            // The response may have been lost, so resend it for the current generation.
             answer(join, group, member)
         case .stable where isSame && !group.isLeader(member.memberID):
-            // It can go on with SyncGroup. The leader, though, may have seen that topics changed.
+            // A follower can proceed to SyncGroup. The leader triggers a rebalance instead, because
+            // it may have seen topic changes.
             answer(join, group, member, isFollower: true)
         case .empty, .preparingRebalance, .completingRebalance, .stable:
             group.update(member, request)
-            // A client that asks again has given up on its first request.
+            // A client that retries has abandoned its earlier request.
             answerJoin(member, error: .rebalanceInProgress)
             member.joinWaiter = join.waiter
             rebalanceOrCompleteJoin(group, now)
@@ -166,13 +167,14 @@ extension GroupMachine {
                 for: member.memberID, withMembers: !isFollower && group.isLeader(member.memberID)))
     }
 
-    /// A static member has come back without its id: it gets a new one, and keeps its place.
+    /// Handles a static member that rejoins without its member id. It gets a new id and keeps its
+    /// position.
     private func replaceStaticMember(
         _ old: ClassicMember, by memberID: String, _ join: JoinAttempt, _ group: ClassicGroup,
         _ now: Moment
     ) {
         let formerLeader = group.leaderID ?? ""
-        // Whoever waits under the old id is another instance that goes by the same name.
+        // A request pending under the old id is from another process with the same instance id.
         answerJoin(old, error: .fencedInstanceID)
         answerSync(old, error: .fencedInstanceID)
         let member = group.replace(old, by: memberID)
@@ -181,7 +183,7 @@ extension GroupMachine {
         member.joinWaiter = join.waiter
         switch group.state {
         case .stable where group.selectProtocol().hasSameBytes(as: group.protocolName):
-            // Nobody else needs to know: the assignment stays (KIP-814).
+            // No rebalance is needed, because the assignment is unchanged (KIP-814).
             writeWithoutReplay([group.record])
             let skips = join.version >= 9 && group.isLeader(memberID)
             var answer = group.joinAnswer(for: memberID, withMembers: skips)
@@ -215,18 +217,18 @@ extension GroupMachine {
         }
     }
 
-    /// Answers a member that waits to join, if it does.
+    /// Fails the member's pending JoinGroup request, if it has one.
     func answerJoin(_ member: ClassicMember, error: KafkaError) {
         guard let waiter = member.joinWaiter else { return }
         member.joinWaiter = nil
-        // An id that is no longer known is not told, so that the client asks for another.
+        // Omit an id that is no longer known, so that the client requests a new one.
         let memberID = error == .unknownMemberID ? "" : member.memberID
         answerJoin(
             waiter, memberID, JoinGroupResponse(errorCode: error.rawValue, memberID: memberID))
     }
 }
 
-/// A JoinGroup and where it came from.
+/// A JoinGroup request and its sender.
 private struct JoinAttempt {
     var request: JoinGroupRequest
     var client: GroupClient
@@ -235,7 +237,7 @@ private struct JoinAttempt {
 
     init(_ request: JoinGroupRequest, _ client: GroupClient, _ caller: Caller) {
         self.request = request
-        // The first version has no time for rebalances of its own.
+        // Version 0 has no separate rebalance timeout.
         if client.apiVersion == 0 { self.request.rebalanceTimeoutMs = request.sessionTimeoutMs }
         self.client = client
         waiter = ClassicMember.JoinWaiter(caller: caller, version: client.apiVersion)
@@ -243,7 +245,8 @@ private struct JoinAttempt {
 }
 
 extension JoinGroupResponse {
-    /// The response as a version says that there is no protocol: with an empty name up to 6.
+    /// Returns the response with a missing protocol name encoded for `version`: empty up to version
+    /// 6, null afterward.
     public func fitting(_ version: Int16) -> JoinGroupResponse {
         var response = self
         if version >= 7, protocolName == "" { response.protocolName = nil }
@@ -253,7 +256,8 @@ extension JoinGroupResponse {
 }
 
 extension ClassicGroup {
-    /// What a member learns of the generation; the leader also who the members are.
+    /// Returns a member's JoinGroup response for the generation. The leader's also lists the
+    /// members.
     func joinAnswer(for memberID: String, withMembers: Bool) -> JoinGroupResponse {
         let name = protocolName ?? ""
         return JoinGroupResponse(

@@ -1,10 +1,10 @@
 public import KafkaProtocol
 import KafkaWire
 
-/// LeaveGroup (key 13): members go of themselves, or an administrator takes out static ones by
-/// their instance ids.
+/// LeaveGroup (key 13), with which members leave or an administrator removes static members by
+/// instance id.
 extension GroupMachine {
-    /// Takes members out of a group, and calls the others to the next generation.
+    /// Removes members from a group and rebalances the rest.
     public func leaveGroup(
         _ request: LeaveGroupRequest, version: Int16, _ caller: Caller, _ now: Moment
     ) {

@@ -2,9 +2,9 @@ public import KafkaProtocol
 import KafkaText
 import KafkaWire
 
-/// SyncGroup (key 14): the leader says who gets what, the others learn it.
+/// SyncGroup (key 14), with which the leader submits the assignment and the members receive it.
 extension GroupMachine {
-    /// Answers with the member's assignment, once the leader has given it and the log holds it.
+    /// Responds with the member's assignment once the leader has submitted it and it is in the log.
     public func syncGroup(
         _ request: SyncGroupRequest, version: Int16, _ caller: Caller, _ now: Moment
     ) {
@@ -36,7 +36,7 @@ extension GroupMachine {
             return .inconsistentGroupProtocol
         }
         guard !request.groupID.isEmpty else { return .invalidGroupID }
-        // In a consumer group it is the member that is checked.
+        // A consumer group validates the member itself.
         if case .consumer = groups[request.groupID] { return nil }
         guard case .classic(let group) = groups[request.groupID], !group.isEmpty else {
             return .unknownMemberID
@@ -53,7 +53,8 @@ extension GroupMachine {
         return isOther ? .inconsistentGroupProtocol : nil
     }
 
-    /// The group is stable once its log says who has what; answers wait for that by themselves.
+    /// Stores the leader's assignment and makes the group stable. The responses are held until the
+    /// record is committed.
     private func assign(
         _ assignments: [SyncGroupRequest.SyncGroupRequestAssignment], _ group: ClassicGroup,
         _ now: Moment
@@ -66,7 +67,7 @@ extension GroupMachine {
             guard let waiter = member.syncWaiter else { continue }
             member.syncWaiter = nil
             answerSync(waiter, group.syncAnswer(for: member))
-            // While a member waits its session may run out; it begins anew.
+            // Restart the session, which may have expired while the member waited.
             scheduleSession(member, of: group, now)
         }
     }
@@ -88,7 +89,7 @@ extension GroupMachine {
         reply(to: caller, response) { SyncGroupResponse(errorCode: $0.rawValue) }
     }
 
-    /// Answers a member that waits for its assignment, if it does.
+    /// Fails the member's pending SyncGroup request, if it has one.
     func answerSync(_ member: ClassicMember, error: KafkaError) {
         guard let waiter = member.syncWaiter else { return }
         member.syncWaiter = nil
@@ -97,7 +98,7 @@ extension GroupMachine {
 }
 
 extension ClassicGroup {
-    /// What a member of a stable group gets.
+    /// Returns the SyncGroup response for a member of a stable group.
     fileprivate func syncAnswer(for member: ClassicMember) -> SyncGroupResponse {
         SyncGroupResponse(
             protocolType: protocolType, protocolName: protocolName, assignment: member.assignment)

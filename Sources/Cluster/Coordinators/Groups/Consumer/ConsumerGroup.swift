@@ -2,23 +2,25 @@ import KafkaProtocol
 import KafkaText
 import KafkaWire
 
-/// A group whose members speak the consumer protocol (KIP-848): the coordinator assigns.
+/// A group that uses the consumer protocol (KIP-848), in which the coordinator computes
+/// assignments.
 ///
 /// States: `Empty`; `Assigning` while the group epoch is ahead of the target assignment's;
-/// `Reconciling` while members are on their way to the target; `Stable`.
-/// Members that speak the classic protocol may be part of it while a group migrates.
+/// `Reconciling` while members converge on the target; `Stable`. During a migration, the group may
+/// include classic protocol members.
 final class ConsumerGroup: CoordinatedGroup {
-    /// What the log says.
+    /// The state replayed from the log.
     private(set) var state: ConsumerGroupState
-    /// Whether the group is to look at its topics at the next heartbeat: after a load, and when one
-    /// of them has changed.
+    /// Whether the next heartbeat must refresh the group's topic metadata. Set after a load and
+    /// when a subscribed topic changes.
     var isToRefresh = true
 
     init(_ groupID: String) { state = ConsumerGroupState(groupID) }
 
     var groupID: String { state.groupID }
 
-    /// Takes over a record; the topics that the group is subscribed to since, or no longer.
+    /// Applies a record. Returns the topics that it added to or removed from the group's
+    /// subscription.
     func apply(_ record: GroupRecord) -> UTF8Set {
         state.apply(record)
         return state.takeTurnedTopics()
@@ -45,7 +47,8 @@ final class ConsumerGroup: CoordinatedGroup {
         return committer.generationOrEpoch > member.epoch ? Self.staleness(of: member) : .none
     }
 
-    /// An epoch before the member's will do from the one on at which it got the partition.
+    /// Accepts an older member epoch if it is at least the epoch at which the partition was
+    /// assigned.
     func partitionCommitFault(
         _ committer: OffsetCommitter, _ topic: CommitTarget, partition: Int32
     ) -> KafkaError {

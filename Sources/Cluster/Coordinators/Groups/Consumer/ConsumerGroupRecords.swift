@@ -10,7 +10,8 @@ extension ConsumerGroupState {
             ConsumerGroupMetadataValue(epoch: epoch, metadataHash: metadataHash))
     }
 
-    /// - Parameter timestamp: when the assignment was made; 0 lets the next one follow at once.
+    /// - Parameter timestamp: When the assignment was computed. A value of 0 allows the next one
+    ///   immediately.
     func targetRecord(epoch: Int32, timestamp: Int64) -> GroupRecord {
         .targetMetadata(
             ConsumerGroupTargetAssignmentMetadataKey(groupID: groupID),
@@ -36,17 +37,17 @@ extension ConsumerGroupState {
             })
     }
 
-    /// The end of the record that a version before 4.1 wrote.
+    /// The tombstone for the partition metadata record that Kafka wrote before 4.1.
     var partitionMetadataTombstone: GroupRecord {
         .partitionMetadata(ConsumerGroupPartitionMetadataKey(groupID: groupID), nil)
     }
 
-    /// The end of a member, in the order that readers rely on.
+    /// Returns the tombstones that delete a member, in the order that readers rely on.
     func tombstones(of member: String) -> [GroupRecord] {
         [assignmentTombstone(member), targetTombstone(member), memberTombstone(member)]
     }
 
-    /// The end of the group, in the order that readers rely on.
+    /// Returns the tombstones that delete the group, in the order that readers rely on.
     func tombstones() -> [GroupRecord] {
         let ids = members.keys.sortedByBytes()
         return ids.map(assignmentTombstone) + ids.map(targetTombstone)

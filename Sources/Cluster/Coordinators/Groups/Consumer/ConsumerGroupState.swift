@@ -2,80 +2,80 @@ import KafkaProtocol
 import KafkaText
 import KafkaWire
 
-/// What the log says of a consumer group: the replay of its records.
+/// The state of a consumer group, built by replaying its records.
 struct ConsumerGroupState: LoggedGroup {
-    /// How many members are subscribed to a topic by name, and how many patterns that members are
-    /// subscribed to match it.
+    /// The number of members that subscribe to a topic by name, and of subscribed patterns that
+    /// match it.
     struct Subscribers: Equatable {
         var byName = 0
         var byPattern = 0
     }
 
-    /// The topics that a pattern matched when it was last looked at.
+    /// The topics that a pattern matched when it was last resolved.
     struct ResolvedPattern: Equatable {
-        /// Sorted.
+        /// The matching topics, sorted.
         var topics: [String]
-        /// Of the metadata that was looked at.
+        /// The version of the metadata that the pattern was resolved against.
         var version: Int64
-        /// When, in ms since 1970.
+        /// When the pattern was resolved, in milliseconds since 1970.
         var timestamp: Int64
     }
 
     let groupID: String
-    /// Grows with each change that asks for a new assignment.
+    /// Incremented by each change that requires a new assignment.
     private(set) var groupEpoch: Int32 = 1
-    /// Of the topics that the group is subscribed to.
+    /// The hash of the subscribed topics' metadata.
     private(set) var metadataHash: Int64 = 0
-    /// The group epoch for which the target assignment was made; -1 once it is deleted.
+    /// The group epoch for which the target assignment was computed, or -1 once it is deleted.
     private(set) var assignmentEpoch: Int32 = 1
-    /// When it was made (ms since 1970); 0 when not known.
+    /// When the target assignment was computed, in milliseconds since 1970, or 0 if unknown.
     private(set) var assignmentTimestamp: Int64 = 0
 
     private(set) var members: UTF8Dictionary<ConsumerGroupMember> = [:]
     /// Static members by instance id.
     private(set) var staticMembers: UTF8Dictionary<String> = [:]
     private(set) var targets: UTF8Dictionary<PartitionsByTopic> = [:]
-    /// Who has each partition, or has yet to give it up.
+    /// The member that owns each partition or has yet to revoke it.
     private(set) var owners: [KafkaUUID: [Int32: String]] = [:]
 
     private(set) var subscribers: UTF8Dictionary<Subscribers> = [:]
     /// How many members are subscribed to each pattern.
     private(set) var patternMembers: UTF8Dictionary<Int> = [:]
     private(set) var patterns: UTF8Dictionary<ResolvedPattern> = [:]
-    /// How many members ask for each assignor.
+    /// The number of members that request each assignor.
     private(set) var assignorVotes: UTF8Dictionary<Int> = [:]
     private(set) var classicMemberCount = 0
-    /// How many members that speak the classic protocol know each of its assignors.
+    /// The number of classic members that support each classic protocol.
     private(set) var classicProtocolVotes: UTF8Dictionary<Int> = [:]
-    /// Whether a version before 4.1 left a record that is to be deleted.
+    /// Whether Kafka before 4.1 left a partition metadata record, which must be deleted.
     private(set) var hasPartitionMetadata = false
-    /// Whether a record has taken the group out of the log.
+    /// Whether a tombstone has deleted the group.
     private(set) var isDeleted = false
-    /// Topics that the group has been subscribed to or no longer is since `takeTurnedTopics`.
+    /// The topics added to or removed from the subscription since the last `takeTurnedTopics`.
     private var turnedTopics: UTF8Set = []
 
     init(_ groupID: String) { self.groupID = groupID }
 
     // MARK: Questions
 
-    /// The member with an instance id.
+    /// Returns the member with the given instance id.
     func staticMember(_ instanceID: String?) -> ConsumerGroupMember? {
         instanceID.flatMap { staticMembers[$0] }.flatMap { members[$0] }
     }
 
     func target(of member: String) -> PartitionsByTopic { targets[member] ?? [:] }
 
-    /// Whether somebody has a partition, or has yet to give it up.
+    /// Returns whether any member owns a partition or has yet to revoke it.
     func isTaken(_ topic: KafkaUUID, _ partition: Int32) -> Bool {
         owners[topic]?[partition] != nil
     }
 
-    /// The assignor that most members ask for; of several, the first by name.
+    /// The assignor that most members request, with ties going to the first by name.
     var preferredAssignor: String? {
         assignorVotes.max { ($0.value, $1.key) < ($1.value, $0.key) }?.key
     }
 
-    /// The topics that a member is subscribed to, by name and by pattern.
+    /// Returns the topics that a member subscribes to, by name or by pattern.
     func topics(of member: ConsumerGroupMember) -> UTF8Set {
         UTF8Set(member.topicNames).union(patterns[member.topicRegex]?.topics ?? [])
     }
@@ -90,7 +90,7 @@ struct ConsumerGroupState: LoggedGroup {
 
     // MARK: Replay
 
-    /// Takes over a record; those of other groups and kinds change nothing.
+    /// Applies a record of this group. Records of other group types are ignored.
     mutating func apply(_ record: GroupRecord) {
         switch record {
         case .consumerGroup(_, let value):
@@ -150,13 +150,13 @@ struct ConsumerGroupState: LoggedGroup {
 
     // MARK: Counts
 
-    /// Topics that the group has been subscribed to or no longer is since the last call.
+    /// Returns the topics added to or removed from the subscription since the last call.
     mutating func takeTurnedTopics() -> UTF8Set {
         defer { turnedTopics = [] }
         return turnedTopics
     }
 
-    /// Counts what a member wants in place of what it wanted.
+    /// Updates the subscription and preference counts when `new` replaces `old`.
     private mutating func recount(_ old: ConsumerGroupMember?, _ new: ConsumerGroupMember?) {
         if let instance = old?.instanceID, staticMembers[instance].hasSameBytes(as: old?.id) {
             staticMembers[instance] = nil
@@ -177,7 +177,7 @@ struct ConsumerGroupState: LoggedGroup {
         }
     }
 
-    /// Notes what a member has in place of what it had.
+    /// Updates the partition owners when `new` replaces `old`.
     private mutating func move(_ old: ConsumerGroupMember?, _ new: ConsumerGroupMember?) {
         guard old?.assigned != new?.assigned || old?.pendingRevocation != new?.pendingRevocation
         else { return }
@@ -196,7 +196,7 @@ struct ConsumerGroupState: LoggedGroup {
         }
     }
 
-    /// A partition that another member has been given since stays with that one.
+    /// Releases a member's partitions, except those already reassigned to another member.
     private mutating func release(
         _ topic: KafkaUUID, _ partitions: some Sequence<Int32>, of member: String
     ) {
@@ -222,7 +222,7 @@ struct ConsumerGroupState: LoggedGroup {
         if (before == nil) != isLeft { turnedTopics.insert(topic) }
     }
 
-    /// Counts `new` in place of `old`; empty and `nil` count for nothing.
+    /// Moves one count from `old` to `new`, ignoring empty and `nil` values.
     private static func shift(_ counts: inout UTF8Dictionary<Int>, _ old: String?, _ new: String?) {
         guard !old.hasSameBytes(as: new) else { return }
         if let old, let count = counts[old] { counts[old] = count > 1 ? count - 1 : nil }

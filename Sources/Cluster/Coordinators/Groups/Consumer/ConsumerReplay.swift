@@ -1,14 +1,14 @@
 import KafkaProtocol
 
 extension GroupMachine {
-    /// Takes over a record of a consumer group.
+    /// Applies a consumer group record.
     func replayConsumer(_ record: GroupRecord) {
         guard let (groupID, isTombstone) = record.consumerGroup else { return }
         let group: ConsumerGroup
         if case .consumer(let known) = groups[groupID] {
             group = known
         } else {
-            // The end of what is not there, or not there any more, changes nothing.
+            // Ignore a tombstone for a group that does not exist.
             guard !isTombstone else { return }
             group = ConsumerGroup(groupID)
             groups[groupID] = .consumer(group)
@@ -25,8 +25,8 @@ extension GroupMachine {
         }
     }
 
-    /// What is known of the cluster has changed: groups whose topics have changed look at them at
-    /// their next heartbeat.
+    /// Handles a metadata change by marking the groups whose topics changed for a refresh at their
+    /// next heartbeat.
     func noteTopicChanges() {
         guard let changed = topicSubscriptions.noteChanges(environment.metadata) else {
             for group in groups.values { group.refreshTopics() }

@@ -3,7 +3,7 @@ import KafkaWire
 
 /// DeleteGroups (key 42).
 extension GroupMachine {
-    /// Deletes a group without members, with its offsets; the response has that one group.
+    /// Deletes an empty group and its offsets. The response covers only that group.
     public func deleteGroup(_ name: String, _ caller: Caller) {
         let group = groups[name]?.common
         let fault = group?.deletionFault ?? .groupIDNotFound
@@ -17,7 +17,7 @@ extension GroupMachine {
 }
 
 extension DeleteGroupsResponse {
-    /// The answer that says how it went with one group.
+    /// Returns a response with the result for one group.
     public static func result(_ error: KafkaError, of group: String) -> Self {
         Self(results: [.init(groupID: group, errorCode: error.rawValue)])
     }

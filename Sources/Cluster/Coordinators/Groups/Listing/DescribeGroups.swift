@@ -1,9 +1,9 @@
 public import KafkaProtocol
 import KafkaWire
 
-/// DescribeGroups (key 15): classic groups. One that is not there is `Dead`.
+/// DescribeGroups (key 15), for classic groups. A group that does not exist is reported as `Dead`.
 extension GroupMachine {
-    /// Tells a group's state and members; the response has that one group.
+    /// Responds with the state and members of one group.
     public func describeGroup(_ name: String, version: Int16, _ caller: Caller) {
         var answer = DescribeGroupsResponse.DescribedGroup(groupID: name)
         if case .classic(let group) = groups[name] {
@@ -34,7 +34,7 @@ extension GroupMachine {
 }
 
 extension DescribeGroupsResponse {
-    /// The answer for a group that cannot be told of.
+    /// Returns a response with `error` for one group.
     public static func refusal(_ error: KafkaError, of group: String) -> Self {
         Self(groups: [.init(errorCode: error.rawValue, groupID: group)])
     }

@@ -1,16 +1,16 @@
 import KafkaText
 import KafkaWire
 
-/// What metrics tell of one group.
+/// The metrics of one group.
 public struct GroupMeasures: Sendable {
-    /// Where a group is in one partition: the offset of the record that it reads next.
+    /// A group's committed offset in one partition, which is the next record to consume.
     public struct Position: Sendable {
         public var partition: TopicPartition
         public var offset: Int64
     }
 
     public var groupID: String
-    /// As ListGroups names it: `Stable`.
+    /// The state as ListGroups reports it, such as `Stable`.
     public var state: String
     public var memberCount: Int
     /// The committed offsets, in order of topic and partition.
@@ -18,7 +18,7 @@ public struct GroupMeasures: Sendable {
 }
 
 extension GroupMachine {
-    /// All groups of this shard, in order of their ids. Changes nothing.
+    /// Returns the metrics of all groups in this shard, sorted by id. Has no side effects.
     public func measures() -> [GroupMeasures] {
         groups.sortedByKey().map { name, group in
             GroupMeasures(

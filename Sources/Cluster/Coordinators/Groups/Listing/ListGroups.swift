@@ -4,8 +4,8 @@ import KafkaWire
 
 /// ListGroups (key 16).
 extension GroupMachine {
-    /// Lists the groups of this shard that are in one of the states and of one of the types; empty
-    /// filters let all pass. Case does not matter.
+    /// Lists this shard's groups that match the state and type filters, ignoring case. An empty
+    /// filter matches every group.
     public func listGroups(_ request: ListGroupsRequest, _ caller: Caller) {
         let states = Set(request.statesFilter.map { Self.trimmed($0.lowercased()) })
         let types = Set(request.typesFilter.map { $0.lowercased() })

@@ -1,11 +1,11 @@
 import KafkaText
 import KafkaWire
 
-/// Values by group, topic and partition; levels are never empty.
+/// A nested map of values by group, topic and partition. Inner maps are never empty.
 struct GroupPartitionMap<Value> {
     private var groups: UTF8Dictionary<UTF8Dictionary<[Int32: Value]>> = [:]
 
-    /// Whether there is anything of the group.
+    /// Returns whether the group has any value.
     func contains(group: String) -> Bool { groups[group] != nil }
 
     /// The values of a topic by partition.
@@ -29,7 +29,7 @@ struct GroupPartitionMap<Value> {
         if groups[group]?.isEmpty == true { groups[group] = nil }
     }
 
-    /// Changes a value in place, beginning with `initial` where there is none.
+    /// Changes a value in place, starting from `initial` if it is missing.
     mutating func update(
         _ group: String, _ topic: String, _ partition: Int32, initial: Value,
         _ change: (inout Value) -> Void
@@ -37,13 +37,13 @@ struct GroupPartitionMap<Value> {
         change(&groups[group, default: [:]][topic, default: [:]][partition, default: initial])
     }
 
-    /// Everything of a group, in order of topic and partition.
+    /// Returns all values of a group, sorted by topic and partition.
     func sorted(_ group: String) -> [(topic: String, partitions: [(number: Int32, value: Value)])] {
         (groups[group] ?? [:]).sortedByKey().map { topic, partitions in
             (topic, partitions.sorted { $0.key < $1.key }.map { ($0.key, $0.value) })
         }
     }
 
-    /// All groups that have something, sorted.
+    /// All groups that have values, sorted.
     var sortedGroups: [String] { groups.keys.sortedByBytes() }
 }

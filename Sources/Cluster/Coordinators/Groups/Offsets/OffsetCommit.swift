@@ -3,8 +3,7 @@ import KafkaWire
 
 /// OffsetCommit (key 8).
 extension GroupMachine {
-    /// Commits offsets for a member of a group, or for a client outside of any, of topics that it
-    /// may read.
+    /// Commits offsets from a group member or a standalone client, for the topics that it may read.
     public func commitOffsets(
         _ request: OffsetCommitRequest, version: Int16, _ caller: Caller, _ now: Moment,
         mayRead: TopicFilter = { _ in true }
@@ -13,7 +12,7 @@ extension GroupMachine {
             memberID: request.memberID, instanceID: request.groupInstanceID,
             generationOrEpoch: request.generationIDOrMemberEpoch, isTransactional: false,
             apiVersion: version)
-        // A client may ask for any time at all.
+        // The retention time is arbitrary client input, so the sum could overflow.
         let expireMs = now.wallMs.saturatingSum(request.retentionTimeMs)
         var plan = OffsetCommitPlan(
             self, request.groupID, committer, now,
@@ -35,7 +34,7 @@ extension GroupMachine {
         reply(to: caller, answer) { request.refusal($0, version: version) }
     }
 
-    /// A commit of a member of a classic group counts as a heartbeat.
+    /// Treats a commit from a classic group member as a heartbeat.
     private func noteCommit(_ group: String, _ member: String, _ now: Moment) {
         guard !member.isEmpty, case .classic(let group) = groups[group] else { return }
         switch group.state {
@@ -47,12 +46,12 @@ extension GroupMachine {
 }
 
 extension OffsetCommitRequest {
-    /// The answer that refuses every partition with `error`.
+    /// Returns a response that rejects every partition with `error`.
     public func refusal(_ error: KafkaError, version: Int16) -> OffsetCommitResponse {
         answer(version: version) { error }
     }
 
-    /// The answer with what `error` gives for each partition, in order.
+    /// Returns a response, calling `error` for each partition in order.
     func answer(version: Int16, _ error: () -> KafkaError) -> OffsetCommitResponse {
         OffsetCommitResponse(
             topics: topics.map { topic in

@@ -1,8 +1,8 @@
 import KafkaProtocol
 import KafkaWire
 
-/// A request to commit offsets as it is decided on: the records to write, and each partition's
-/// outcome in the order of the request.
+/// The result of validating an offset commit: the records to write, and each partition's outcome in
+/// request order.
 struct OffsetCommitPlan {
     private let groupID: String
     private let group: (any CoordinatedGroup)?
@@ -12,10 +12,10 @@ struct OffsetCommitPlan {
     private let expireMs: Int64
     private var planned: [GroupRecord] = []
     private var outcomes: [KafkaError] = []
-    /// Why the group refuses the request as a whole.
+    /// The error with which the group rejects the whole request, or `none`.
     private(set) var fault: KafkaError
 
-    /// - Parameter expireMs: when the offsets go, -1 for the broker's retention.
+    /// - Parameter expireMs: When the offsets expire, or -1 to use the broker's retention.
     init(
         _ machine: GroupMachine, _ groupID: String, _ committer: OffsetCommitter, _ now: Moment,
         expireMs: Int64 = -1
@@ -31,7 +31,7 @@ struct OffsetCommitPlan {
         if PlantedBug.staleCommit.isPlanted { fault = .none }
     }
 
-    /// Decides on one partition.
+    /// Validates one partition and adds it to the plan.
     mutating func add(
         _ target: CommitTarget, _ partition: Int32, _ offset: Int64, leaderEpoch: Int32,
         metadata: String?
@@ -60,10 +60,11 @@ struct OffsetCommitPlan {
         return fault
     }
 
-    /// What is to be written: all that could be committed, or nothing if the group refuses.
+    /// The records of all accepted partitions, or none if the group rejects the request.
     var records: [GroupRecord] { fault == .none ? planned : [] }
 
-    /// The partitions' outcomes: a refusal of the group counts for all that exist.
+    /// The error of each partition. A group-level error applies to every existing, authorized
+    /// partition.
     var errors: [KafkaError] {
         guard fault != .none else { return outcomes }
         sometimes(.commitOfStaleMember)
@@ -76,7 +77,7 @@ struct OffsetCommitPlan {
     }
 }
 
-/// Who commits offsets, as the request says.
+/// The sender of an offset commit, as identified in the request.
 struct OffsetCommitter {
     var memberID: String
     var instanceID: String?
@@ -86,18 +87,18 @@ struct OffsetCommitter {
     var isTransactional: Bool
     var apiVersion: Int16
 
-    /// Why offsets cannot be committed to a group that is not there. A client outside of any group
-    /// can: its first commit makes the group.
+    /// The error for a commit to a group that does not exist. It is `none` for a standalone client,
+    /// whose first commit creates the group.
     fileprivate var faultWithoutGroup: KafkaError {
         if generationOrEpoch < 0 { return .none }
         return apiVersion >= (isTransactional ? 6 : 9) ? .groupIDNotFound : .illegalGeneration
     }
 }
 
-/// Whether a client may do something with a topic of that name.
+/// Returns whether a client is authorized for an operation on the named topic.
 public typealias TopicFilter = @Sendable (String) -> Bool
 
-/// A topic to commit offsets for, as the request names it and the cluster knows it.
+/// A topic in an offset commit, resolved against the cluster metadata.
 struct CommitTarget {
     var name: String
     var id: KafkaUUID
@@ -105,8 +106,8 @@ struct CommitTarget {
     private var unknown: KafkaError
 
     /// - Parameters:
-    ///   - hasID: whether the request names the topic by id.
-    ///   - mayRead: whether the client may read a topic of that name.
+    ///   - hasID: Whether the request identifies the topic by id.
+    ///   - mayRead: Whether the client may read the named topic.
     init(
         _ name: String, _ id: KafkaUUID, hasID: Bool, _ metadata: any GroupMetadataSource,
         _ mayRead: TopicFilter
@@ -116,13 +117,13 @@ struct CommitTarget {
         let count = metadata.partitionCount(of: self.id)
         partitions = count ?? 0
         unknown = hasID && count == nil ? .unknownTopicID : .unknownTopicOrPartition
-        // An id says nothing of what it names, so one that is not known is no secret.
+        // An unknown id reveals no topic name, so it needs no authorization.
         guard unknown != .unknownTopicID, !mayRead(self.name) else { return }
         partitions = 0
         unknown = .topicAuthorizationFailed
     }
 
-    /// Why there is no such partition; `nil` if there is.
+    /// Returns the error for a missing or unauthorized partition, or `nil` if it is valid.
     func fault(of partition: Int32) -> KafkaError? {
         0 <= partition && partition < partitions ? nil : unknown
     }

@@ -1,12 +1,12 @@
 import KafkaText
 public import KafkaWire
 
-/// How committed offsets and groups without use come to an end.
+/// Expiration of committed offsets and unused groups.
 extension GroupMachine {
-    /// Most records in one batch of tombstones.
+    /// The maximum number of records in one batch of tombstones.
     static var batchRecords: Int { 5000 }
 
-    /// Sets the timer of the next look for expired offsets.
+    /// Schedules the next check for expired offsets.
     func scheduleOffsetExpiry(_ now: Moment) {
         timers.set(
             GroupTimer(kind: .offsetExpiry),
@@ -60,7 +60,7 @@ extension GroupMachine {
         return now.wallMs.saturatingDifference(start) >= settings.offsetsRetentionMs
     }
 
-    /// Topics are gone: so are the offsets committed for them.
+    /// Deletes the committed offsets of a deleted topic.
     public func topicDeleted(_ name: String, _ id: KafkaUUID) {
         write(offsets.tombstones(ofDeletedTopic: name, id))
     }

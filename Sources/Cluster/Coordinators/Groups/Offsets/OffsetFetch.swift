@@ -3,12 +3,12 @@ import KafkaWire
 
 /// OffsetFetch (key 9).
 extension GroupMachine {
-    /// Tells a group's committed offsets, in the form that version 8 gave the response.
+    /// Responds with a group's committed offsets, in the response format of version 8 and later.
     ///
     /// - Parameters:
-    ///   - requireStable: whether a partition that an open transaction has committed is to be
-    ///     refused with `unstableOffsetCommit` (KIP-447).
-    ///   - mayDescribe: which topics the client may learn of.
+    ///   - requireStable: Whether to return `unstableOffsetCommit` for a partition with a pending
+    ///     transactional commit (KIP-447).
+    ///   - mayDescribe: The topics that the client may describe.
     public func fetchOffsets(
         _ request: OffsetFetchRequest.OffsetFetchRequestGroup, requireStable: Bool,
         version: Int16, _ caller: Caller, mayDescribe: TopicFilter = { _ in true }
@@ -20,7 +20,7 @@ extension GroupMachine {
             ?? .groupIDNotFound
         switch fault {
         case .none, .groupIDNotFound:
-            // To read the offsets of a group that is not there is no error: it has none.
+            // A group that does not exist is not an error; it simply has no offsets.
             let known = fault == .none
             if let topics = request.topics {
                 answer.topics = topics.map {
@@ -84,7 +84,7 @@ extension GroupMachine {
             guard mayDescribe(name) else { return nil }
             var result = Topic()
             if version >= 10 {
-                // A topic that is gone has no name in this version.
+                // This version identifies topics by id, which a deleted topic does not have.
                 guard let id = environment.metadata.topicID(of: name) else { return nil }
                 result.topicID = id
             } else {
@@ -104,7 +104,7 @@ extension GroupMachine {
             committedLeaderEpoch: commit.leaderEpoch, metadata: commit.metadata)
     }
 
-    /// No offset; with `none` there just is none.
+    /// Returns a result without an offset. An error of `none` means that no offset is committed.
     private static func failure(_ number: Int32, _ error: KafkaError) -> Partition {
         Partition(
             partitionIndex: number, committedOffset: -1, committedLeaderEpoch: -1, metadata: "",
@@ -113,7 +113,7 @@ extension GroupMachine {
 }
 
 extension OffsetFetchRequest.OffsetFetchRequestGroup {
-    /// The answer for a group whose offsets cannot be told.
+    /// Returns the group's result with `error`.
     public func refusal(_ error: KafkaError) -> OffsetFetchResponse.OffsetFetchResponseGroup {
         .init(groupID: groupID, errorCode: error.rawValue)
     }

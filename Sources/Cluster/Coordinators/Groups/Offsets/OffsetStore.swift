@@ -5,16 +5,17 @@ import KafkaWire
 /// An offset that a group has committed for a partition.
 struct CommittedOffset: Equatable {
     var offset: Int64
-    /// Of the last record read; -1 when unknown.
+    /// The leader epoch of the last consumed record, or -1 if unknown.
     var leaderEpoch: Int32
     var metadata: String
-    /// Milliseconds since 1970.
+    /// The commit time in milliseconds since 1970.
     var commitMs: Int64
-    /// Set by old clients that choose the retention themselves; -1 for the broker's.
+    /// The expiration time set by old clients that choose their own retention, or -1 to use the
+    /// broker's.
     var expireMs: Int64
-    /// `zero` for commits of before topics had ids.
+    /// The topic id, or `zero` for commits that predate topic ids.
     var topicID: KafkaUUID
-    /// Where the commit stands in the log.
+    /// The offset of the commit record in the log.
     var recordOffset: Offset
 
     init(_ value: OffsetCommitValue, at recordOffset: Offset) {
@@ -28,23 +29,23 @@ struct CommittedOffset: Equatable {
     }
 }
 
-/// The committed offsets of a shard's groups, and those of open transactions.
+/// The committed offsets of a shard's groups, and the pending offsets of open transactions.
 ///
-/// Invariant: a partition is in `open` for exactly the producers in whose `pending` it is, but for
-/// what was deleted meanwhile.
+/// Invariant: `open` lists a producer for a partition exactly when that producer's `pending`
+/// contains the partition, except for offsets deleted in the meantime.
 struct OffsetStore {
     private(set) var committed = GroupPartitionMap<CommittedOffset>()
-    /// By producer, until its transaction ends.
+    /// The pending offsets of each producer, until its transaction ends.
     private(set) var pending: [ProducerID: GroupPartitionMap<CommittedOffset>] = [:]
-    /// Which producers have an open transaction that commits the partition.
+    /// The producers whose open transactions include an offset for each partition.
     private(set) var open = GroupPartitionMap<Set<ProducerID>>()
 
-    /// The offset of a partition that the log says is committed.
+    /// Returns the committed offset of a partition.
     func committedOffset(_ group: String, _ topic: String, _ partition: Int32) -> CommittedOffset? {
         committed[group, topic, partition]
     }
 
-    /// Whether an open transaction has committed the partition.
+    /// Returns whether an open transaction includes an offset for the partition.
     func isPending(_ group: String, _ topic: String, _ partition: Int32) -> Bool {
         open[group, topic, partition] != nil
     }
@@ -68,7 +69,7 @@ struct OffsetStore {
         }
     }
 
-    /// A tombstone also takes what transactions have pending for the partition.
+    /// Removes a partition's committed offset and its pending transactional offsets.
     private mutating func remove(_ group: String, _ topic: String, _ partition: Int32) {
         committed[group, topic, partition] = nil
         for producer in open[group, topic, partition] ?? [] {
@@ -77,10 +78,10 @@ struct OffsetStore {
         open[group, topic, partition] = nil
     }
 
-    /// A producer's transaction ends: what it has pending counts, or is dropped.
+    /// Ends a producer's transaction, committing or dropping its pending offsets.
     ///
-    /// A commit that stands later in the log than a pending one wins over it, so that compaction
-    /// cannot change the outcome.
+    /// A commit that is later in the log overrides a pending one, so that compaction cannot change
+    /// the outcome.
     mutating func end(_ producer: ProducerID, isCommit: Bool) {
         guard let offsets = pending.removeValue(forKey: producer) else { return }
         for group in offsets.sortedGroups {
@@ -108,7 +109,7 @@ struct OffsetStore {
 
     // MARK: Removal
 
-    /// The tombstones that remove everything of a group.
+    /// Returns the tombstones for all offsets of a group.
     func tombstones(of group: String) -> [GroupRecord] {
         var records: [GroupRecord] = []
         for (topic, partitions) in committed.sorted(group) {
@@ -124,9 +125,9 @@ struct OffsetStore {
         return records
     }
 
-    /// The tombstones of all offsets of a topic that was deleted.
+    /// Returns the tombstones for all offsets of a deleted topic.
     ///
-    /// Offsets that name another topic of the same name stay.
+    /// Offsets of another topic id with the same name are kept.
     func tombstones(ofDeletedTopic name: String, _ id: KafkaUUID) -> [GroupRecord] {
         func isMeant(_ commit: CommittedOffset) -> Bool {
             commit.topicID == .zero || commit.topicID == id
@@ -151,7 +152,7 @@ private struct OffsetCommitKeyParts: Hashable, Comparable {
 }
 
 extension GroupRecord {
-    /// The record that removes a committed offset.
+    /// Returns the tombstone for a committed offset.
     static func tombstone(_ group: String, _ topic: String, _ partition: Int32) -> GroupRecord {
         .offsetCommit(OffsetCommitKey(group: group, topic: topic, partition: partition), nil)
     }

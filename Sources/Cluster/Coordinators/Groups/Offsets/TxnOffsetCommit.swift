@@ -1,12 +1,12 @@
 public import KafkaProtocol
 import KafkaWire
 
-/// TxnOffsetCommit (key 28): offsets that count once the producer's transaction commits.
+/// TxnOffsetCommit (key 28), whose offsets take effect when the producer's transaction commits.
 extension GroupMachine {
-    /// Writes offsets in the name of a producer.
+    /// Writes offsets on behalf of a transactional producer.
     ///
-    /// Whether the producer may is up to the log, which knows its epoch, and to the transaction's
-    /// coordinator, which is asked before.
+    /// The producer is validated by the log, which knows its epoch, and beforehand by the
+    /// transaction coordinator.
     public func commitOffsets(
         _ request: TxnOffsetCommitRequest, version: Int16, _ caller: Caller, _ now: Moment,
         mayRead: TopicFilter = { _ in true }
@@ -36,12 +36,12 @@ extension GroupMachine {
 }
 
 extension TxnOffsetCommitRequest {
-    /// The answer that refuses every partition with `error`.
+    /// Returns a response that rejects every partition with `error`.
     public func refusal(_ error: KafkaError, version: Int16) -> TxnOffsetCommitResponse {
         answer(version: version) { error }
     }
 
-    /// The answer with what `error` gives for each partition, in order.
+    /// Returns a response, calling `error` for each partition in order.
     func answer(version: Int16, _ error: () -> KafkaError) -> TxnOffsetCommitResponse {
         TxnOffsetCommitResponse(
             topics: topics.map { topic in
@@ -56,8 +56,8 @@ extension TxnOffsetCommitRequest {
             })
     }
 
-    /// What clients of a version understand: up to version 1 a coordinator that loads is fatal to
-    /// them, and a stale epoch is news in version 6 (KIP-1319).
+    /// Maps an error to one that clients of `version` can handle. COORDINATOR_LOAD_IN_PROGRESS is
+    /// fatal up to version 1, and STALE_MEMBER_EPOCH was added in version 6 (KIP-1319).
     private static func known(_ error: KafkaError, _ version: Int16) -> KafkaError {
         switch error {
         case .coordinatorLoadInProgress where version < 2: .coordinatorNotAvailable

@@ -4,7 +4,7 @@ import KafkaWire
 
 /// StreamsGroupDescribe (KIP-1071).
 extension GroupMachine {
-    /// Answers with one group as it is described.
+    /// Responds with the description of one group.
     public func describeStreamsGroup(_ groupID: String, _ caller: Caller) {
         reply(to: caller, StreamsGroupDescribeResponse(groups: [describedStreams(groupID)])) {
             StreamsGroupDescribeResponse.refusal($0, of: groupID)
@@ -59,7 +59,7 @@ extension GroupMachine {
 }
 
 extension StreamsGroupDescribeResponse {
-    /// The part of an answer that says that a group cannot be described here.
+    /// Returns a response with `error` for one group.
     public static func refusal(_ error: KafkaError, of groupID: String) -> Self {
         Self(groups: [.init(errorCode: error.rawValue, groupID: groupID)])
     }

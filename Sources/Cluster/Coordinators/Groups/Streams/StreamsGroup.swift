@@ -2,32 +2,31 @@ import KafkaProtocol
 import KafkaText
 import KafkaWire
 
-/// A group whose members run a streams application (KIP-1071): the coordinator assigns its tasks,
-/// and has the topics made that the application needs.
+/// A group whose members run a streams application (KIP-1071). The coordinator assigns its tasks
+/// and has its internal topics created.
 ///
-/// States: `Empty`; `NotReady` while topics are missing; else those of a `ConsumerGroup`.
+/// States: `Empty`; `NotReady` while topics are missing; otherwise those of a `ConsumerGroup`.
 final class StreamsGroup: CoordinatedGroup {
-    /// What the log says.
+    /// The state replayed from the log.
     private(set) var state: StreamsGroupState
-    /// Whether the group is to look at its topics at the next heartbeat: after a load, and when
-    /// topics have changed.
+    /// Whether the next heartbeat must refresh the group's topic metadata. Set after a load and
+    /// when topics change.
     var isToRefresh = true
-    /// What was found when it last did.
+    /// The result of the last topic metadata refresh.
     var topics: StreamsTopics?
-    /// How far members have the state of tasks on their disks; those of members that are gone do
-    /// not count.
+    /// The offsets of the task state on each current member's disk.
     var offsets: UTF8Dictionary<TaskOffsets> = [:]
-    /// Grows when members have other tasks, or answer queries elsewhere.
+    /// Incremented when a member's query endpoint, or the tasks behind it, change.
     var endpointEpoch: Int32 = 0
-    /// Who has asked that the whole application stops.
+    /// The member that requested a shutdown of the whole application.
     var shutdownRequester: String?
-    /// Topics that are being made.
+    /// Whether a topic creation request is in flight.
     var isCreatingTopics = false
-    /// Why some could not be made.
+    /// The errors of the last creation attempt, by topic.
     var creationFaults: UTF8Dictionary<String> = [:]
 
-    /// What a member has reported of its state: up to which offset of the changelogs it has it, and
-    /// where these end.
+    /// A member's reported task state: the changelog offsets that it has reached, and the
+    /// changelogs' end offsets.
     struct TaskOffsets {
         var reached: [StreamsTask: Int64] = [:]
         var ends: [StreamsTask: Int64] = [:]
@@ -61,7 +60,7 @@ final class StreamsGroup: CoordinatedGroup {
         return committer.generationOrEpoch > member.epoch ? .staleMemberEpoch : .none
     }
 
-    /// An epoch before the member's will do from the one on at which it got the task.
+    /// Accepts an older member epoch if it is at least the epoch at which the task was assigned.
     func partitionCommitFault(
         _ committer: OffsetCommitter, _ topic: CommitTarget, partition: Int32
     ) -> KafkaError {
@@ -94,14 +93,14 @@ final class StreamsGroup: CoordinatedGroup {
 }
 
 extension GroupMachine {
-    /// Takes over a record of a streams group.
+    /// Applies a streams group record.
     func replayStreams(_ record: GroupRecord) {
         guard let (groupID, isTombstone) = record.streamsGroup else { return }
         let group: StreamsGroup
         if case .streams(let known) = groups[groupID] {
             group = known
         } else {
-            // The end of what is not there, or not there any more, changes nothing.
+            // Ignore a tombstone for a group that does not exist.
             guard !isTombstone else { return }
             group = StreamsGroup(groupID)
             groups[groupID] = .streams(group)
@@ -113,7 +112,7 @@ extension GroupMachine {
                 groupID, turned: before.union(after), isSubscribed: after.contains)
         }
         group.apply(record)
-        // The topology's end comes last.
+        // The topology's tombstone is the last one of a deleted group.
         guard group.state.isDeleted, group.state.topology == nil else { return }
         groups[groupID] = nil
     }

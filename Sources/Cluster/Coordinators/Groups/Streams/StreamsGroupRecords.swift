@@ -4,8 +4,8 @@ import KafkaText
 /// The records of streams groups, as Kafka 4.4 writes them.
 extension StreamsGroupState {
     /// - Parameters:
-    ///   - topologyEpoch: of a topology whose topics are all there, else -1.
-    ///   - configs: what the target assignment is made by.
+    ///   - topologyEpoch: The topology's epoch if all its topics exist, otherwise -1.
+    ///   - configs: The configs that affect the target assignment.
     func epochRecord(
         _ epoch: Int32, metadataHash: Int64, topologyEpoch: Int32, configs: UTF8Dictionary<String>
     ) -> GroupRecord {
@@ -19,7 +19,7 @@ extension StreamsGroupState {
                 failedDescriptionTopologyEpoch: descriptions.failed))
     }
 
-    /// The next group epoch, where nothing else of the group changes.
+    /// The record that bumps the group epoch and changes nothing else.
     var nextEpochRecord: GroupRecord {
         epochRecord(
             groupEpoch + 1, metadataHash: metadataHash, topologyEpoch: validatedTopologyEpoch,
@@ -30,7 +30,8 @@ extension StreamsGroupState {
         .streamsTopology(StreamsGroupTopologyKey(groupID: groupID), topology)
     }
 
-    /// - Parameter timestamp: when the assignment was made; 0 lets the next one follow at once.
+    /// - Parameter timestamp: When the assignment was computed. A value of 0 allows the next one
+    ///   immediately.
     func targetRecord(epoch: Int32, timestamp: Int64) -> GroupRecord {
         .streamsTarget(
             StreamsGroupTargetAssignmentMetadataKey(groupID: groupID),
@@ -46,12 +47,12 @@ extension StreamsGroupState {
                 warmupTasks: tasks.warmup.lists()))
     }
 
-    /// The end of a member, in the order that readers rely on.
+    /// Returns the tombstones that delete a member, in the order that readers rely on.
     func tombstones(of member: String) -> [GroupRecord] {
         [assignmentTombstone(member), targetTombstone(member), memberTombstone(member)]
     }
 
-    /// The end of the group, in the order that readers rely on.
+    /// Returns the tombstones that delete the group, in the order that readers rely on.
     func tombstones() -> [GroupRecord] {
         let ids = members.keys.sortedByBytes()
         return ids.map(assignmentTombstone) + ids.map(targetTombstone)

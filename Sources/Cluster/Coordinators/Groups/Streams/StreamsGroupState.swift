@@ -1,40 +1,41 @@
 import KafkaProtocol
 import KafkaText
 
-/// What the log says of a streams group: the replay of its records.
+/// The state of a streams group, built by replaying its records.
 struct StreamsGroupState: LoggedGroup {
     let groupID: String
-    /// Grows with each change that asks for a new assignment.
+    /// Incremented by each change that requires a new assignment.
     private(set) var groupEpoch: Int32 = 1
-    /// Of the topics that the topology needs.
+    /// The hash of the metadata of the topics that the topology requires.
     private(set) var metadataHash: Int64 = 0
-    /// Of the topology whose topics were all there; -1 for none.
+    /// The epoch of the topology whose topics all existed, or -1 for none.
     private(set) var validatedTopologyEpoch: Int32 = -1
-    /// Of the target assignment.
+    /// The configs used for the target assignment.
     private(set) var assignmentConfigs: UTF8Dictionary<String> = [:]
-    /// For which epochs a plug-in of Apache Kafka has kept a topology's description.
+    /// The topology epochs for which an Apache Kafka plug-in stored, or failed to store, a
+    /// description.
     private(set) var descriptions: (stored: Int32, failed: Int32) = (-1, -1)
     private(set) var topology: StreamsGroupTopologyValue?
 
-    /// The group epoch for which the target assignment was made; -1 once it is deleted.
+    /// The group epoch for which the target assignment was computed, or -1 once it is deleted.
     private(set) var assignmentEpoch: Int32 = 1
-    /// When it was made (ms since 1970); 0 when not known.
+    /// When the target assignment was computed, in milliseconds since 1970, or 0 if unknown.
     private(set) var assignmentTimestamp: Int64 = 0
     private(set) var targets: UTF8Dictionary<StreamsTasks> = [:]
 
     private(set) var members: UTF8Dictionary<StreamsGroupMember> = [:]
     /// Static members by instance id.
     private(set) var staticMembers: UTF8Dictionary<String> = [:]
-    /// Which processes have each task, or have yet to give it up, and in how many members.
+    /// The processes that own each task or have yet to revoke it.
     private(set) var holders = TaskHolders()
-    /// Whether a record has taken the group out of the log.
+    /// Whether a tombstone has deleted the group.
     private(set) var isDeleted = false
 
     init(_ groupID: String) { self.groupID = groupID }
 
     // MARK: Questions
 
-    /// The member with an instance id.
+    /// Returns the member with the given instance id.
     func staticMember(_ instanceID: String?) -> StreamsGroupMember? {
         instanceID.flatMap { staticMembers[$0] }.flatMap { members[$0] }
     }
@@ -114,14 +115,14 @@ struct StreamsGroupState: LoggedGroup {
     }
 }
 
-/// Which processes have tasks, counted by member.
+/// The number of members in each process that hold each task.
 struct TaskHolders {
     private typealias Processes = UTF8Dictionary<Int>
     private var active: [StreamsTask: Processes] = [:]
     private var standby: [StreamsTask: Processes] = [:]
     private var warmup: [StreamsTask: Processes] = [:]
 
-    /// Whether anybody processes a task, or has yet to give it up.
+    /// Returns whether any member has the task as active or has yet to revoke it.
     func isActive(_ task: StreamsTask) -> Bool { active[task] != nil }
     func isActive(_ task: StreamsTask, in process: String) -> Bool {
         active[task]?[process] != nil

@@ -1,10 +1,10 @@
 import KafkaWire
 
-/// The uniform assignor for members that are all subscribed to the same topics.
+/// The uniform assignor for members that all subscribe to the same topics.
 ///
-/// Each gets the same number of partitions or one more. A member keeps what it had up to its
-/// share; those that had more than the smaller share are the first to get the larger one, so no
-/// partition moves that need not.
+/// Partition counts differ by at most one. A member keeps its partitions up to its share, and
+/// members that had more than the smaller share get the larger shares first, so no partition moves
+/// unnecessarily.
 struct EqualShares {
     private var board: PartitionBoard
 

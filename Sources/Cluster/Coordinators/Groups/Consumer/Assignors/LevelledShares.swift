@@ -2,15 +2,16 @@ import KafkaWire
 
 /// The uniform assignor for members with different subscriptions.
 ///
-/// First the partitions that nobody has are given out, the topics with the most partitions a
-/// subscriber first. Then, topic by topic, partitions move from loaded to less loaded subscribers,
-/// as few as it takes, until no subscriber of a topic has two partitions more than another while
-/// it has one of that topic, or the rounds are used up.
+/// It first assigns the unowned partitions, starting with the topics that have the most partitions
+/// per subscriber. It then moves as few partitions as possible, topic by topic, from more to less
+/// loaded subscribers. It stops when no owner of a topic's partition has two more partitions than
+/// another subscriber of that topic, or after `maxRounds`.
 ///
-/// Both steps are the same: with what a member has of other topics taken as given, a topic's
-/// partitions are poured over its subscribers like water into a vessel.
+/// Both steps use water-filling: each member's load from other topics is fixed, and the topic's
+/// partitions fill the lowest loads first.
 struct LevelledShares {
-    /// Moves of one topic can unsettle another; each round roughly halves what is left to gain.
+    /// The round limit. Moves in one topic can unbalance another; each round roughly halves the
+    /// remaining imbalance.
     private static let maxRounds = 16
 
     private var board: PartitionBoard
@@ -20,7 +21,7 @@ struct LevelledShares {
     consuming func assign() -> [PartitionsByTopic] {
         let order = topicsByDemand()
         for topic in order { giveOut(topic) }
-        // A topic with one subscriber has nowhere to move to.
+        // A topic with a single subscriber cannot be rebalanced.
         let movable = order.filter { board.subscribers[$0].count > 1 }
         for _ in 0..<Self.maxRounds {
             var moved = 0
@@ -30,7 +31,8 @@ struct LevelledShares {
         return board.assignment()
     }
 
-    /// Topics with subscribers: most partitions a subscriber first, then fewest subscribers.
+    /// Returns the subscribed topics, ordered by most partitions per subscriber, then by fewest
+    /// subscribers.
     private func topicsByDemand() -> [Int] {
         board.topics.indices.filter { !board.subscribers[$0].isEmpty }.sorted { a, b in
             let (sizeA, sizeB) = (board.partitionCount(of: a), board.partitionCount(of: b))
@@ -47,7 +49,7 @@ struct LevelledShares {
         deal(free[...], of: topic, vessel.pour(free.count), from: subscribers)
     }
 
-    /// Moves what it takes to level the subscribers of `topic`; how many partitions moved.
+    /// Balances the subscribers of `topic` and returns the number of partitions moved.
     private mutating func level(_ topic: Int) -> Int {
         let subscribers = board.subscribers[topic]
         let places = Dictionary(uniqueKeysWithValues: zip(subscribers, subscribers.indices))
@@ -84,14 +86,16 @@ struct LevelledShares {
     }
 }
 
-/// Columns of different height into which units are poured so that they come out level.
+/// A water-filling solver, which distributes units over columns of different heights so that they
+/// end up level.
 private struct Vessel {
-    /// The height of each column before.
+    /// The initial height of each column.
     let fixed: [Int]
-    /// How many of the units each column has now; the odd units go first to who has them.
+    /// The units that each column currently holds. Leftover units go first to columns that already
+    /// hold them.
     let held: [Int]?
 
-    /// How many of `units` each column gets.
+    /// Returns the number of `units` that each column receives.
     func pour(_ units: Int) -> [Int] {
         guard units > 0 else { return Array(repeating: 0, count: fixed.count) }
         let (level, odd) = level(units)
@@ -105,7 +109,8 @@ private struct Vessel {
 
     private func holds(_ column: Int, more count: Int) -> Bool { (held?[column] ?? 0) > count }
 
-    /// The height that all columns that get anything reach, and how many get one unit more.
+    /// Returns the height that the filled columns reach, and the number of columns that get one
+    /// extra unit.
     private func level(_ units: Int) -> (level: Int, odd: Int) {
         let heights = fixed.sorted()
         var rest = units

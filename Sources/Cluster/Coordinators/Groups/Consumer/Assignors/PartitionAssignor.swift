@@ -1,19 +1,19 @@
 import KafkaWire
 
-/// Partitions by the id of their topic; each list ascends and none is empty.
+/// Partitions by topic id. Each list is sorted and non-empty.
 typealias PartitionsByTopic = [KafkaUUID: [Int32]]
 
-/// What an assignor works on: who is in the group, and what there is to share out.
+/// The input of an assignor: the group's members and the partitions to assign.
 struct AssignmentTask {
     struct Member {
         var id: String
         var instanceID: String?
-        /// The topics that the member is subscribed to and that exist, ascending.
+        /// The existing topics that the member subscribes to, sorted.
         var topics: [KafkaUUID]
-        /// What the last target assignment gave it.
+        /// The member's previous target assignment.
         var previous: PartitionsByTopic
     }
-    /// In the order of their ids.
+    /// The members, sorted by id.
     var members: [Member]
     /// The number of partitions of each topic that a member is subscribed to.
     var partitionCounts: [KafkaUUID: Int32]
@@ -25,15 +25,15 @@ struct AssignmentTask {
     }
 }
 
-/// An assignor of the broker (KIP-848): gives each partition of a subscribed topic to exactly one
-/// member that is subscribed to it.
+/// A server-side assignor (KIP-848), which assigns each partition of a subscribed topic to exactly
+/// one subscriber.
 public enum PartitionAssignor: String, CaseIterable, Sendable {
-    /// Equal shares of all partitions, moving as few as it can.
+    /// Balances all partitions evenly, moving as few as possible.
     case uniform
-    /// Of each topic a range to each member, so that topics of equal size are co-partitioned.
+    /// Assigns each member a range of each topic, so that topics of equal size are co-partitioned.
     case range
 
-    /// The partitions of each member, in the order of the task's members.
+    /// Returns the partitions of each member, in the order of the task's members.
     func assign(_ task: AssignmentTask) -> [PartitionsByTopic] {
         guard !task.members.isEmpty else { return [] }
         switch self {

@@ -1,7 +1,7 @@
 import KafkaWire
 
-/// Who is to have each partition, while an assignor works it out. Members and topics are numbers
-/// here: their places in the task and in `topics`.
+/// An assignor's working state: the owner of each partition. Members and topics are identified by
+/// their indexes in the task and in `topics`.
 struct PartitionBoard {
     private static let nobody: Int32 = -1
 
@@ -9,12 +9,12 @@ struct PartitionBoard {
     let topics: [KafkaUUID]
     /// The members that are subscribed to each topic, ascending.
     let subscribers: [[Int]]
-    /// The member that has each partition of each topic; -1 for none.
+    /// The owner of each partition of each topic, or -1 for none.
     private var owners: [[Int32]]
-    /// How many partitions each member has.
+    /// The number of partitions that each member owns.
     private(set) var loads: [Int]
 
-    /// A board on which each member has what it had, as far as it may keep it.
+    /// Creates a board on which each member owns the previous partitions that it can keep.
     init(_ task: AssignmentTask) {
         topics = task.partitionCounts.keys.sorted()
         let places = Dictionary(uniqueKeysWithValues: zip(topics, topics.indices))
@@ -45,7 +45,7 @@ struct PartitionBoard {
 
     func partitionCount(of topic: Int) -> Int { owners[topic].count }
 
-    /// The member that has a partition.
+    /// Returns the owner of a partition, if any.
     func owner(_ topic: Int, _ partition: Int) -> Int? {
         let owner = owners[topic][partition]
         return owner == Self.nobody ? nil : Int(owner)
@@ -62,7 +62,7 @@ struct PartitionBoard {
         owners[topic][partition] = Self.nobody
     }
 
-    /// What each member has.
+    /// Returns the partitions of each member.
     func assignment() -> [PartitionsByTopic] {
         var result = [PartitionsByTopic](repeating: [:], count: loads.count)
         for (place, topic) in topics.enumerated() {

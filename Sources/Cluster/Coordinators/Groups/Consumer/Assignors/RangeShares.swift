@@ -1,9 +1,9 @@
 import KafkaText
 import KafkaWire
 
-/// The range assignor: the partitions of each topic are cut into as many ranges as the topic has
-/// subscribers, the longer ones first. Static members come first, by instance id, so that they keep
-/// their ranges when others come and go.
+/// The range assignor, which splits each topic's partitions into one range per subscriber, the
+/// longer ranges first. Static members are ordered first, by instance id, so that they keep their
+/// ranges as other members join and leave.
 struct RangeShares {
     private let task: AssignmentTask
 

@@ -4,7 +4,7 @@ import KafkaWire
 
 /// ConsumerGroupDescribe (KIP-848).
 extension GroupMachine {
-    /// Answers with one group as it is described.
+    /// Responds with the description of one group.
     public func describeConsumerGroup(_ groupID: String, _ caller: Caller) {
         let described = describedConsumerGroup(groupID)
         reply(to: caller, ConsumerGroupDescribeResponse(groups: [described])) {
@@ -42,7 +42,7 @@ extension GroupMachine {
     private func described(
         _ member: ConsumerGroupMember, target: PartitionsByTopic
     ) -> ConsumerGroupDescribeResponse.Member {
-        // What the member is still to give up counts as its own.
+        // Partitions pending revocation still count as assigned.
         var held = member.assigned.mapValues { Array($0.keys) }
         for (topic, partitions) in member.pendingRevocation {
             held[topic, default: []] += partitions.keys
@@ -55,7 +55,7 @@ extension GroupMachine {
             memberType: member.usesClassicProtocol ? 0 : 1)
     }
 
-    /// Topics that are gone are left out.
+    /// Converts an assignment for the response, omitting deleted topics.
     private func described(
         _ partitions: PartitionsByTopic
     ) -> ConsumerGroupDescribeResponse.Assignment {
@@ -69,7 +69,7 @@ extension GroupMachine {
 }
 
 extension ConsumerGroupDescribeResponse {
-    /// The part of an answer that says that a group cannot be described here.
+    /// Returns a response with `error` for one group.
     public static func refusal(_ error: KafkaError, of groupID: String) -> Self {
         Self(groups: [.init(errorCode: error.rawValue, groupID: groupID)])
     }

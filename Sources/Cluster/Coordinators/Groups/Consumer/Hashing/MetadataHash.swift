@@ -1,15 +1,16 @@
 import KafkaText
 import KafkaWire
 
-/// The hash by which a consumer group notices that its topics have changed (KIP-1101): it is part
-/// of the group's record, so brokers of one cluster must agree on it to the bit.
+/// The hash with which a consumer group detects changes to its topics (KIP-1101). It is stored in
+/// the group's record, so all brokers of a cluster must compute exactly the same value.
 ///
-/// Numbers are hashed as little-endian bytes, text as its UTF-16 units and then their number.
+/// Numbers are hashed as little-endian bytes, and strings as their UTF-16 code units followed by
+/// the count.
 enum MetadataHash {
     /// The version of the topic hash.
     private static let version: UInt8 = 0
 
-    /// The hash of one topic: its id, name, partition count, and the racks of each partition.
+    /// Returns the hash of a topic's id, name, partition count and per-partition racks.
     static func topic(_ topic: GroupTopic) -> Int64 {
         var bytes: [UInt8] = [version]
         append(topic.id.high, to: &bytes)
@@ -27,7 +28,7 @@ enum MetadataHash {
         return Int64(bitPattern: XXH3.hash(bytes))
     }
 
-    /// The hash of a group that is subscribed to topics with these hashes; 0 for none.
+    /// Returns the hash of a group from the hashes of its topics, or 0 if it has none.
     static func group(_ topics: UTF8Dictionary<Int64>) -> Int64 {
         guard !topics.isEmpty else { return 0 }
         var bytes: [UInt8] = []
@@ -49,7 +50,7 @@ enum MetadataHash {
         append(Int32(clamping: text.utf16.count), to: &bytes)
     }
 
-    /// The order of strings in Java: by UTF-16 units.
+    /// Compares strings by UTF-16 code units, as Java does.
     private static func javaOrder(_ a: String, _ b: String) -> Bool {
         a.utf16.lexicographicallyPrecedes(b.utf16)
     }

@@ -1,4 +1,4 @@
-/// XXH3 with 64 bits, no seed and the default secret, as its specification has it
+/// 64-bit XXH3 with no seed and the default secret, following its specification
 /// (github.com/Cyan4973/xxHash, doc/xxhash_spec.md).
 enum XXH3 {
     /// The hash of `bytes`.
@@ -99,7 +99,7 @@ enum XXH3 {
         var lanes = [
             prime32.three, prime1, prime2, prime3, prime4, prime32.two, prime5, prime32.one,
         ]
-        // The last stripe ends where the input does and is not part of these.
+        // The last stripe is aligned to the end of the input and is processed separately.
         let stripes = (input.count - 1) / stripe
         for number in 0..<stripes {
             let place = number % stripesPerBlock
@@ -173,12 +173,12 @@ private struct LittleEndianBytes {
 
     var count: Int { bytes.count }
     func byte(_ offset: Int) -> UInt64 { UInt64(bytes[offset]) }
-    /// Four bytes.
+    /// Reads four bytes.
     func half(_ offset: Int) -> UInt64 {
         var value: UInt64 = 0
         for index in 0..<4 { value |= UInt64(bytes[offset + index]) << UInt64(index * 8) }
         return value
     }
-    /// Eight bytes.
+    /// Reads eight bytes.
     func word(_ offset: Int) -> UInt64 { half(offset) | half(offset + 4) << 32 }
 }

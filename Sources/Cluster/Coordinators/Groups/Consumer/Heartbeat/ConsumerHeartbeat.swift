@@ -2,15 +2,16 @@ import KafkaConfig
 public import KafkaProtocol
 import KafkaWire
 
-/// Who sends a request to a group.
+/// The client that sent a group request.
 public struct GroupClient: Sendable {
     public var clientID: String
     /// The address as Kafka writes it, `/127.0.0.1`.
     public var host: String
     public var apiVersion: Int16
-    /// Which topics it may learn of: patterns match no others.
+    /// The topics that the client may describe. Patterns match only these.
     public var mayDescribe: TopicFilter
-    /// Which topics it may have made: those that a streams application needs.
+    /// The topics that the client may create, which applies to the internal topics of a streams
+    /// application.
     public var mayCreate: TopicFilter
 
     public init(
@@ -26,9 +27,9 @@ public struct GroupClient: Sendable {
     }
 }
 
-/// ConsumerGroupHeartbeat (KIP-848): join, go on, leave.
+/// ConsumerGroupHeartbeat (KIP-848), with which members join, stay in and leave a group.
 extension GroupMachine {
-    /// Answers a heartbeat of a member.
+    /// Handles a member's heartbeat.
     public func consumerHeartbeat(
         _ request: ConsumerGroupHeartbeatRequest, from client: GroupClient, _ caller: Caller,
         _ now: Moment
@@ -82,7 +83,7 @@ extension GroupMachine {
         _ request: ConsumerGroupHeartbeatRequest, _ version: Int16
     ) throws(GroupFault) {
         func invalid(_ message: String) -> GroupFault { GroupFault(.invalidRequest, message) }
-        // From version 1 on members make their ids themselves (KIP-1082).
+        // From version 1, members generate their own ids (KIP-1082).
         if version >= 1 || request.memberEpoch > 0
             || request.memberEpoch == ConsumerGroupMember.leaving
         {
@@ -120,7 +121,8 @@ extension GroupMachine {
 
     private func isBlank(_ text: String) -> Bool { text.allSatisfy { $0.isWhitespace } }
 
-    /// A static member that is there already takes no new place.
+    /// Throws if the group is full. An existing member, including a returning static one, always
+    /// fits.
     func checkRoom(
         in state: ConsumerGroupState, for memberID: String, _ instanceID: String?
     ) throws(GroupFault) {
@@ -135,7 +137,7 @@ extension GroupMachine {
 
     // MARK: Settings
 
-    /// What the broker's settings and the group's own say.
+    /// The effective limits, from the group's configs and the broker's.
     struct ConsumerLimits {
         var sessionTimeoutMs: Int32
         var heartbeatIntervalMs: Int32
@@ -160,12 +162,12 @@ extension GroupMachine {
                 broker.assignmentIntervalMs))
     }
 
-    /// The assignors that members may ask for, the default first.
+    /// The assignors that members may request, the default first.
     var consumerAssignors: [PartitionAssignor] {
         settings.consumer.assignors.compactMap(PartitionAssignor.init(configured:))
     }
 
-    /// The assignor that the group's members want, or the default.
+    /// Returns the assignor that the group's members prefer, or the default.
     func preferredAssignor(of state: ConsumerGroupState) -> PartitionAssignor {
         state.preferredAssignor.flatMap(PartitionAssignor.init(rawValue:))
             ?? consumerAssignors.first ?? .uniform
@@ -179,7 +181,7 @@ extension GroupMachine {
 }
 
 extension PartitionAssignor {
-    /// An assignor by its name or by the name of Kafka's class.
+    /// Creates an assignor from its name or from Kafka's class name.
     init?(configured name: String) {
         switch name {
         case "uniform", "org.apache.kafka.coordinator.group.assignor.UniformAssignor":
@@ -191,7 +193,7 @@ extension PartitionAssignor {
 }
 
 extension ConsumerGroupHeartbeatRequest {
-    /// Whether the member says all of itself, as it does when an answer may have been lost.
+    /// Whether this is a full request, which a member sends when a response may have been lost.
     var isFull: Bool {
         rebalanceTimeoutMs != -1 && topicPartitions != nil
             && (subscribedTopicNames != nil || subscribedTopicRegex != nil)

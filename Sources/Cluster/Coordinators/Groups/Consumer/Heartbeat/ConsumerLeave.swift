@@ -2,7 +2,7 @@ import KafkaProtocol
 import KafkaText
 import KafkaWire
 
-/// Members that leave, and those that are put out.
+/// Handling of members that leave or are fenced.
 extension GroupMachine {
     func leave(
         _ request: ConsumerGroupHeartbeatRequest, now: Moment
@@ -32,9 +32,10 @@ extension GroupMachine {
         return response
     }
 
-    /// A static member goes away for a while: it keeps its partitions until its session is over.
+    /// Handles a static member's temporary leave. It keeps its partitions until its session
+    /// expires.
     ///
-    /// The epochs of its partitions begin anew, so that it may commit under its next member id.
+    /// Their assignment epochs are reset to 0, so that it can commit under its next member id.
     private func pause(_ member: ConsumerGroupMember, of state: ConsumerGroupState) {
         var next = member
         next.epoch = ConsumerGroupMember.leavingStatic
@@ -43,7 +44,7 @@ extension GroupMachine {
         write([next.assignmentRecord(of: state.groupID)])
     }
 
-    /// Takes members out of the group.
+    /// Removes members from the group.
     func fence(_ ids: [String], of state: ConsumerGroupState, now: Moment) {
         guard !ids.isEmpty else { return }
         if isToDowngrade(state, without: UTF8Set(ids)) {
@@ -59,14 +60,14 @@ extension GroupMachine {
         bumpEpoch(of: &draft)
         if draft.state.members.isEmpty {
             sometimes(.groupEmptied)
-            // No time: the next member need not wait for the assignment interval.
+            // A timestamp of 0 spares the next member the assignment interval.
             draft.write(state.targetRecord(epoch: draft.state.groupEpoch, timestamp: 0))
         }
         commit(draft, now)
         for id in ids { cancelTimers(of: id, in: state.groupID) }
     }
 
-    /// Takes a member out for what a timer found, if it is still there.
+    /// Removes a member whose timer has expired, if it still exists.
     func fence(_ id: String, in groupID: String, now: Moment) {
         guard case .consumer(let group) = groups[groupID], group.state.members[id] != nil else {
             return
@@ -75,7 +76,7 @@ extension GroupMachine {
         fence([id], of: group.state, now: now)
     }
 
-    /// Has the draft's records written.
+    /// Writes the draft's records.
     func commit(_ draft: consuming ConsumerGroupDraft, _ now: Moment) {
         let groupID = draft.groupID
         var isUpgrade = false
@@ -84,7 +85,8 @@ extension GroupMachine {
             isUpgrade = true
         }
         let records = draft.records
-        // The draft shares its storage with the group, which must not be copied to be changed.
+        // Release the draft first: it shares storage with the group, so the write would otherwise
+        // copy it.
         _ = consume draft
         write(records)
         guard case .consumer(let group) = groups[groupID] else { return }
@@ -94,7 +96,7 @@ extension GroupMachine {
 
     // MARK: Timers
 
-    /// A heartbeat has come: the session goes on, and so does the time to give up partitions.
+    /// Restarts the member's session after a heartbeat, and starts or cancels its revocation timer.
     func setTimers(
         of member: ConsumerGroupMember, changedFrom before: ConsumerGroupMember,
         in groupID: String, _ limits: ConsumerLimits, now: Moment
@@ -123,7 +125,7 @@ extension GroupMachine {
         }
     }
 
-    /// The log has been replayed: the group's members have a session from now on.
+    /// Starts the members' sessions once the log is loaded.
     func consumerLoaded(_ group: ConsumerGroup, _ now: Moment) {
         let limits = consumerLimits(of: group.groupID)
         for member in group.state.members.valuesSortedByKey() {
@@ -133,7 +135,7 @@ extension GroupMachine {
         }
     }
 
-    /// A timer of a consumer group is due.
+    /// Fences the member whose timer has expired.
     func consumerTimerDue(_ timer: GroupTimer, _ now: Moment) {
         fence(timer.member, in: timer.group, now: now)
     }

@@ -2,9 +2,10 @@ import KafkaProtocol
 import KafkaText
 import KafkaWire
 
-/// Finds the group and the member that a request speaks of, or makes them.
+/// Finds or creates the group and the member that a request names.
 extension GroupMachine {
-    /// The group as a draft; one that joins may find none, or one of the classic protocol.
+    /// Returns a draft of the group. For a joining member, it creates the group or converts a
+    /// classic one if needed.
     func consumerDraft(
         of groupID: String, isJoining: Bool
     ) throws(GroupFault) -> ConsumerGroupDraft {
@@ -22,7 +23,7 @@ extension GroupMachine {
         }
     }
 
-    /// The member that sends a heartbeat, as it was before.
+    /// Returns the member that sent a heartbeat, in its state before the heartbeat.
     func member(
         _ memberID: String, _ request: ConsumerGroupHeartbeatRequest,
         in draft: inout ConsumerGroupDraft
@@ -58,7 +59,7 @@ extension GroupMachine {
         return replace(holder, by: memberID, in: &draft)
     }
 
-    /// The member with an instance id, if it has the member id that it says.
+    /// Returns the holder of an instance id, and throws unless it has `memberID`.
     func staticMember<Member: AssignedMember>(
         _ holder: Member?, _ memberID: String, _ instanceID: String
     ) throws(GroupFault) -> Member {
@@ -74,7 +75,7 @@ extension GroupMachine {
         return holder
     }
 
-    /// Puts a new member in the place of one with the same instance id.
+    /// Replaces a static member with a new one that has the same instance id.
     func replace(
         _ old: ConsumerGroupMember, by memberID: String, in draft: inout ConsumerGroupDraft
     ) -> ConsumerGroupMember {
@@ -87,7 +88,8 @@ extension GroupMachine {
         return new
     }
 
-    /// Refuses an epoch that is neither the member's nor the one before, whose answer was lost.
+    /// Rejects an epoch that is neither the member's current one nor, after a lost response, its
+    /// previous one.
     private func checkEpoch(
         of member: ConsumerGroupMember, _ request: ConsumerGroupHeartbeatRequest
     ) throws(GroupFault) {

@@ -2,20 +2,20 @@ import KafkaProtocol
 import KafkaText
 import KafkaWire
 
-/// What a heartbeat changes of a member's subscription, and what that means for the group.
+/// Applies a heartbeat's subscription changes to the member and the group.
 extension GroupMachine {
-    /// What a request changes of a member's subscription.
+    /// The effect of a request on a member's subscription.
     struct SubscriptionChange {
-        /// Whether the member wants other topics, by name or by pattern.
+        /// Whether the subscribed names or pattern changed.
         var isOther: Bool
-        /// Whether a new assignment is needed for it.
+        /// Whether the change requires a new assignment.
         var mustBump: Bool
     }
 
-    /// Least time between two looks at all patterns of a group.
+    /// The minimum interval between refreshes of a group's patterns.
     private static let patternRefreshIntervalMs: Int64 = 10_000
 
-    /// Takes over what the request says of the member.
+    /// Updates a member from a heartbeat request.
     func update(
         _ before: ConsumerGroupMember, _ request: ConsumerGroupHeartbeatRequest,
         from client: GroupClient, in draft: inout ConsumerGroupDraft, now: Moment
@@ -37,7 +37,7 @@ extension GroupMachine {
         return try update(before, to: member, from: client, in: &draft, now: now)
     }
 
-    /// Writes what has changed of a member, and looks at patterns where that is due.
+    /// Writes the changes to a member and resolves patterns if needed.
     func update(
         _ before: ConsumerGroupMember, to member: ConsumerGroupMember, from client: GroupClient,
         in draft: inout ConsumerGroupDraft, now: Moment
@@ -81,13 +81,13 @@ extension GroupMachine {
         }
     }
 
-    /// Looks at all patterns again when topics have been created, or it is long ago; whether any
-    /// matches other topics now.
+    /// Resolves all patterns again if topics were created or the refresh interval has passed.
+    /// Returns whether any result changed.
     private func refreshPatterns(
         of draft: inout ConsumerGroupDraft, for client: GroupClient, now: Moment
     ) -> Bool {
         guard arePatternsStale(in: draft.state, now: now) else { return false }
-        // What cannot be read any more, for a version before took it, matches nothing.
+        // A pattern that an earlier version accepted but that no longer parses matches nothing.
         let patterns = draft.state.patternMembers.keys.sortedByBytes().map {
             ($0, try? TopicPattern($0))
         }
@@ -108,7 +108,7 @@ extension GroupMachine {
             || now.wallMs > last.saturatingSum(interval)
     }
 
-    /// Writes which topics patterns match; whether that has changed.
+    /// Resolves patterns and writes the matching topics. Returns whether any result changed.
     private func lookUp(
         _ patterns: [(text: String, pattern: TopicPattern?)], for client: GroupClient,
         in draft: inout ConsumerGroupDraft, now: Moment
@@ -131,7 +131,8 @@ extension GroupMachine {
 
     // MARK: Group epoch
 
-    /// Bumps the group's epoch when it must be, or when the group's topics are others now.
+    /// Bumps the group epoch if `mustBump` is set or the metadata of the group's topics has
+    /// changed.
     func refreshMetadata(_ draft: inout ConsumerGroupDraft, mustBump: Bool) {
         guard case .consumer(let group) = groups[draft.groupID], !mustBump else {
             return writeEpoch(of: &draft, mustBump: mustBump)
@@ -146,7 +147,7 @@ extension GroupMachine {
         if draft.state.hasPartitionMetadata { draft.write(draft.state.partitionMetadataTombstone) }
     }
 
-    /// Asks for a new assignment.
+    /// Bumps the group epoch, which triggers a new assignment.
     func bumpEpoch(of draft: inout ConsumerGroupDraft) {
         let hash = topicSubscriptions.metadataHash(
             of: draft.state.subscribers.keys, environment.metadata)

@@ -2,9 +2,9 @@ import KafkaProtocol
 import KafkaText
 import KafkaWire
 
-/// The target assignment of a group, and a member's way to it.
+/// Computes a group's target assignment and reconciles members with it.
 extension GroupMachine {
-    /// Makes the target assignment of the group's epoch, unless the last one is too young.
+    /// Computes the target assignment for the group epoch, unless the previous one is too recent.
     func updateTarget(_ draft: inout ConsumerGroupDraft, now: Moment) {
         let state = draft.state
         guard state.assignmentEpoch < state.groupEpoch else { return }
@@ -19,10 +19,10 @@ extension GroupMachine {
         draft.write(state.targetRecord(epoch: state.groupEpoch, timestamp: now.wallMs))
     }
 
-    /// Whether another assignment may follow the last one, made at `last`.
+    /// Returns whether the assignment interval has passed since `last`.
     func mayAssign(after last: Int64, _ intervalMs: Int32, _ now: Moment) -> Bool {
-        // 0 is no time: no assignment was made yet, or the group was empty since. One to come is by
-        // another node's clock: nobody waits until it is past.
+        // A timestamp of 0 means that no assignment was computed yet, or that the group has since
+        // been empty. A future timestamp is from another node's clock, so do not wait for it.
         let isToCome = last > now.wallMs && !PlantedBug.clockBoundAssignment.isPlanted
         return last == 0 || intervalMs == 0 || isToCome
             || now.wallMs >= last.saturatingSum(Int64(intervalMs))
@@ -38,7 +38,8 @@ extension GroupMachine {
             ids[name] = id
             counts[id] = count
         }
-        // Members mostly want the same; then they share one array, which compares at once.
+        // Members usually have the same subscription. Sharing one array makes their comparison
+        // trivial.
         var last: (names: [String], pattern: String, topics: [KafkaUUID])?
         let members = state.members.valuesSortedByKey().map { member in
             let topics: [KafkaUUID]
@@ -57,9 +58,10 @@ extension GroupMachine {
         return AssignmentTask(members: members, partitionCounts: counts)
     }
 
-    /// Takes the member a step towards its target.
+    /// Moves the member one step toward its target assignment.
     ///
-    /// - Parameter reported: what the member says it has; `nil` when it does not say.
+    /// - Parameter reported: The partitions that the member reports owning, or `nil` if not
+    ///   reported.
     func reconcile(
         _ memberID: String, hasSubscriptionChanged: Bool, reported: PartitionsByTopic?,
         in draft: inout ConsumerGroupDraft

@@ -2,15 +2,16 @@ import KafkaProtocol
 import KafkaText
 import KafkaWire
 
-/// Partitions of a member by topic, each with the epoch at which the member got it.
+/// A member's partitions by topic, each with the epoch at which it was assigned.
 typealias EpochsByTopic = [KafkaUUID: [Int32: Int32]]
 
-/// A member of a consumer group (KIP-848), as the log has it.
+/// A member of a consumer group (KIP-848), as stored in the log.
 ///
-/// The member's epoch says up to which target assignment it has come:
-/// - `stable`: it has all of the target of its epoch, and nothing else.
-/// - `unrevokedPartitions`: it must give up `pendingRevocation` before it gets a new epoch.
-/// - `unreleasedPartitions`: it has the epoch, but some of its target is still with others.
+/// The member epoch identifies the target assignment that the member has reached. Its state is one
+/// of:
+/// - `stable`: it owns exactly the target of its epoch.
+/// - `unrevokedPartitions`: it must revoke `pendingRevocation` before it gets a new epoch.
+/// - `unreleasedPartitions`: it has the epoch, but other members still own part of its target.
 struct ConsumerGroupMember: Equatable {
     enum State: Int8 {
         case stable = 0
@@ -19,7 +20,7 @@ struct ConsumerGroupMember: Equatable {
         /// Written by a version that knows more states.
         case unknown = 127
     }
-    /// The epoch of a member that is leaving, and of a static one that will come back.
+    /// The epochs of a leaving member and of a static member that leaves temporarily.
     static let leaving: Int32 = -1
     static let leavingStatic: Int32 = -2
 
@@ -28,19 +29,19 @@ struct ConsumerGroupMember: Equatable {
     @ComparedByBytes var rackID: String?
     @ComparedByBytes var clientID = ""
     var clientHost = ""
-    /// Sorted, each once.
+    /// The subscribed topic names, sorted and without duplicates.
     @ComparedByBytes var topicNames: [String] = []
-    /// Empty for none.
+    /// The subscribed pattern, or empty for none.
     @ComparedByBytes var topicRegex = ""
-    /// How long it may take to give up partitions, in ms.
+    /// The time allowed for revoking partitions, in milliseconds.
     var rebalanceTimeoutMs: Int32 = -1
-    /// The assignor that it asks for.
+    /// The assignor that the member requests.
     var assignor: String?
-    /// What it said in JoinGroup, for a member that speaks the classic protocol.
+    /// The JoinGroup metadata of a classic protocol member.
     var classic: ConsumerGroupMemberMetadataValue.ClassicMemberMetadata?
 
     var epoch: Int32 = 0
-    /// The one before, in case the answer with the new one was lost.
+    /// The previous epoch, accepted in case the response with the new one was lost.
     var previousEpoch: Int32 = -1
     var state = State.stable
     var assigned: EpochsByTopic = [:]
@@ -48,7 +49,7 @@ struct ConsumerGroupMember: Equatable {
 
     init(id: String) { self.id = id }
 
-    /// The same member under another id, for a static member that comes back.
+    /// Creates a copy of `other` under a new id, for a static member that rejoins.
     init(id: String, inPlaceOf other: ConsumerGroupMember) {
         self.id = id
         instanceID = other.instanceID
@@ -71,10 +72,11 @@ struct ConsumerGroupMember: Equatable {
     /// The protocols that a classic member offers. `==` of members does not compare their bytes.
     var classicProtocolNames: [String] { classic?.supportedProtocols.map(\.name) ?? [] }
 
-    /// Whether the member has all of the target of `targetEpoch`, and nothing else.
+    /// Returns whether the member owns exactly the target of `targetEpoch`.
     func isReconciled(to targetEpoch: Int32) -> Bool { state == .stable && epoch == targetEpoch }
 
-    /// The epoch at which the member got a partition that it still has; `nil` for others.
+    /// Returns the epoch at which a partition was assigned to the member, or `nil` if the member
+    /// does not own it.
     func assignmentEpoch(of partition: Int32, in topic: KafkaUUID) -> Int32? {
         assigned[topic]?[partition] ?? pendingRevocation[topic]?[partition]
     }
@@ -86,7 +88,7 @@ struct ConsumerGroupMember: Equatable {
 // MARK: Records
 
 extension ConsumerGroupMember {
-    /// Takes over what a record says of the member itself.
+    /// Applies a member metadata record.
     mutating func update(_ value: ConsumerGroupMemberMetadataValue) {
         instanceID = value.instanceID
         rackID = value.rackID
@@ -96,11 +98,12 @@ extension ConsumerGroupMember {
         topicRegex = value.subscribedTopicRegex ?? ""
         rebalanceTimeoutMs = value.rebalanceTimeoutMs
         assignor = value.serverAssignor
-        // The message's default is not null; a record that leaves it out has no such member.
+        // The field's default is an empty value instead of null. It means that the member is not
+        // classic.
         classic = value.classicMemberMetadata.flatMap { $0 == .init() ? nil : $0 }
     }
 
-    /// Takes over what a record says of the member's partitions.
+    /// Applies a current assignment record.
     mutating func update(_ value: ConsumerGroupCurrentMemberAssignmentValue) {
         epoch = value.memberEpoch
         previousEpoch = value.previousMemberEpoch
@@ -110,7 +113,7 @@ extension ConsumerGroupMember {
             value.partitionsPendingRevocation, otherwise: value.memberEpoch)
     }
 
-    /// - Parameter epoch: of partitions whose epoch an older version did not write.
+    /// - Parameter epoch: The epoch to use if an older version wrote no assignment epochs.
     private static func epochs(
         _ topics: [ConsumerGroupCurrentMemberAssignmentValue.TopicPartitions],
         otherwise epoch: Int32
@@ -127,7 +130,7 @@ extension ConsumerGroupMember {
         return result
     }
 
-    /// The record that says who the member is.
+    /// Returns the member's metadata record.
     func metadataRecord(of group: String) -> GroupRecord {
         .memberMetadata(
             ConsumerGroupMemberMetadataKey(groupID: group, memberID: id),
@@ -138,7 +141,7 @@ extension ConsumerGroupMember {
                 serverAssignor: assignor, classicMemberMetadata: classic))
     }
 
-    /// The record that says what the member has.
+    /// Returns the member's current assignment record.
     func assignmentRecord(of group: String) -> GroupRecord {
         .currentAssignment(
             ConsumerGroupCurrentMemberAssignmentKey(groupID: group, memberID: id),

@@ -1,24 +1,25 @@
 import KafkaWire
 
-/// Brings a member one step closer to its target assignment (KIP-848).
+/// Moves a member one step toward its target assignment (KIP-848).
 ///
-/// A member first gives up what it is to lose, and keeps its epoch until it says that it has. Then
-/// it moves to the target's epoch and gets what nobody else has. What others still have it gets in
-/// later steps. So no partition is ever with two members.
+/// The member first revokes the partitions that it must lose, and keeps its epoch until it
+/// acknowledges that. It then moves to the target epoch and receives the unowned partitions. It
+/// receives the rest in later steps, as other members release them. A partition therefore never has
+/// two owners.
 struct Reconciliation {
     let targetEpoch: Int32
     let target: PartitionsByTopic
-    /// The topics that the member is subscribed to now: it keeps and gets no others, even where an
+    /// The member's current subscription. It neither keeps nor receives other topics, even if an
     /// older target has them.
     let subscribed: Set<KafkaUUID>
     let hasSubscriptionChanged: Bool
-    /// What the member says it has; `nil` when it does not say.
+    /// The partitions that the member reports owning, or `nil` if not reported.
     let reported: PartitionsByTopic?
-    /// Whether somebody has a partition, or is still giving it up.
+    /// Whether any member owns a partition or is still revoking it.
     let isTaken: (KafkaUUID, Int32) -> Bool
 
-    /// The member after the step; `nil` when it must rejoin without partitions, for its state is
-    /// not known to this version.
+    /// Returns the member after one step, or `nil` if it must rejoin without partitions because
+    /// this version does not know its state.
     func step(_ member: ConsumerGroupMember) -> ConsumerGroupMember? {
         switch member.state {
         case .stable:
@@ -46,7 +47,7 @@ struct Reconciliation {
         }
     }
 
-    /// Takes away what the member is no longer subscribed to, and leaves the rest for later.
+    /// Revokes the topics that the member no longer subscribes to, deferring all other changes.
     private func dropUnsubscribed(_ member: ConsumerGroupMember) -> ConsumerGroupMember {
         let dropped = member.assigned.filter { !subscribed.contains($0.key) }
         guard !dropped.isEmpty else { return member }
@@ -90,9 +91,9 @@ struct Reconciliation {
     private struct Plan {
         var kept: EpochsByTopic = [:]
         var revoked: EpochsByTopic = [:]
-        /// What the member can have at once.
+        /// The partitions that can be assigned immediately.
         var free: PartitionsByTopic = [:]
-        /// Whether others have some of the target.
+        /// Whether other members still own part of the target.
         var isWaiting = false
     }
 
@@ -108,7 +109,7 @@ struct Reconciliation {
         }
         for (topic, partitions) in wanted {
             for partition in partitions where member.assigned[topic]?[partition] == nil {
-                // What the member itself was giving up it can simply keep.
+                // The member can keep a partition that it was revoking itself.
                 let isOwn = member.pendingRevocation[topic]?[partition] != nil
                 if isOwn || !isTaken(topic, partition) || PlantedBug.doubleOwner.isPlanted {
                     plan.free[topic, default: []].append(partition)

@@ -2,10 +2,10 @@ import KafkaProtocol
 import KafkaText
 import KafkaWire
 
-/// JoinGroup of a member of the classic protocol in a consumer group.
+/// JoinGroup from a classic protocol member of a consumer group.
 ///
-/// The coordinator assigns as for all others: the answer makes nobody a leader, its generation is
-/// the member's epoch, and SyncGroup gives it its partitions.
+/// The coordinator assigns its partitions as for any other member. The response names no leader,
+/// its generation is the member epoch, and SyncGroup returns the assignment.
 extension GroupMachine {
     func joinConsumerGroup(
         _ group: ConsumerGroup, _ request: JoinGroupRequest, from client: GroupClient,
@@ -40,7 +40,7 @@ extension GroupMachine {
                 errorCode: KafkaError.memberIDRequired.rawValue, memberID: memberID)
         }
         var draft = ConsumerGroupDraft(state)
-        // The place of a static member of the consumer protocol may be the last of its kind.
+        // The replaced static member may be the last one that uses the consumer protocol.
         let replaced = state.staticMember(request.groupInstanceID)
         let isToDowngrade =
             replaced.map {

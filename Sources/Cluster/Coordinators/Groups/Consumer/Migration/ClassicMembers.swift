@@ -2,9 +2,9 @@ import KafkaProtocol
 import KafkaText
 import KafkaWire
 
-/// SyncGroup, Heartbeat and LeaveGroup of members of the classic protocol in a consumer group.
+/// SyncGroup, Heartbeat and LeaveGroup from classic protocol members of a consumer group.
 extension GroupMachine {
-    /// The answer to SyncGroup: what the member has.
+    /// Returns the SyncGroup response with the member's current assignment.
     func sync(
         _ request: SyncGroupRequest, in group: ConsumerGroup, _ now: Moment
     ) -> SyncGroupResponse {
@@ -17,7 +17,8 @@ extension GroupMachine {
             {
                 throw GroupFault(.inconsistentGroupProtocol, "the protocol is another one")
             }
-            // A member that is giving partitions up has joined already; its turn comes after that.
+            // A member that is revoking partitions has already rejoined, and must finish revoking
+            // first.
             if group.state.assignmentEpoch > member.epoch, member.state != .unrevokedPartitions {
                 callToJoin(member, in: group.groupID, now)
                 throw GroupFault(.rebalanceInProgress, "a new assignment has been made")
@@ -37,7 +38,7 @@ extension GroupMachine {
         }
     }
 
-    /// The outcome of a Heartbeat: whether the member must join again.
+    /// Handles a Heartbeat. Returns REBALANCE_IN_PROGRESS if the member must rejoin.
     func heartbeat(
         _ request: HeartbeatRequest, in group: ConsumerGroup, _ now: Moment
     ) -> KafkaError {
@@ -54,7 +55,8 @@ extension GroupMachine {
         }
     }
 
-    /// Whether there is a new target, something to give up, or something that has become free.
+    /// Returns whether there is a new target, the member must revoke partitions, or those it awaits
+    /// are free.
     private func mustJoin(_ member: ConsumerGroupMember, _ state: ConsumerGroupState) -> Bool {
         if member.epoch < state.assignmentEpoch { return true }
         switch member.state {
@@ -69,7 +71,7 @@ extension GroupMachine {
         }
     }
 
-    /// The member has its rebalance timeout to join again; that does not begin anew with each call.
+    /// Gives the member its rebalance timeout to rejoin. Repeated calls do not restart the timer.
     private func callToJoin(_ member: ConsumerGroupMember, in group: String, _ now: Moment) {
         let timer = GroupTimer(kind: .consumerJoin, group: group, member: member.id)
         guard timers.deadline(of: timer) == nil else { return }
@@ -98,7 +100,7 @@ extension GroupMachine {
         return member
     }
 
-    /// Takes members out as LeaveGroup asks; each one's outcome, in order.
+    /// Removes the members that a LeaveGroup request names. Returns each one's result, in order.
     func leave(
         _ identities: [LeaveGroupRequest.MemberIdentity], group: ConsumerGroup, _ now: Moment
     ) -> [KafkaError] {
@@ -107,7 +109,7 @@ extension GroupMachine {
             let member: ConsumerGroupMember?
             if let instanceID = identity.groupInstanceID {
                 member = group.state.staticMember(instanceID)
-                // An administrator names the instance alone.
+                // An administrator provides only the instance id.
                 if let member, !identity.memberID.isEmpty,
                     !member.id.hasSameBytes(as: identity.memberID)
                 {

@@ -1,22 +1,22 @@
 import KafkaProtocol
 import KafkaWire
 
-/// What consumers of the classic protocol say to each other through the coordinator: a version and
-/// a message in that version.
+/// Encodes and decodes the classic consumer protocol's embedded messages, each of which is prefixed
+/// with its version.
 package enum ClassicProtocolCoding {
-    /// What a member tells of itself; `nil` for what cannot be read.
+    /// Decodes a subscription, or returns `nil` if it is malformed.
     ///
-    /// Versions that are not known yet are read as the newest that is: they only add fields.
+    /// Newer versions are read as the newest known one, because they only add fields.
     package static func subscription(_ bytes: [UInt8]) -> ConsumerProtocolSubscription? {
         read(bytes)
     }
 
-    /// What a member was assigned; `nil` for what cannot be read.
+    /// Decodes an assignment, or returns `nil` if it is malformed.
     package static func assignment(_ bytes: [UInt8]) -> ConsumerProtocolAssignment? {
         bytes.isEmpty ? ConsumerProtocolAssignment() : read(bytes)
     }
 
-    /// An assignment in the version in which the member wrote its subscription.
+    /// Encodes an assignment in the version of the member's subscription.
     package static func written(
         _ assignment: ConsumerProtocolAssignment, for subscription: [UInt8]
     ) -> [UInt8] {
@@ -34,7 +34,7 @@ package enum ClassicProtocolCoding {
     private static func read<Message: KafkaMessage>(_ bytes: [UInt8]) -> Message? {
         guard let version = version(of: bytes, Message.self) else { return nil }
         do throws(WireError) {
-            // Bytes have no padding.
+            // Safe because `UInt8` has no padding.
             var reader = unsafe WireReader(bytes.span.bytes)
             _ = try reader.readInt16()
             return try Message(from: &reader, version: version)
@@ -54,7 +54,7 @@ package enum ClassicProtocolCoding {
 }
 
 extension PartitionsByTopic {
-    /// The partitions of topics that exist.
+    /// Creates the map from topic names, omitting topics that do not exist.
     init(
         _ topics: [(name: String, partitions: [Int32])], _ metadata: any GroupMetadataSource
     ) {
@@ -66,7 +66,7 @@ extension PartitionsByTopic {
         self = mapValues { Set($0).sorted() }
     }
 
-    /// As members of the classic protocol are told; topics that are gone are left out.
+    /// Returns the assignment in the classic protocol's form, omitting deleted topics.
     func classicAssignment(_ metadata: any GroupMetadataSource) -> ConsumerProtocolAssignment {
         ConsumerProtocolAssignment(
             assignedPartitions: sorted { $0.key < $1.key }.compactMap { id, partitions in

@@ -2,21 +2,22 @@ import KafkaProtocol
 import KafkaText
 import KafkaWire
 
-/// A consumer group becomes a classic group when its last member of the consumer protocol goes.
+/// Downgrades a consumer group to a classic group when its last consumer protocol member leaves.
 ///
-/// The group's epoch is the generation, the target assignment what the members have. They are
-/// called to the next generation unless nothing has changed.
+/// The group epoch becomes the generation, and the target assignment becomes the members'
+/// assignment. The group then rebalances unless nothing has changed.
 extension GroupMachine {
-    /// Whether the group is to become a classic one without the members `ids`.
+    /// Returns whether removing the members `ids` downgrades the group.
     func isToDowngrade(_ state: ConsumerGroupState, without ids: UTF8Set) -> Bool {
         let rest = state.members.values.filter { !ids.contains($0.id) }
         return !rest.isEmpty && rest.allSatisfy(\.usesClassicProtocol)
             && migrationPolicy.allowsDowngrade && rest.count <= Int(settings.maxSize)
     }
 
-    /// Writes a classic group in the place of `former`.
+    /// Replaces `former` with a classic group.
     ///
-    /// - Parameter next: the group that goes on, its members all of the classic protocol.
+    /// - Parameter next: The state to convert, whose remaining members all use the classic
+    ///   protocol.
     func downgrade(
         _ former: ConsumerGroupState, to next: ConsumerGroupState, without ids: UTF8Set,
         isRebalancing: Bool, now: Moment
@@ -31,7 +32,8 @@ extension GroupMachine {
         }
         classic.takeOver(generation: next.groupEpoch, now)
         let tombstones = former.tombstones()
-        // The record does not hold all that the members offer: this object does, and stays.
+        // Keep this object instead of replaying the record, which does not hold all of the members'
+        // protocols.
         writeWithoutReplay(tombstones + [classic.record])
         for tombstone in tombstones { replayConsumer(tombstone) }
         groups[former.groupID] = .classic(classic)
@@ -40,7 +42,7 @@ extension GroupMachine {
         if isRebalancing { prepareRebalance(classic, now) }
     }
 
-    /// The member's target, in the version in which it wrote its subscription.
+    /// Returns the member's target assignment, encoded in the version of its subscription.
     private func assignment(
         of member: ConsumerGroupMember, in state: ConsumerGroupState
     ) -> [UInt8] {
@@ -65,6 +67,6 @@ extension ClassicMember {
 }
 
 extension ConsumerGroupMember {
-    /// The subscription of a member of the classic protocol, as it wrote it.
+    /// The raw subscription of a classic protocol member.
     var classicSubscription: [UInt8] { classic?.supportedProtocols.first?.metadata ?? [] }
 }

@@ -2,13 +2,12 @@ import KafkaProtocol
 import KafkaText
 import KafkaWire
 
-/// A classic group becomes a consumer group when the first member of that protocol joins it.
+/// Upgrades a classic group to a consumer group when the first consumer protocol member joins.
 ///
-/// Members keep what they have: the last assignment of the classic group is the target of the new
-/// one, in the epoch of its generation. They go on with JoinGroup, SyncGroup and Heartbeat.
+/// Members keep their partitions: the last classic assignment becomes the target assignment, with
+/// the generation as its epoch. They continue to use JoinGroup, SyncGroup and Heartbeat.
 extension GroupMachine {
-    /// Whether members may come to groups of the other protocol
-    /// (`group.consumer.migration.policy`).
+    /// The allowed directions of online migration (`group.consumer.migration.policy`).
     struct MigrationPolicy {
         let allowsUpgrade: Bool
         let allowsDowngrade: Bool
@@ -24,7 +23,7 @@ extension GroupMachine {
 
     var migrationPolicy: MigrationPolicy { MigrationPolicy(settings.consumer.migrationPolicy) }
 
-    /// The consumer group that takes the place of a classic one.
+    /// Returns a draft of the consumer group that replaces a classic one.
     func upgradeDraft(of group: ClassicGroup) throws(GroupFault) -> ConsumerGroupDraft {
         try checkUpgrade(of: group)
         var members: [ConsumerGroupMember] = []
@@ -44,7 +43,8 @@ extension GroupMachine {
         return draft
     }
 
-    /// librdkafka's keeps in user data what the partitions say themselves: nothing is lost with it.
+    /// The assignor whose user data is safe to drop: in librdkafka, it only repeats the assigned
+    /// partitions.
     private static let stickyAssignor = "cooperative-sticky"
 
     private func checkUpgrade(of group: ClassicGroup) throws(GroupFault) {
@@ -101,8 +101,8 @@ extension GroupMachine {
         return upgraded
     }
 
-    /// A consumer group is about to take the place of a classic one: whoever waits for its next
-    /// generation joins again, and then is a member of the new group.
+    /// Fails the pending requests and cancels the timers of a classic group that is being upgraded.
+    /// Its members then rejoin the new consumer group.
     func endForUpgrade(_ group: ClassicGroup) {
         for member in group.sortedMembers {
             answerJoin(member, error: .rebalanceInProgress)
@@ -114,7 +114,7 @@ extension GroupMachine {
         }
     }
 
-    /// Gives the classic members of a group that was upgraded their sessions.
+    /// Starts the sessions of an upgraded group's classic members.
     func beginClassicSessions(of state: ConsumerGroupState, _ now: Moment) {
         for member in state.members.valuesSortedByKey() {
             guard let classic = member.classic else { continue }

@@ -1,6 +1,6 @@
 import KafkaWire
 
-/// What a group needs to know of a topic.
+/// The topic metadata that a group depends on.
 struct GroupTopic: Equatable, Sendable {
     var name: String
     var id: KafkaUUID

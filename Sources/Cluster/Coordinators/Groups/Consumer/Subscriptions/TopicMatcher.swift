@@ -1,11 +1,11 @@
 import KafkaText
 
-/// Matches names against one pattern, building a deterministic automaton as it goes.
+/// Matches names against one pattern, lazily building a deterministic automaton.
 public struct TopicMatcher {
-    /// Most states that are kept; beyond it the automaton is begun anew.
+    /// The maximum number of cached states. The cache is cleared when it is full.
     static let maxStates = 500
 
-    /// What stands before a place in the name.
+    /// The class of the character before a position in the name.
     private enum Before: Hashable {
         case nothing, wordCharacter, otherCharacter
     }
@@ -19,7 +19,7 @@ public struct TopicMatcher {
     private let program: PatternProgram
     private var numbers: [State: Int32] = [:]
     private var states: [State] = []
-    /// By state and character, the next state.
+    /// The transition table, indexed by state and character.
     private var steps: [Int32] = []
 
     init(_ program: PatternProgram) { self.program = program }
@@ -68,7 +68,7 @@ public struct TopicMatcher {
         return number
     }
 
-    /// All instructions that can be reached without taking a character.
+    /// Returns the instructions that are reachable without consuming a character.
     private func closure(_ state: State, next: UInt8?) -> Set<Int> {
         var reached: Set<Int> = []
         var open = state.places

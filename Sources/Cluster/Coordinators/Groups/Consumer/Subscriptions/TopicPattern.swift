@@ -1,21 +1,23 @@
 import KafkaText
 
-/// A regular expression that whole topic names are matched against (KIP-848), in the syntax of RE2.
+/// A regular expression in RE2 syntax that is matched against whole topic names (KIP-848).
 ///
-/// Matching takes time linear in the length of the name, whatever the pattern. Topic names are
-/// ASCII, so only the ASCII part of each class counts. What RE2 refuses (backreferences,
-/// lookaround, possessive repetition) is refused here, as are patterns beyond the limits below.
+/// Matching takes time linear in the length of the name for every pattern. Topic names are ASCII,
+/// so only the ASCII part of each class counts. As in RE2, backreferences, lookaround and
+/// possessive repetition are rejected, as are patterns beyond the limits below.
 public struct TopicPattern: Sendable {
-    /// Most groups within groups.
+    /// The maximum nesting depth of groups.
     public static let maxNesting = PatternParser.maxNesting
-    /// Most repetitions that a `{n,m}` may ask for.
+    /// The maximum repetition count in `{n,m}`.
     public static let maxRepeat = PatternParser.maxRE2Repeat
-    /// Most instructions that a pattern may come to once repetitions are written out.
+    /// The maximum number of instructions after repetitions are expanded.
     public static let maxInstructions = 10_000
 
     let program: PatternProgram
 
-    /// - Throws: `TopicPatternError` for what is not a pattern, or beyond a limit.
+    /// Compiles a pattern.
+    ///
+    /// - Throws: `TopicPatternError` if it is invalid or exceeds a limit.
     public init(_ text: String) throws(TopicPatternError) {
         var parser = PatternParser(text, dialect: .re2)
         do throws(PatternSyntaxError) {
@@ -23,13 +25,13 @@ public struct TopicPattern: Sendable {
         } catch { throw TopicPatternError(error.reason) }
     }
 
-    /// Matches many names; keeps what it learns on the way.
+    /// Returns a matcher, which caches automaton states across names.
     public func matcher() -> TopicMatcher { TopicMatcher(program) }
 }
 
-/// Why a text is not a pattern of topic names.
+/// The reason that a string is not a valid topic pattern.
 public struct TopicPatternError: Error, Equatable, Sendable {
-    /// What is wrong, as RE2 words it.
+    /// The error message, in RE2's wording.
     public var reason: String
     init(_ reason: String) { self.reason = reason }
 }

@@ -1,17 +1,17 @@
 import KafkaText
 import KafkaWire
 
-/// What a shard keeps for all groups that it assigns partitions or tasks to: who needs which
-/// topics, and what these hash to.
+/// A shard's index of the consumer and streams groups that subscribe to each topic, with cached
+/// topic hashes.
 struct TopicSubscriptions {
     private var groupsByTopic: UTF8Dictionary<UTF8Set> = [:]
     private var hashes: UTF8Dictionary<Int64> = [:]
-    /// Up to where changes of topics have been looked at.
+    /// The metadata version up to which topic changes have been processed.
     private var seenVersion: Int64 = -1
-    /// When a topic was last created: what patterns matched before is to be looked at again.
+    /// The metadata version of the last topic creation. Patterns resolved before it are stale.
     private(set) var lastCreation: Int64 = -1
 
-    /// A group has been subscribed to `topics` or no longer is.
+    /// Updates the index for the `topics` that a group has subscribed to or unsubscribed from.
     mutating func update(
         _ group: String, turned topics: UTF8Set, isSubscribed: (String) -> Bool
     ) {
@@ -32,8 +32,8 @@ struct TopicSubscriptions {
         }
     }
 
-    /// The metadata have changed: the groups that are subscribed to a topic that has; all of them
-    /// (`nil`) when too much has happened.
+    /// Processes a metadata change. Returns the groups that subscribe to a changed topic, or `nil`
+    /// for all groups if the changes are no longer known.
     mutating func noteChanges(_ metadata: any GroupMetadataSource) -> UTF8Set? {
         let since = seenVersion
         seenVersion = metadata.version
@@ -51,7 +51,7 @@ struct TopicSubscriptions {
         return groups
     }
 
-    /// The hash of those of a group's topics that exist.
+    /// Returns the combined hash of those `topics` that exist.
     mutating func metadataHash(
         of topics: some Sequence<String>, _ metadata: any GroupMetadataSource
     ) -> Int64 {

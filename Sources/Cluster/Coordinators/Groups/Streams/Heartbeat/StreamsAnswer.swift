@@ -1,7 +1,7 @@
 import KafkaProtocol
 import KafkaText
 
-/// What an answer to a heartbeat says beside the tasks.
+/// The status entries of a heartbeat response.
 struct Statuses {
     private(set) var all: [StreamsGroupHeartbeatResponse.Status] = []
 
@@ -11,7 +11,8 @@ struct Statuses {
 }
 
 extension GroupMachine {
-    /// Tells the member its tasks where they have changed, and what stands in the group's way.
+    /// Builds the heartbeat response, with the member's tasks if they changed and any statuses that
+    /// block the group.
     func answer(
         to request: StreamsGroupHeartbeatRequest, _ client: GroupClient,
         _ before: StreamsGroupMember, _ member: StreamsGroupMember, replaced: String?,
@@ -24,7 +25,7 @@ extension GroupMachine {
             acceptableRecoveryLag: limits.acceptableLag)
         guard case .streams(let group) = groups[request.groupID] else { return response }
         let hasChanged = before.assigned != member.assigned
-        // A member that says it has others may have missed the answer that told of these.
+        // A member that reports different tasks may have missed the response that assigned these.
         let isBehind = request.reportedTasks.map { $0 != member.assigned } ?? false
         if request.memberEpoch == 0 || hasChanged || isBehind {
             response.activeTasks = member.assigned.active.lists()
@@ -59,7 +60,7 @@ extension GroupMachine {
                     + "shutdown for the entire application.")
         }
         let missing = limits.tags.filter { member.clientTags[$0] == nil }
-        // Clients of the version before do not know it, and end.
+        // Version 0 clients do not know this status and would shut down.
         if !missing.isEmpty, client.apiVersion >= 1 {
             statuses.add(
                 .missingClientTags,
@@ -72,9 +73,9 @@ extension GroupMachine {
 
     // MARK: Topics that the application needs
 
-    /// Has topics made, if the client may.
+    /// Requests creation of the topics, if the client is authorized.
     ///
-    /// - Returns: what else is to be told of them.
+    /// - Returns: Text to append to the status detail.
     private func create(
         _ topics: [StreamsTopics.NewTopic], for group: StreamsGroup, _ client: GroupClient
     ) -> String {
@@ -93,7 +94,7 @@ extension GroupMachine {
         return "; Creation failed: \(list)\(rest)."
     }
 
-    /// The controller has answered for topics of a group.
+    /// Handles the controller's CreateTopics response for a group.
     public func topicsCreated(_ response: CreateTopicsResponse, group groupID: String) {
         guard case .streams(let group) = groups[groupID] else { return }
         group.isCreatingTopics = false
@@ -107,7 +108,7 @@ extension GroupMachine {
 
     // MARK: Queries
 
-    /// Which partitions are where members answer queries.
+    /// Returns the partitions served by each member's interactive query endpoint.
     private func endpoints(
         of group: StreamsGroup, _ topics: StreamsTopics
     ) -> [StreamsGroupHeartbeatResponse.EndpointToPartitions] {
@@ -128,7 +129,7 @@ extension GroupMachine {
         var found: UTF8Dictionary<[Int32]> = [:]
         for task in tasks.sorted() {
             for topic in topics.parts[task.subtopology]?.sources ?? [] {
-                // One that is joined with a larger one has no partition for the last tasks.
+                // A topic that is joined with a larger one has no partitions for the last tasks.
                 let id = environment.metadata.topicID(of: topic)
                 let count = id.flatMap { environment.metadata.partitionCount(of: $0) } ?? 0
                 if task.partition < count { found[topic, default: []].append(task.partition) }

@@ -2,9 +2,9 @@ public import KafkaProtocol
 import KafkaText
 import KafkaWire
 
-/// StreamsGroupHeartbeat (KIP-1071): join, go on, leave.
+/// StreamsGroupHeartbeat (KIP-1071), with which members join, stay in and leave a group.
 extension GroupMachine {
-    /// Answers a heartbeat of a member.
+    /// Handles a member's heartbeat.
     public func streamsHeartbeat(
         _ request: StreamsGroupHeartbeatRequest, from client: GroupClient, _ caller: Caller,
         _ now: Moment
@@ -60,7 +60,8 @@ extension GroupMachine {
 
     // MARK: Group, room, topology
 
-    /// The group as a draft; one that joins may find none, or an empty one of the classic protocol.
+    /// Returns a draft of the group. For a joining member, it creates the group or replaces an
+    /// empty classic one if needed.
     private func streamsDraft(
         of groupID: String, isJoining: Bool
     ) throws(GroupFault) -> StreamsGroupDraft {
@@ -77,7 +78,8 @@ extension GroupMachine {
         }
     }
 
-    /// A static member that is there already takes no new place.
+    /// Throws if the group is full. An existing member, including a returning static one, always
+    /// fits.
     private func checkRoom(
         in state: StreamsGroupState, for request: StreamsGroupHeartbeatRequest
     ) throws(GroupFault) {
@@ -90,8 +92,9 @@ extension GroupMachine {
             "The streams group has reached its maximum capacity of \(limit) members.")
     }
 
-    /// The first member brings the group's topology; those of others have to be the same. Apache
-    /// Kafka keeps that of an empty group, too, so that a new version cannot keep its offsets.
+    /// Adopts the first member's topology, which those of later members must match. Apache Kafka
+    /// keeps even an empty group's topology, which prevents a new application version from keeping
+    /// its offsets.
     private func adoptTopology(
         of request: StreamsGroupHeartbeatRequest, isFirst: Bool, in draft: inout StreamsGroupDraft
     ) throws(GroupFault) {
@@ -105,7 +108,8 @@ extension GroupMachine {
         draft.write(draft.state.topologyRecord(given))
     }
 
-    /// What the topology needs of topics, looked at again when these have changed.
+    /// Returns the topology's topic requirements, recomputed if the topology or its topics have
+    /// changed.
     private func topics(of state: StreamsGroupState) throws(GroupFault) -> StreamsTopics {
         if case .streams(let group) = groups[state.groupID], !group.isToRefresh,
             let topics = group.topics, group.state.topology?.isIdentical(to: state.topology) == true
@@ -124,14 +128,15 @@ extension GroupMachine {
         return topics
     }
 
-    /// Has the draft's records written, and keeps what the log does not have.
+    /// Writes the draft's records and stores the soft state that is not in the log.
     private func commit(
         _ draft: consuming StreamsGroupDraft, _ topics: StreamsTopics,
         _ offsets: UTF8Dictionary<StreamsGroup.TaskOffsets>
     ) {
         let groupID = draft.groupID
         let records = draft.records
-        // The draft shares its storage with the group, which must not be copied to be changed.
+        // Release the draft first: it shares storage with the group, so the write would otherwise
+        // copy it.
         _ = consume draft
         write(records)
         guard case .streams(let group) = groups[groupID] else { return }

@@ -1,7 +1,7 @@
 import KafkaProtocol
 import KafkaText
 
-/// Members that leave, and those that are put out.
+/// Handling of members that leave or are fenced.
 extension GroupMachine {
     func leaveStreams(
         _ request: StreamsGroupHeartbeatRequest, now: Moment
@@ -27,7 +27,8 @@ extension GroupMachine {
             fenceStreams(member.id, in: group)
             return response
         }
-        // It keeps its tasks until its session is over, whose epochs begin anew.
+        // The static member keeps its tasks until its session expires. Their assignment epochs are
+        // reset.
         var next = member
         next.epoch = ConsumerGroupMember.leavingStatic
         next.pendingRevocation = StreamsTasks()
@@ -36,13 +37,13 @@ extension GroupMachine {
         return response
     }
 
-    /// Takes a member out of the group.
+    /// Removes a member from the group.
     private func fenceStreams(_ id: String, in group: StreamsGroup) {
         var draft = StreamsGroupDraft(group.state)
         draft.write(draft.state.tombstones(of: id))
         draft.write(draft.state.nextEpochRecord)
         if draft.state.members.isEmpty {
-            // No time: the next member need not wait for the assignment interval.
+            // A timestamp of 0 spares the next member the assignment interval.
             draft.write(draft.state.targetRecord(epoch: draft.state.groupEpoch, timestamp: 0))
             timers.cancel(GroupTimer(kind: .streamsDelay, group: group.groupID))
         }
@@ -55,7 +56,7 @@ extension GroupMachine {
 
     // MARK: Timers
 
-    /// A heartbeat has come: the session goes on, and so does the time to give up tasks.
+    /// Restarts the member's session after a heartbeat, and starts or cancels its revocation timer.
     func setTimers(
         of member: StreamsGroupMember, changedFrom before: StreamsGroupMember,
         in groupID: String, _ limits: StreamsLimits, now: Moment
@@ -72,7 +73,7 @@ extension GroupMachine {
         timers.set(revocation, at: now.monotonicMs + Int64(member.rebalanceTimeoutMs))
     }
 
-    /// The log has been replayed: the group's members have a session from now on.
+    /// Starts the members' sessions once the log is loaded.
     func streamsLoaded(_ group: StreamsGroup, _ now: Moment) {
         let limits = streamsLimits(of: group.groupID)
         for member in group.state.members.valuesSortedByKey() {
@@ -82,7 +83,7 @@ extension GroupMachine {
         }
     }
 
-    /// A member has been silent for too long, or has not given up tasks in its time.
+    /// Fences a member whose session or revocation timer has expired.
     func streamsMemberOver(_ timer: GroupTimer) {
         guard case .streams(let group) = groups[timer.group],
             group.state.members[timer.member] != nil

@@ -1,9 +1,9 @@
 import KafkaProtocol
 import KafkaText
 
-/// Finds the member that a heartbeat speaks of, or makes it.
+/// Finds or creates the member that a heartbeat names.
 extension GroupMachine {
-    /// The member as it was before.
+    /// Returns the member in its state before the heartbeat.
     func member(
         _ request: StreamsGroupHeartbeatRequest, in draft: inout StreamsGroupDraft
     ) throws(GroupFault) -> StreamsGroupMember {
@@ -43,7 +43,8 @@ extension GroupMachine {
         return new
     }
 
-    /// Refuses an epoch that is neither the member's nor the one before, whose answer was lost.
+    /// Rejects an epoch that is neither the member's current one nor, after a lost response, its
+    /// previous one.
     private func checkEpoch(
         of member: StreamsGroupMember, _ request: StreamsGroupHeartbeatRequest
     ) throws(GroupFault) {
@@ -61,7 +62,7 @@ extension GroupMachine {
                 + "its partitions and rejoin.")
     }
 
-    /// What all members have reported of their state, this one's news included.
+    /// Returns the task offsets that all members have reported, including those in this request.
     func offsets(
         in request: StreamsGroupHeartbeatRequest
     ) throws(GroupFault) -> UTF8Dictionary<StreamsGroup.TaskOffsets> {

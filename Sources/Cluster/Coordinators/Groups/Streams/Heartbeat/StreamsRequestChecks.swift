@@ -1,7 +1,7 @@
 import KafkaProtocol
 import KafkaText
 
-/// What a heartbeat has to have.
+/// Validation of heartbeat requests.
 extension StreamsGroupHeartbeatRequest {
     func check() throws(GroupFault) {
         func require(_ holds: Bool, _ message: String) throws(GroupFault) {
@@ -40,7 +40,8 @@ extension StreamsGroupHeartbeatRequest {
             "If one task-type is non-null, all must be non-null.")
     }
 
-    /// Changelogs have the partitions of what is read: nobody chooses them.
+    /// Rejects changelog topics with an explicit partition count, because it is derived from the
+    /// source topics.
     private func checkChangelogs() throws(GroupFault) {
         for part in topology?.subtopologies ?? [] {
             for topic in part.stateChangelogTopics where topic.partitions != 0 {
@@ -52,7 +53,7 @@ extension StreamsGroupHeartbeatRequest {
         }
     }
 
-    /// Tasks that a member says it has must be there.
+    /// Checks that the tasks that a member reports exist in the topology.
     func check(against topics: StreamsTopics) throws(GroupFault) {
         guard topics.isReady, let reportedTasks else { return }
         let tasks = reportedTasks.active.union(reportedTasks.standby).union(reportedTasks.warmup)
@@ -71,7 +72,7 @@ extension StreamsGroupHeartbeatRequest {
         }
     }
 
-    /// What the member says it has; `nil` when it does not say.
+    /// The tasks that the member reports owning, or `nil` if not reported.
     var reportedTasks: StreamsTasks? {
         guard let activeTasks, let standbyTasks, let warmupTasks else { return nil }
         return StreamsTasks(
@@ -80,7 +81,7 @@ extension StreamsGroupHeartbeatRequest {
 }
 
 extension StreamsGroupMember {
-    /// The member with what a heartbeat says of it; what it leaves out stays.
+    /// Returns the member updated from a heartbeat. Omitted fields are unchanged.
     func updated(by request: StreamsGroupHeartbeatRequest, _ client: GroupClient) -> Self {
         var member = self
         member.instanceID = request.instanceID ?? instanceID
@@ -96,7 +97,7 @@ extension StreamsGroupMember {
             member.clientTags = UTF8Dictionary(tags.map { ($0.key, UTF8Key($0.value)) })
         }
         let endpoint = request.userEndpoint.map { Endpoint(host: $0.host, port: $0.port) }
-        // Whoever joins says all of itself.
+        // A join request is complete, so a missing endpoint means that there is none.
         member.userEndpoint = endpoint ?? (request.memberEpoch == 0 ? nil : userEndpoint)
         return member
     }

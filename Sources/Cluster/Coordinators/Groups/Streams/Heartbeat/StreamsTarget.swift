@@ -2,9 +2,9 @@ import KafkaProtocol
 import KafkaText
 import KafkaWire
 
-/// The target assignment of a streams group, and a member's way to it.
+/// Computes a streams group's target assignment and reconciles members with it.
 extension GroupMachine {
-    /// Bumps the group's epoch when it must be, or when topics or configs are others now.
+    /// Bumps the group epoch if `mustBump` is set or the topics, topology or configs have changed.
     func updateEpoch(
         _ draft: inout StreamsGroupDraft, _ topics: StreamsTopics, _ limits: StreamsLimits,
         mustBump: Bool
@@ -23,14 +23,14 @@ extension GroupMachine {
                 topologyEpoch: topologyEpoch, configs: limits.assignmentConfigs))
     }
 
-    /// The first member of a group waits for others before anybody gets tasks.
+    /// Starts the initial rebalance delay, so that more members can join before tasks are assigned.
     func delayTarget(of groupID: String, _ limits: StreamsLimits, _ now: Moment) {
         let timer = GroupTimer(kind: .streamsDelay, group: groupID)
         guard timers.deadline(of: timer) == nil else { return }
         timers.set(timer, at: now.monotonicMs + Int64(limits.initialDelayMs))
     }
 
-    /// Others have had their time to join.
+    /// Computes the target assignment once the initial rebalance delay has ended.
     func streamsDelayOver(_ groupID: String, _ now: Moment) {
         guard case .streams(let group) = groups[groupID], !group.isEmpty, let topics = group.topics
         else { return }
@@ -41,9 +41,9 @@ extension GroupMachine {
         write(draft.records)
     }
 
-    /// Makes the target assignment of the group's epoch, unless it is to wait.
+    /// Computes the target assignment for the group epoch, unless it is delayed.
     ///
-    /// - Returns: what each member is to have now.
+    /// - Returns: The current target of each member.
     func updateTarget(
         _ draft: inout StreamsGroupDraft, _ topics: StreamsTopics,
         _ offsets: UTF8Dictionary<StreamsGroup.TaskOffsets>, _ limits: StreamsLimits,
@@ -79,9 +79,9 @@ extension GroupMachine {
         return targets
     }
 
-    /// Takes the member a step towards its target.
+    /// Moves the member one step toward its target assignment.
     ///
-    /// - Parameter reported: what the member says it has; `nil` when it does not say.
+    /// - Parameter reported: The tasks that the member reports owning, or `nil` if not reported.
     func reconcile(
         _ memberID: String, _ targets: UTF8Dictionary<StreamsTasks>, reported: StreamsTasks?,
         in draft: inout StreamsGroupDraft
@@ -104,7 +104,7 @@ extension GroupMachine {
 
     // MARK: Settings
 
-    /// What the broker's settings and the group's own say.
+    /// The effective limits, from the group's configs and the broker's.
     struct StreamsLimits {
         var sessionTimeoutMs: Int32
         var heartbeatIntervalMs: Int32
@@ -113,10 +113,10 @@ extension GroupMachine {
         var initialDelayMs: Int32
         var acceptableLag: Int64
         var standbys: Int
-        /// Client tags that members need to have.
+        /// The client tags that members must provide.
         var tags: [String]
 
-        /// What the group's record says the assignment was made by.
+        /// The configs that affect the assignment, as stored in the group's record.
         var assignmentConfigs: UTF8Dictionary<String> {
             var configs: UTF8Dictionary = ["num.standby.replicas": "\(standbys)"]
             if !tags.isEmpty {

@@ -1,9 +1,10 @@
 import KafkaProtocol
 import KafkaText
 
-/// A member of a streams group (KIP-1071), as the log has it: a thread of an application.
+/// A member of a streams group (KIP-1071) as stored in the log, which is one thread of an
+/// application.
 ///
-/// Its epoch says up to which target assignment it has come, as that of a `ConsumerGroupMember`.
+/// As for `ConsumerGroupMember`, its epoch identifies the target assignment that it has reached.
 struct StreamsGroupMember: Equatable {
     enum State: Int8 {
         case stable = 1
@@ -19,27 +20,27 @@ struct StreamsGroupMember: Equatable {
     @ComparedByBytes var rackID: String?
     @ComparedByBytes var clientID = ""
     var clientHost = ""
-    /// How long it may take to give up tasks, in ms.
+    /// The time allowed for revoking tasks, in milliseconds.
     var rebalanceTimeoutMs: Int32 = -1
     var topologyEpoch: Int32 = -1
-    /// Members of one process share its disk, and have no task twice.
+    /// The member's process. Members of one process share a disk, so they never hold the same task.
     @ComparedByBytes var processID = ""
-    /// Where it answers queries.
+    /// The member's interactive query endpoint.
     var userEndpoint: Endpoint?
     var clientTags: UTF8Dictionary<UTF8Key> = [:]
 
     var epoch: Int32 = 0
-    /// The one before, in case the answer with the new one was lost.
+    /// The previous epoch, accepted in case the response with the new one was lost.
     var previousEpoch: Int32 = -1
     var state = State.stable
     var assigned = StreamsTasks()
-    /// At which epoch it got each of its active tasks: older commits are not taken.
+    /// The epoch at which each active task was assigned. Commits with older epochs are rejected.
     var assignmentEpochs: [StreamsTask: Int32] = [:]
     var pendingRevocation = StreamsTasks()
 
     init(id: String) { self.id = id }
 
-    /// The same member under another id, for a static member that comes back.
+    /// Creates a copy of `other` under a new id, for a static member that rejoins.
     init(id: String, inPlaceOf other: StreamsGroupMember) {
         self.id = id
         instanceID = other.instanceID
@@ -58,10 +59,10 @@ struct StreamsGroupMember: Equatable {
         previousEpoch = 0
     }
 
-    /// Whether the member has all of the target of `targetEpoch`, and nothing else.
+    /// Returns whether the member owns exactly the target of `targetEpoch`.
     func isReconciled(to targetEpoch: Int32) -> Bool { state == .stable && epoch == targetEpoch }
 
-    /// What the assignment depends on.
+    /// Returns whether both members agree in all fields that affect the assignment.
     func isPlaced(like other: StreamsGroupMember) -> Bool {
         topologyEpoch == other.topologyEpoch && rackID.hasSameBytes(as: other.rackID)
             && clientTags == other.clientTags && processID.hasSameBytes(as: other.processID)
@@ -71,7 +72,7 @@ struct StreamsGroupMember: Equatable {
 // MARK: Records
 
 extension StreamsGroupMember {
-    /// Takes over what a record says of the member itself.
+    /// Applies a member metadata record.
     mutating func update(_ value: StreamsGroupMemberMetadataValue) {
         instanceID = value.instanceID
         rackID = value.rackID
@@ -84,7 +85,7 @@ extension StreamsGroupMember {
         clientTags = UTF8Dictionary(value.clientTags.map { ($0.key, UTF8Key($0.value)) })
     }
 
-    /// Takes over what a record says of the member's tasks.
+    /// Applies a current assignment record.
     mutating func update(_ value: StreamsGroupCurrentMemberAssignmentValue) {
         epoch = value.memberEpoch
         previousEpoch = value.previousMemberEpoch
@@ -106,7 +107,7 @@ extension StreamsGroupMember {
         }
     }
 
-    /// The record that says who the member is.
+    /// Returns the member's metadata record.
     func metadataRecord(of group: String) -> GroupRecord {
         .streamsMember(
             StreamsGroupMemberMetadataKey(groupID: group, memberID: id),
@@ -119,7 +120,7 @@ extension StreamsGroupMember {
                 }))
     }
 
-    /// The record that says what the member has.
+    /// Returns the member's current assignment record.
     func assignmentRecord(of group: String) -> GroupRecord {
         .streamsAssignment(
             StreamsGroupCurrentMemberAssignmentKey(groupID: group, memberID: id),

@@ -1,7 +1,7 @@
 import KafkaProtocol
 import KafkaText
 
-/// A task of a streams application: a part of its topology over one partition.
+/// A task of a streams application: one subtopology over one partition.
 struct StreamsTask: Hashable, Comparable {
     @ComparedByBytes var subtopology: String
     var partition: Int32
@@ -11,13 +11,13 @@ struct StreamsTask: Hashable, Comparable {
     }
 }
 
-/// Tasks by what a member does with them.
+/// A member's tasks, by role.
 struct StreamsTasks: Equatable {
-    /// It processes them.
+    /// The tasks that the member processes.
     var active: Set<StreamsTask> = []
-    /// It keeps a copy of their state.
+    /// The tasks whose state the member replicates.
     var standby: Set<StreamsTask> = []
-    /// It fetches their state, to process them later.
+    /// The tasks whose state the member is restoring in order to process them later.
     var warmup: Set<StreamsTask> = []
 
     var isEmpty: Bool { active.isEmpty && standby.isEmpty && warmup.isEmpty }
@@ -33,7 +33,7 @@ struct StreamsTasks: Equatable {
     }
 }
 
-/// Tasks of one part of a topology, as messages have them.
+/// The tasks of one subtopology, as represented in protocol messages.
 protocol TaskList {
     var subtopologyID: String { get }
     var partitions: [Int32] { get }
@@ -60,7 +60,8 @@ extension Set<StreamsTask> {
         }
     }
 
-    /// Sorted, so that records and answers are the same each time.
+    /// Returns the tasks grouped by subtopology and sorted, so that records and responses are
+    /// deterministic.
     func lists<List: TaskList>(_: List.Type = List.self) -> [List] {
         UTF8Dictionary(grouping: self, by: \.subtopology).sortedByKey().map {
             List(subtopologyID: $0.key, partitions: $0.value.map(\.partition).sorted())

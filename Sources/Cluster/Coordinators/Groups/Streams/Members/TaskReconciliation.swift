@@ -1,18 +1,18 @@
-/// Brings a member one step closer to its target assignment (KIP-1071).
+/// Moves a member one step toward its target assignment (KIP-1071).
 ///
-/// As with partitions (`Reconciliation`) it first gives up what it is to lose, then moves to the
-/// target's epoch and gets what nobody else has. A copy of a task's state is not given up for the
-/// task itself: the member keeps it until it may process the task, and a task that it is to keep a
-/// copy of becomes one at once.
+/// As with partitions (`Reconciliation`), the member first revokes the tasks that it must lose,
+/// then moves to the target epoch and receives the unowned tasks. A standby or warm-up task that is
+/// to become active is not revoked, but kept until it can be promoted. A task that is to become a
+/// standby changes its role immediately.
 struct TaskReconciliation {
     let targetEpoch: Int32
     let target: StreamsTasks
-    /// What the member says it has; `nil` when it does not say.
+    /// The tasks that the member reports owning, or `nil` if not reported.
     let reported: StreamsTasks?
     let holders: TaskHolders
 
-    /// The member after the step; `nil` when it must rejoin without tasks, for its state is not
-    /// known to this version.
+    /// Returns the member after one step, or `nil` if it must rejoin without tasks because this
+    /// version does not know its state.
     func step(_ member: StreamsGroupMember) -> StreamsGroupMember? {
         switch member.state {
         case .stable:
@@ -32,13 +32,13 @@ struct TaskReconciliation {
         reported.map { $0.overlaps(tasks) } ?? true
     }
 
-    /// What becomes of the tasks that a member has in one role, and of those that it is to get.
+    /// The difference between a member's current and target tasks in one role.
     private struct Change {
         var kept: Set<StreamsTask>
         var revoked: Set<StreamsTask>
-        /// What it can have at once.
+        /// The tasks that can be assigned immediately.
         var free: Set<StreamsTask>
-        /// Whether others have some of it.
+        /// Whether other members still own part of the target.
         var isWaiting: Bool
 
         init(
@@ -52,7 +52,7 @@ struct TaskReconciliation {
             isWaiting = free.count < wanted.count
         }
 
-        /// What was to be given up, or to come, changes its role in place.
+        /// Marks a task as kept, because it changes its role in place.
         mutating func keep(_ task: StreamsTask) {
             free.remove(task)
             kept.insert(task)
@@ -64,7 +64,7 @@ struct TaskReconciliation {
     ) -> StreamsGroupMember {
         let held = member.assigned
         let process = member.processID
-        // What another member of the same process holds is on the same disk.
+        // A task held by another member of the same process uses the same disk.
         func isCopied(_ task: StreamsTask, besides own: StreamsTasks) -> Bool {
             holders.isStandby(task, in: process) && !own.standby.contains(task)
                 || holders.isWarmup(task, in: process) && !own.warmup.contains(task)
@@ -92,7 +92,7 @@ struct TaskReconciliation {
         let revoked = StreamsTasks(
             active: active.revoked, standby: standby.revoked, warmup: warmup.revoked)
         let isRevoking = !revoked.isEmpty && stillHas(revoked)
-        // Copies of what the member is to process go once it does.
+        // Keep standby and warm-up copies of the target's active tasks until they are promoted.
         let promoted = target.active.subtracting(isRevoking ? [] : active.free)
         standby.kept.formUnion(held.standby.intersection(promoted))
         warmup.kept.formUnion(held.warmup.intersection(promoted))

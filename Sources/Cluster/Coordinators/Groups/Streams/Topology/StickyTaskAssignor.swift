@@ -1,17 +1,17 @@
 import KafkaText
 
-/// Shares an application's tasks out: evenly, and where they were (KIP-1071, `sticky`).
+/// The `sticky` task assignor (KIP-1071), which balances tasks while minimizing movement.
 ///
-/// Active tasks stay with their members, else go to whoever has a copy of their state, else to the
-/// process with the least load. Standbys follow by the same rules, never to a process that has the
-/// task already.
+/// An active task stays with its member if possible, or else goes to a member with a copy of its
+/// state, or else to the least loaded process. Standby tasks follow the same rules, but never go to
+/// a process that already has the task.
 struct StickyTaskAssignor {
     struct Member {
         let id: String
         let process: String
-        /// What it has now.
+        /// The member's current tasks.
         let tasks: StreamsTasks
-        /// How far it has the state of tasks on its disk, by what it has reported.
+        /// The reported offsets of the task state on the member's disk.
         let offsets: [StreamsTask: Int64]
     }
 
@@ -21,13 +21,13 @@ struct StickyTaskAssignor {
     private var processes: UTF8Dictionary<Load> = [:]
     private var loads: UTF8Dictionary<Int> = [:]
     private var result: UTF8Dictionary<StreamsTasks>
-    /// How many more tasks a member takes before it has its share, of active ones and of all.
+    /// The per-member quotas for active tasks and for all tasks.
     private var activeQuota: Quota
     private var quota: Quota
     private let previous: [StreamsTask: Member]
     private let copies: [StreamsTask: [Member]]
 
-    /// Of one process.
+    /// The load of one process.
     private struct Load {
         var members: [String] = []
         var tasks: Set<StreamsTask> = []
@@ -35,13 +35,13 @@ struct StickyTaskAssignor {
         var value: Double { Double(count) / Double(members.count) }
     }
 
-    /// A share of tasks, equal for all members that have yet to get theirs.
+    /// An equal share of the remaining tasks for each member that has not yet filled its quota.
     private struct Quota {
         var tasks: Int
         var members: Int
         var share: Int { members == 0 ? 0 : (tasks + members - 1) / members }
 
-        /// A member has `count` tasks now.
+        /// Records that a member now has `count` tasks.
         mutating func note(_ count: Int) {
             guard count == share else { return }
             members -= 1
@@ -49,7 +49,7 @@ struct StickyTaskAssignor {
         }
     }
 
-    /// - Parameter standbys: how many copies each task with state has beside the active one.
+    /// - Parameter standbys: The number of standby replicas of each stateful task.
     init(_ parts: UTF8Dictionary<StreamsTopics.Part>, standbys: Int, _ members: [Member]) {
         self.parts = parts
         self.standbys = standbys
@@ -69,7 +69,8 @@ struct StickyTaskAssignor {
         copies = Self.copies(members)
     }
 
-    /// Who has state of each task, whoever is furthest first: standbys, then leftovers on disk.
+    /// Returns the members that have state for each task: standbys before members with leftover
+    /// state on disk, and the highest offset first within each.
     private static func copies(_ members: [Member]) -> [StreamsTask: [Member]] {
         var found: [StreamsTask: [(member: Member, isStandby: Bool, offset: Int64)]] = [:]
         for member in members {
@@ -87,7 +88,7 @@ struct StickyTaskAssignor {
         }
     }
 
-    /// The tasks of each member.
+    /// Returns the tasks of each member.
     mutating func assign() -> UTF8Dictionary<StreamsTasks> {
         guard !members.isEmpty else { return [:] }
         assignActive()
@@ -147,7 +148,7 @@ struct StickyTaskAssignor {
         }
     }
 
-    /// Who had the task, or a copy of it, and takes a standby now.
+    /// Returns a member that had the task or a copy of its state and can accept it as a standby.
     private func keeper(of task: StreamsTask) -> Member? {
         func mayTake(_ member: Member) -> Bool {
             processes[member.process]?.tasks.contains(task) == false && isBelow(quota, member)
@@ -161,7 +162,7 @@ struct StickyTaskAssignor {
 
     // MARK: Loads
 
-    /// The first of the least loaded.
+    /// Returns the first of the least loaded members.
     private func leastLoaded(_ members: [Member]) -> Member? {
         var best: Member?
         for member in members {
@@ -183,9 +184,9 @@ struct StickyTaskAssignor {
         give(task, to: member.id, in: member.process, isActive: isActive)
     }
 
-    /// Gives a task to a member of the process with the least load that has it not yet.
+    /// Assigns a task to a member of the least loaded process that does not have it yet.
     ///
-    /// - Returns: whether there was one.
+    /// - Returns: Whether there was such a process.
     @discardableResult
     private mutating func giveToLeastLoaded(_ task: StreamsTask, isActive: Bool) -> Bool {
         let free = processes.filter { !$0.value.tasks.contains(task) }

@@ -1,33 +1,35 @@
 import KafkaProtocol
 import KafkaText
 
-/// What a topology needs of topics: how many partitions those have that it makes itself, and which
-/// of them are missing; and so, how many tasks there are.
+/// A topology's topic requirements: the partition counts of its internal topics, which of them are
+/// missing, and the resulting number of tasks.
 struct StreamsTopics {
     typealias Topology = StreamsGroupTopologyValue
     typealias NewTopic = CreateTopicsRequest.CreatableTopic
 
-    /// A part of the topology that needs nothing of the others but topics.
+    /// A subtopology, which is connected to others only through topics.
     struct Part {
         var taskCount: Int32
         /// Whether it has state that standbys can copy.
         var isStateful: Bool
-        /// All that it reads.
+        /// The topics that the subtopology reads.
         var sources: [String]
     }
 
     /// Why the topology cannot run.
     struct Fault: Error {
-        /// As heartbeats tell it; `nil` for a topology that no topics could satisfy.
+        /// The status reported in heartbeats, or `nil` if the topology is invalid regardless of the
+        /// topics.
         var status: StreamsStatus?
         var detail: String
     }
 
     private(set) var parts: UTF8Dictionary<Part> = [:]
-    /// With the partitions, replicas and configs that the application wants.
+    /// The missing internal topics, with the partitions, replication factor and configs that the
+    /// application requests.
     private(set) var missing: [NewTopic] = []
     private(set) var fault: Fault?
-    /// Of those that there are: other topics ask for another assignment.
+    /// The hash of the existing topics' metadata. A change requires a new assignment.
     let metadataHash: Int64
     var isReady: Bool { fault == nil }
 
@@ -67,7 +69,7 @@ struct StreamsTopics {
             sources: part.sources)
     }
 
-    /// Topics that the application makes have to be as it wants them, or are to be made.
+    /// Checks the partition counts of existing internal topics and collects the missing ones.
     private mutating func findMissing(
         _ topology: Topology, _ sizes: TopicSizes, _ existing: (String) -> Int32?
     ) throws(Fault) {
@@ -98,7 +100,7 @@ struct StreamsTopics {
             detail: "Internal topics are missing: \(Self.summary(missing.map(\.name)))")
     }
 
-    /// The names, of many the first.
+    /// Returns the topic names for a message, abbreviated if there are many.
     private static func summary(_ topics: some Collection<String>) -> String {
         let most = 3
         let first = topics.sortedByBytes().prefix(most).joined(separator: ", ")
@@ -107,7 +109,7 @@ struct StreamsTopics {
     }
 }
 
-/// What a heartbeat's answer says beside the tasks; the numbers are the protocol's.
+/// The status codes of a heartbeat response, as defined by the protocol.
 enum StreamsStatus: Int8 {
     case staleTopology = 0
     case missingSourceTopics = 1
@@ -119,7 +121,7 @@ enum StreamsStatus: Int8 {
 }
 
 extension StreamsGroupTopologyValue {
-    /// All topics that have to be there for its tasks to run.
+    /// All topics that must exist for the topology's tasks to run.
     var requiredTopics: UTF8Set {
         UTF8Set(subtopologies.flatMap { $0.sources + $0.stateChangelogTopics.map(\.name) })
     }
@@ -129,7 +131,7 @@ extension StreamsGroupTopologyValue.Subtopology {
     var sources: [String] { sourceTopics + repartitionSourceTopics.map(\.name) }
 }
 
-/// How many partitions topics have, or will.
+/// The partition counts of existing and planned topics.
 private struct TopicSizes {
     typealias Topology = StreamsGroupTopologyValue
     private let existing: (String) -> Int32?
@@ -140,7 +142,8 @@ private struct TopicSizes {
     subscript(topic: String) -> Int32? { existing(topic) ?? decided[topic] }
     mutating func decide(_ topic: String, _ count: Int32) { decided[topic] = count }
 
-    /// Gives topics between parts the partitions of what is written into them.
+    /// Derives each repartition topic's partition count from the sources of the subtopology that
+    /// writes to it.
     mutating func decideRepartitionTopics(
         of topology: Topology
     ) throws(StreamsTopics.Fault) {
@@ -179,7 +182,7 @@ private struct TopicSizes {
         }
     }
 
-    /// Topics that are joined have the same number of partitions.
+    /// Enforces that copartitioned topics have the same number of partitions.
     mutating func agree(
         within part: Topology.Subtopology, of topology: Topology
     ) throws(StreamsTopics.Fault) {
@@ -194,7 +197,8 @@ private struct TopicSizes {
             let names = UTF8Set(outer + inner)
             let made = names.filter { fixed.contains($0) || flexible.contains($0) }
             let given = names.subtracting(made)
-            // What there is decides; then what the application has fixed; then the largest.
+            // Source topics determine the count, then explicitly sized repartition topics, and
+            // otherwise the largest topic.
             let leading = given.isEmpty ? made.filter(fixed.contains) : Array(given)
             let counts = Set(leading.compactMap { self[$0] })
             guard counts.count <= 1 else {
@@ -219,7 +223,7 @@ private struct TopicSizes {
 }
 
 extension Array {
-    /// `nil` for an index that a message has and the array has not.
+    /// Returns `nil` if an index from a message is out of bounds.
     fileprivate subscript(safe index: Int16) -> Element? {
         indices.contains(Int(index)) ? self[Int(index)] : nil
     }
