@@ -1,17 +1,17 @@
 import KafkaProtocol
 
-/// The records that a new cluster starts from, as `kafka-storage format` writes them to
+/// The initial records of a new cluster: those that `kafka-storage format` writes to
 /// `bootstrap.checkpoint`, and those that the first controller appends to the empty metadata log.
 public enum BootstrapRecords {
-    /// Why a cluster cannot be formatted so.
+    /// The reason that a cluster cannot be formatted with the requested features.
     public struct Failure: Error, Equatable, Sendable, CustomStringConvertible {
         public let description: String
     }
 
-    /// The feature levels of a cluster at `version`: the defaults of that level, changed by
-    /// `features` (`kafka-storage format --feature`).
+    /// Returns the feature levels of a cluster at `version`: its defaults, overridden by `features`
+    /// (`kafka-storage format --feature`).
     ///
-    /// - Throws: when a feature is unknown, its level is too high, or depends on another.
+    /// - Throws: If a feature is unknown, its level is out of range, or a dependency is unmet.
     public static func featureLevels(
         at version: MetadataVersion, features: [String: Int16] = [:]
     ) throws(Failure) -> [(name: String, level: Int16)] {
@@ -35,10 +35,10 @@ public enum BootstrapRecords {
         return levels
     }
 
-    /// The records of `bootstrap.checkpoint`: `metadata.version` first, then the other features
-    /// that are on, by name. `kraft.version` goes into a control record instead.
+    /// Returns the records of `bootstrap.checkpoint`: `metadata.version` first, then the other
+    /// enabled features, sorted by name. `kraft.version` is stored in a control record instead.
     ///
-    /// - Parameter additional: more records, such as SCRAM credentials of `--add-scram`.
+    /// - Parameter additional: Extra records, such as the SCRAM credentials of `--add-scram`.
     public static func records(
         at version: MetadataVersion, features: [String: Int16] = [:],
         additional: [MetadataRecord] = []
@@ -52,9 +52,9 @@ public enum BootstrapRecords {
         return records + additional
     }
 
-    /// What the first controller appends to an empty log: the bootstrap records in a metadata
-    /// transaction where the level has them, and with eligible leaders also the cluster's
-    /// `min.insync.replicas`.
+    /// Returns the records that the first controller appends to an empty log: the bootstrap records
+    /// and, if ELR is enabled, the cluster's `min.insync.replicas`. They are wrapped in a metadata
+    /// transaction if `metadata.version` supports it.
     public static func activation(
         of bootstrap: [MetadataRecord], minInSyncReplicas: String = "1"
     ) -> [MetadataRecord] {
@@ -76,8 +76,8 @@ public enum BootstrapRecords {
             + records + [.endTransactionRecord(EndTransactionRecord())]
     }
 
-    /// What a controller appends first to a log that has records: the end of a metadata transaction
-    /// that an earlier controller left open.
+    /// Returns the records that a new controller first appends to a non-empty log: an abort of any
+    /// metadata transaction that an earlier controller left open.
     public static func activation(of image: MetadataImage) -> [MetadataRecord] {
         guard image.isInTransaction else { return [] }
         return [

@@ -1,28 +1,29 @@
 import KafkaWire
 
-/// When each broker was last heard of: soft state of the active controller, in no log.
+/// Tracks the last heartbeat of each broker. This is soft state of the active controller and is
+/// never persisted.
 ///
-/// A new controller starts with what the image says and gives every unfenced broker a full session.
+/// A new controller starts from the image and gives every unfenced broker a full session.
 public struct BrokerSessions: Sendable {
     private struct Session {
         var epoch: Int64
         var lastContact: Int64
-        /// How far the broker has applied the metadata log.
+        /// The metadata log offset that the broker has applied.
         var metadataOffset: Int64 = -1
-        /// What all active brokers must have applied before a broker that stops may go.
+        /// The offset that all active brokers must apply before this broker may shut down.
         var shutdownOffset: Int64?
-        /// Directories that have failed since its process began.
+        /// The directories that have failed since the broker process started.
         var failedDirectories: [KafkaUUID] = []
     }
 
     private var sessions: [Int32: Session] = [:]
-    /// Milliseconds after which a silent broker's session ends.
+    /// The time without a heartbeat after which a session expires, in milliseconds.
     public let timeoutMs: Int64
 
-    /// Sessions of all brokers that are not fenced in `image`, as if heard of at `now`.
+    /// Creates a session for every unfenced broker in `image`, with `now` as its last contact.
     ///
-    /// - Parameter restarted: a broker that is known to have gone, such as the one that shares the
-    ///   controller's process: it gets no session, and may register at once.
+    /// - Parameter restarted: A broker known to have stopped, such as the one that shares the
+    ///   controller's process. It gets no session, so it can register immediately.
     public init(
         image: MetadataImage, timeoutMs: Int64, now: Int64, except restarted: Int32? = nil
     ) {
@@ -32,7 +33,7 @@ public struct BrokerSessions: Sendable {
         }
     }
 
-    /// Notes a sign of life of a broker at `epoch`.
+    /// Records contact from a broker at `epoch`.
     public mutating func touch(_ broker: Int32, epoch: Int64, metadataOffset: Int64, now: Int64) {
         var session = sessions[broker] ?? Session(epoch: epoch, lastContact: now)
         if session.epoch != epoch { session = Session(epoch: epoch, lastContact: now) }
@@ -41,43 +42,44 @@ public struct BrokerSessions: Sendable {
         sessions[broker] = session
     }
 
-    /// Notes the directories that a broker says have failed since its process began; it names them
-    /// all each time.
+    /// Records the directories that have failed since the broker process started. The broker
+    /// reports the full list each time.
     public mutating func noteFailed(_ directories: [KafkaUUID], of broker: Int32) {
         sessions[broker]?.failedDirectories = directories
     }
 
-    /// Directories that have failed since a broker's process began, as far as it was heard.
+    /// Returns the directories that the broker has reported as failed since its process started.
     public func failedDirectories(of broker: Int32) -> [KafkaUUID] {
         sessions[broker]?.failedDirectories ?? []
     }
 
-    /// Forgets a broker: it was fenced, unregistered or replaced.
+    /// Ends the session of a broker that was fenced, unregistered or replaced.
     public mutating func end(_ broker: Int32) { sessions[broker] = nil }
 
-    /// Whether a process with this id and epoch was heard of within the timeout.
+    /// Returns whether the broker has a session at this epoch that has not timed out.
     public func isValid(_ broker: Int32, epoch: Int64, now: Int64) -> Bool {
         guard let session = sessions[broker], session.epoch == epoch else { return false }
         return now - session.lastContact < timeoutMs
     }
 
-    /// The brokers whose sessions have timed out, sorted: to be fenced one at a time.
+    /// Returns the brokers whose sessions have expired, sorted. The caller fences them one at a
+    /// time.
     public func expired(now: Int64) -> [Int32] {
         sessions.filter { now - $0.value.lastContact >= timeoutMs }.keys.sorted()
     }
 
-    /// When the next session will time out, milliseconds since the epoch; `nil` without any.
+    /// The next session expiry in milliseconds since the epoch, or `nil` if there are no sessions.
     public var nextExpiry: Int64? {
         sessions.values.map(\.lastContact).min().map { $0 + timeoutMs }
     }
 
-    /// Notes that a broker may stop once all active ones have applied `offset`. Only the first call
-    /// of one shutdown counts.
+    /// Records that the broker may shut down once all active brokers have applied `offset`. Only
+    /// the first call of a shutdown has an effect.
     public mutating func noteShutdown(of broker: Int32, at offset: Int64) {
         if sessions[broker]?.shutdownOffset == nil { sessions[broker]?.shutdownOffset = offset }
     }
 
-    /// Whether all active brokers know that `broker` leads nothing any more.
+    /// Returns whether all active brokers know that `broker` no longer leads any partition.
     func mayStop(_ broker: Int32, active: [Int32]) -> Bool {
         guard let offset = sessions[broker]?.shutdownOffset else { return true }
         return active.allSatisfy { (sessions[$0]?.metadataOffset ?? -1) >= offset }

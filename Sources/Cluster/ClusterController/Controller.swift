@@ -3,34 +3,33 @@ import KafkaProtocol
 public import KafkaSecurity
 import KafkaWire
 
-/// What the controller is told by the node's own configuration.
+/// The controller's settings from the node's own configuration.
 public struct ControllerSettings: Sendable {
-    /// The id of the node that decides.
+    /// The id of this node.
     public var nodeID: Int32
     public var clusterID: String
-    /// Nodes that vote in the metadata quorum.
+    /// The voters of the metadata quorum.
     public var quorumNodeIDs: [Int32]
     /// `num.partitions`: for topics created with -1 partitions.
     public var defaultPartitions: Int32
     /// `default.replication.factor`: for topics created with a factor of -1.
     public var defaultReplicationFactor: Int16
-    /// What `server.properties` sets, by key.
+    /// The configs from `server.properties`, by key.
     public var staticConfigs: ConfigSet
-    /// What this machine gives keys that nobody sets, where that is not Kafka's default: the number
-    /// of event loops.
+    /// Machine-specific defaults that differ from Kafka's, such as the number of event loops.
     public var givenConfigs: ConfigSet = [:]
-    /// The feature levels that this node can run with, by name.
+    /// The feature levels that this node supports, by name.
     public var supportedFeatures: [String: VersionRange]
-    /// The level of `kraft.version`, which the quorum keeps.
+    /// The level of `kraft.version`, which the quorum manages.
     public var kraftVersion: Int16
-    /// Who may do what is decided by access rules, and these settings; `nil`: all may do all.
+    /// The settings for ACL authorization, or `nil` to allow every operation.
     public var authorization: Authorizer.Settings?
-    /// How delegation tokens are made; `nil`: there are none.
+    /// The delegation token settings, or `nil` if tokens are disabled.
     public var delegationTokens: DelegationTokenSettings?
-    /// How long a broker may be silent before it is fenced, `broker.session.timeout.ms`.
+    /// `broker.session.timeout.ms`: the time without a heartbeat after which a broker is fenced.
     public var brokerSessionTimeoutMs: Int64
 
-    /// Settings with Kafka's defaults.
+    /// Creates settings with Kafka's defaults.
     public init(
         nodeID: Int32, clusterID: String, quorumNodeIDs: [Int32]? = nil,
         defaultPartitions: Int32 = 1, defaultReplicationFactor: Int16 = 1,
@@ -50,19 +49,20 @@ public struct ControllerSettings: Sendable {
     }
 }
 
-/// Decides over changes of the cluster's metadata.
+/// Validates and computes changes to the cluster metadata.
 ///
-/// A value: an image and the settings. Its methods compute records and a response from a request
-/// and change nothing. The caller appends the records to the metadata log, replays them into its
-/// image, and answers once they are committed. Who may ask at all was settled before (admission).
+/// A controller is a value: an image and the settings. Its methods compute records and a response
+/// from a request and have no side effects. The caller appends the records to the metadata log,
+/// replays them into its image, and responds once they are committed. Request-level authorization
+/// (admission) has already happened.
 public struct Controller: Sendable {
     public var image: MetadataImage
     public var settings: ControllerSettings
 
-    /// Most records that one request may lead to, as in Kafka.
+    /// The maximum number of records that one request may generate, as in Kafka.
     public static let maxRecordsPerRequest = 10_000
 
-    /// A controller that decides over `image`.
+    /// Creates a controller that operates on `image`.
     public init(image: MetadataImage, settings: ControllerSettings) {
         self.image = image
         self.settings = settings
@@ -70,7 +70,7 @@ public struct Controller: Sendable {
 }
 
 extension MetadataVersion {
-    /// The version to write `record` in, so that every node at this level can read it.
+    /// Returns the version in which to write `record` so that every node at this level can read it.
     public func version(of record: MetadataRecord) -> Int16 {
         switch record {
         case .registerBrokerRecord: registerBrokerVersion

@@ -2,9 +2,9 @@ import KafkaConfig
 import KafkaProtocol
 import KafkaText
 
-/// What may be set for each type of resource, and the checks of a whole set of configs.
+/// The valid configs of each resource type, and the validation of a whole set of configs.
 enum ConfigSchema {
-    /// The definition of a key of a resource type; `nil` for an unknown one.
+    /// Returns the definition of a key for a resource type, or `nil` if the key is unknown.
     static func definition(_ key: String, of type: ConfigResourceType) -> ConfigDefinition? {
         switch type {
         case .topic: TopicConfigs.definition(key)
@@ -15,12 +15,12 @@ enum ConfigSchema {
         }
     }
 
-    /// Whether values can be appended to and subtracted from.
+    /// Returns whether the key is a list, and so supports APPEND and SUBTRACT.
     static func isList(_ key: String, of type: ConfigResourceType) -> Bool {
         definition(key, of: type)?.type == .list
     }
 
-    /// The value that a key has when nobody sets it.
+    /// Returns the default value of a key.
     static func defaultValue(of key: String, for type: ConfigResourceType) -> String? {
         definition(key, of: type)?.defaultValue
     }
@@ -45,14 +45,15 @@ enum ConfigSchema {
         "client_source_address", "client_source_port",
     ]
 
-    /// Whether a pattern names something of a client; the regular expression is not read here.
+    /// Returns whether a pattern names a known client attribute. The regular expression is not
+    /// parsed.
     private static func isMatchPattern(_ pattern: String) -> Bool {
         let parts = pattern.splitScalars(separator: "=", omittingEmptySubsequences: false)
         guard parts.count == 2, !parts[1].isEmpty else { return false }
         return matchParameters.contains(String(parts[0].filter { $0 != " " }))
     }
 
-    /// Reads a value as its definition says; INVALID_CONFIG when that fails.
+    /// Parses a value according to its definition. Throws INVALID_CONFIG on failure.
     static func parse(
         _ value: String, as definition: ConfigDefinition
     ) throws(DecisionFailure) -> ConfigValue {
@@ -91,7 +92,8 @@ extension Controller {
         }
     }
 
-    /// Which of a broker's keys may change while it runs, and how (KIP-226).
+    /// Validates dynamic broker configs: which keys may change at run time, and in which scope
+    /// (KIP-226).
     private func validateBroker(
         _ configs: [String: String], of resource: ConfigResource
     ) throws(DecisionFailure) {
@@ -122,7 +124,8 @@ extension Controller {
                     + "specified",
                 configs.keys.filter { BrokerConfigs.scope($0) == .perBroker })
         }
-        // Those that an earlier version has stored do not keep others from being changed.
+        // Check only changed keys, so that keys stored by an earlier version do not block other
+        // changes.
         let existing = image.configs[resource]
         let changed = configs.keys.filter { configs[$0] != existing[$0] }
         try refuse(
@@ -135,8 +138,8 @@ extension Controller {
         try checkChange(ConfigSet(configs), of: resource)
     }
 
-    /// Whether this broker may take over new values. What another has in its configuration file it
-    /// alone knows: it checks its own configs before it passes them on.
+    /// Checks that this broker can apply the new values. Another broker's configuration file is not
+    /// known here, so each broker validates its own configs before forwarding the request.
     private func checkChange(
         _ configs: ConfigSet, of resource: ConfigResource
     ) throws(DecisionFailure) {
@@ -156,8 +159,8 @@ extension Controller {
         }
     }
 
-    /// Group configs lie within what the brokers allow: `group.consumer.min.session.timeout.ms` and
-    /// its like.
+    /// Checks group configs against the broker's bounds, such as
+    /// `group.consumer.min.session.timeout.ms`.
     private func validateGroup(_ configs: [String: String]) throws(DecisionFailure) {
         for (key, value) in configs.sorted(by: { $0.key < $1.key }) {
             guard let definition = GroupConfigs.definition(key) else {
@@ -180,8 +183,8 @@ extension Controller {
         }
     }
 
-    /// The broker's bound of a group key: `group.share.max.…` for `share.…`, and, as Kafka names
-    /// them, `group.streams.max.standby.replicas` for `streams.num.standby.replicas`.
+    /// Returns the broker's bound for a group key: `group.share.max.…` for `share.…` and, following
+    /// Kafka's naming, `group.streams.max.standby.replicas` for `streams.num.standby.replicas`.
     private func brokerBound(_ bound: String, of key: String) -> Int64? {
         let parts = key.split(separator: ".", maxSplits: 1)
         guard parts.count == 2 else { return nil }

@@ -1,4 +1,4 @@
-/// Where a config's value comes from; the numbers are those of DescribeConfigs (KIP-226).
+/// The source of a config value. The raw values are those of DescribeConfigs (KIP-226).
 public enum ConfigSource: Int8, Sendable {
     /// Set for the topic.
     case dynamicTopic = 1
@@ -8,11 +8,11 @@ public enum ConfigSource: Int8, Sendable {
     case dynamicDefaultBroker = 3
     /// From `server.properties`.
     case staticBroker = 4
-    /// Set by nobody.
+    /// The built-in default.
     case defaultValue = 5
-    /// A level of a node's log.
+    /// A log level of a node.
     case dynamicBrokerLogger = 6
-    /// Set for a subscription of client metrics.
+    /// Set for a client metrics subscription.
     case clientMetrics = 7
     /// Set for a group.
     case group = 8

@@ -1,22 +1,22 @@
 import KafkaConfig
 import KafkaProtocol
 
-/// A config with the value that counts and where it comes from.
+/// A config with its effective value and the source of that value.
 public struct EffectiveConfig: Equatable, Sendable {
     public var name: String
     public var value: ConfigValue?
     public var source: ConfigSource
 }
 
-/// The configs of a broker as they are in force at one moment: what is set for it, for all brokers,
-/// in its own configuration, or the default. The first that has a key decides.
+/// A snapshot of a broker's effective configs. In order of precedence: per-broker dynamic configs,
+/// cluster-wide dynamic configs, the static configuration, and defaults.
 public struct BrokerConfigsInForce: ConfigValues, Sendable {
-    /// Set for the broker.
+    /// The per-broker dynamic configs.
     var own: ConfigSet
-    /// Set for all brokers.
+    /// The cluster-wide dynamic configs.
     var all: ConfigSet
     let file: ConfigSet
-    /// What this machine or program gives keys that have no default, or another one.
+    /// Machine- or program-specific defaults, which supply or replace the built-in ones.
     let given: ConfigSet
 
     public func value(_ name: String) -> ConfigValue? {
@@ -24,13 +24,13 @@ public struct BrokerConfigsInForce: ConfigValues, Sendable {
         return file.value(name) ?? given.value(name) ?? BrokerConfigs.defaultValues[name]
     }
 
-    /// The value for a listener: what is set for the listener, or else for the broker.
+    /// Returns the listener-prefixed value if it is set, or else the broker's value.
     public func value(_ name: String, listener: String) -> ConfigValue? {
         let own = "listener.name.\(listener.lowercased()).\(name)"
         return changed(own) ?? file.value(own) ?? value(name)
     }
 
-    /// What was set while the brokers ran, of keys that a running broker takes over.
+    /// Returns the dynamic value of a key, if it is one that a running broker applies.
     private func changed(_ name: String) -> ConfigValue? {
         value(name, in: (own, .dynamicBroker)) ?? value(name, in: (all, .dynamicDefaultBroker))
     }
@@ -40,22 +40,22 @@ public struct BrokerConfigsInForce: ConfigValues, Sendable {
         DynamicSecurityConfigs(own: own, defaults: all, file: file)
     }
 
-    /// Keys that are set for this broker or for all and are not in force, in order: an earlier
-    /// version, or Apache Kafka, has stored them.
+    /// The sorted keys that are set dynamically, per broker or cluster-wide, but are not in effect.
+    /// An earlier version or Apache Kafka stored them.
     public var passedOver: [String] {
         let set = Set(own.names).union(all.names)
         return set.filter { BrokerConfigs.scope($0) != nil && changed($0) == nil }.sorted()
     }
 
-    /// What is set for one scope, and for which.
+    /// The configs of one scope, with their source.
     typealias Layer = (configs: ConfigSet, source: ConfigSource)
 
-    /// The layers in which something is set, the strongest first.
+    /// The config layers, highest precedence first.
     var layers: [Layer] {
         [(own, .dynamicBroker), (all, .dynamicDefaultBroker), (file, .staticBroker)]
     }
 
-    /// What a layer sets a key to, if that is in force.
+    /// Returns the value of a key in `layer`, or `nil` if it is unset or not in effect.
     func value(_ name: String, in layer: Layer) -> ConfigValue? {
         guard let value = layer.configs.value(name) else { return nil }
         if layer.source == .staticBroker { return value }
@@ -66,8 +66,8 @@ public struct BrokerConfigsInForce: ConfigValues, Sendable {
         return layer.source == .dynamicBroker && !ignored.contains(name) ? value : nil
     }
 
-    /// What broker-level configs give a topic key, under each name that the key has; `nil` when
-    /// none does.
+    /// Returns the value that a topic key inherits from any of its broker-level synonyms, or `nil`
+    /// if none is set.
     func value(ofTopicKey key: String) -> (value: ConfigValue, source: ConfigSource)? {
         let synonyms = TopicConfigs.synonyms(key)
         if synonyms.isEmpty { return nil }
@@ -80,7 +80,7 @@ public struct BrokerConfigsInForce: ConfigValues, Sendable {
         return nil
     }
 
-    /// What broker-level configs give all topics, by topic key: only what is set.
+    /// The values that topics inherit from explicitly set broker configs, by topic key.
     var topicDefaults: [String: ConfigValue] {
         var defaults: [String: ConfigValue] = [:]
         for definition in TopicConfigs.all {
@@ -90,7 +90,7 @@ public struct BrokerConfigsInForce: ConfigValues, Sendable {
     }
 }
 
-/// The configs of a topic as they are in force: its own, or else what brokers give it.
+/// The effective configs of a topic: its overrides, or else the broker's defaults.
 public struct TopicConfigsInForce: ConfigValues, Sendable {
     let own: ConfigSet
     let broker: BrokerConfigsInForce
@@ -99,7 +99,7 @@ public struct TopicConfigsInForce: ConfigValues, Sendable {
         own.value(name) ?? broker.value(ofTopicKey: name)?.value ?? TopicConfigs.defaultValues[name]
     }
 
-    /// The value of one key, and who gives it.
+    /// Returns the effective value of a key and its source.
     func effective(_ definition: ConfigDefinition) -> EffectiveConfig {
         let name = definition.name
         if let value = own.value(name) {
@@ -121,13 +121,13 @@ extension Controller {
             file: settings.staticConfigs, given: settings.givenConfigs)
     }
 
-    /// A topic's configs as this broker has them; those of topics that set none for a name that
-    /// there is not.
+    /// Returns a topic's effective configs on this broker. An unknown topic is treated as having no
+    /// overrides.
     public func topicConfigs(of topic: String) -> TopicConfigsInForce {
         TopicConfigsInForce(own: image.configs[.topic(topic)], broker: brokerConfigs)
     }
 
-    /// The configs that CreateTopics answers with from version 5 on (KIP-525).
+    /// Returns the configs for the CreateTopics response, version 5 and later (KIP-525).
     func effectiveConfigs(
         ofNew topic: CreateTopicsRequest.CreatableTopic
     ) -> [CreateTopicsResponse.CreatableTopicConfigs] {

@@ -1,16 +1,17 @@
 public import KafkaProtocol
 public import KafkaSecurity
 
-/// Whether who asks may do something with the resource of a kind and a name.
+/// Returns whether the requesting principal may perform an operation on the named resource.
 ///
-/// `isAsked`: whether a no refuses the request, which is then noted, or only leaves something out.
+/// If `isAsked` is true, a denial rejects the request and is logged. Otherwise it only filters the
+/// response.
 public typealias AccessCheck =
     @Sendable (
         _ operation: ACLOperation, _ resource: ACLResource, _ name: String, _ isAsked: Bool
     ) -> Bool
 
 extension ACLResource {
-    /// What a caller is told who may not do what it asked for.
+    /// The error for a denied operation on this resource type.
     public var refusal: KafkaError {
         switch self {
         case .topic: .topicAuthorizationFailed
@@ -23,7 +24,7 @@ extension ACLResource {
 }
 
 extension ConfigResource {
-    /// Whose access rules hold for its configs: those of brokers are the cluster's.
+    /// The ACL resource that governs these configs. Broker configs fall under the cluster resource.
     public var ruled: (resource: ACLResource, name: String) {
         switch type {
         case .topic: (.topic, name)
@@ -32,7 +33,7 @@ extension ConfigResource {
         }
     }
 
-    /// Whether who asks may change the configs.
+    /// Throws unless the principal may alter the configs.
     func checkAlteration(_ allows: AccessCheck) throws(DecisionFailure) {
         let (resource, name) = ruled
         if !allows(.alterConfigs, resource, name, true) { throw .init(resource.refusal) }

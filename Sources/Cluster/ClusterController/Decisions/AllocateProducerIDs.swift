@@ -2,12 +2,13 @@ import KafkaProtocol
 import KafkaWire
 
 extension Controller {
-    /// How many producer ids one block holds.
+    /// The number of producer ids in a block.
     public static let producerIDBlockSize: Int32 = 1000
 
-    /// Decides over a block of producer ids for a broker, never handed out before (KIP-730).
+    /// Allocates a block of unused producer ids to a broker (KIP-730).
     ///
-    /// - Returns: an answer with STALE_BROKER_EPOCH, or UNKNOWN_SERVER_ERROR once none is left.
+    /// - Returns: The decision. Its error is STALE_BROKER_EPOCH for a stale broker, or
+    ///   UNKNOWN_SERVER_ERROR once the ids are exhausted.
     public func allocateProducerIDs(
         _ request: AllocateProducerIDsRequest
     ) -> Decision<AllocateProducerIDsResponse> {

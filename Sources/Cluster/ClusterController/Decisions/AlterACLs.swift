@@ -4,10 +4,10 @@ import KafkaText
 import KafkaWire
 
 extension Controller {
-    /// Decides over new access rules; one that is there already is no fault, and not written again.
+    /// Handles CreateAcls. Creating an existing ACL succeeds and writes no record.
     ///
-    /// Refusals by rule: INVALID_REQUEST, and UNSUPPORTED_VERSION for a range of hosts where not
-    /// every node knows them.
+    /// Errors per ACL: INVALID_REQUEST, and UNSUPPORTED_VERSION for a host range if
+    /// `metadata.version` does not support them.
     public func createACLs(
         _ request: CreateAclsRequest, using generator: inout some RandomNumberGenerator
     ) -> Decision<CreateAclsResponse> {
@@ -76,10 +76,10 @@ extension Controller {
         }
     }
 
-    /// Decides over access rules to remove: all that one of the filters means.
+    /// Handles DeleteAcls, removing every ACL that matches one of the filters.
     ///
-    /// Refusals by filter: INVALID_REQUEST; of the whole request, where it would remove more than
-    /// 10 000.
+    /// Errors: INVALID_REQUEST per filter, or for the whole request if it would remove more than
+    /// 10,000 ACLs.
     public func deleteACLs(_ request: DeleteAclsRequest) -> Decision<DeleteAclsResponse> {
         var decision = Decision(DeleteAclsResponse())
         let rules = image.security.acls.sortedKeys.compactMap { id in
@@ -118,7 +118,7 @@ extension Controller {
 }
 
 extension MetadataImage {
-    /// The access rules that a request asks about, by resource.
+    /// Returns the ACLs that match the request's filter, grouped by resource.
     public func describeACLs(_ request: DescribeAclsRequest) -> DescribeAclsResponse {
         let filter: ACLFilter
         do throws(DecisionFailure) {
@@ -170,7 +170,7 @@ private struct RuledResource: Hashable, Comparable {
 // MARK: On the wire and in the log
 
 extension ACLFilter {
-    /// A filter by the protocol's numbers, of which 1 is any.
+    /// Creates a filter from protocol codes, where 1 means ANY.
     fileprivate init(
         resource: Int8, name: String?, pattern: Int8, principal: String?, host: String?,
         operation: Int8, permission: Int8
@@ -197,7 +197,7 @@ extension ACLFilter {
 }
 
 extension AccessControlEntryRecord {
-    /// The record that keeps a rule.
+    /// Creates the record that stores an ACL.
     init(id: KafkaUUID, _ acl: ACL) {
         self.init(
             id: id, resourceType: acl.resource.rawValue, resourceName: acl.name,
@@ -205,7 +205,7 @@ extension AccessControlEntryRecord {
             operation: acl.operation.rawValue, permissionType: acl.permission.rawValue)
     }
 
-    /// The rule; `nil` for one with numbers that this version does not know.
+    /// The ACL, or `nil` if the record has codes that this version does not know.
     var acl: ACL? {
         guard let resource = ACLResource(rawValue: resourceType),
             let pattern = ACLPattern(rawValue: patternType),

@@ -1,12 +1,12 @@
 import KafkaProtocol
 
-/// The types of quota entities, and what can be limited for each.
+/// The quota entity types and the quota keys of each.
 enum ClientQuotaKeys {
     static let user = "user"
     static let clientID = "client-id"
     static let ip = "ip"
 
-    /// What a value of a key must be, besides positive.
+    /// The numeric type of a quota value. All values must also be positive.
     enum Kind {
         case double
         case long
@@ -23,10 +23,11 @@ enum ClientQuotaKeys {
 }
 
 extension Controller {
-    /// Decides over client quotas: each entity's changes are made whole or refused (KIP-546).
+    /// Handles AlterClientQuotas. Each entity's changes are applied or rejected atomically
+    /// (KIP-546).
     ///
-    /// Refusals: INVALID_REQUEST for malformed entities, an entity or key that comes twice, unknown
-    /// keys, and values that are not positive or, for byte rates, not whole.
+    /// Errors: INVALID_REQUEST for a malformed entity, a duplicate entity or key, an unknown key, a
+    /// value that is not positive, or a fractional byte rate.
     public func alterClientQuotas(
         _ request: AlterClientQuotasRequest
     ) -> Decision<AlterClientQuotasResponse> {
@@ -91,7 +92,7 @@ extension Controller {
         return entity
     }
 
-    /// Whether `text` looks like an IP address or a host name; nothing is resolved.
+    /// Returns whether `text` looks like an IP address or a host name, without resolving it.
     private static func isAddress(_ text: String) -> Bool {
         text.utf8.allSatisfy { byte in
             switch byte {

@@ -5,7 +5,7 @@ import KafkaText
 
 /// One change of one config key.
 struct ConfigChange: Equatable {
-    /// The numbers of KIP-339.
+    /// The operation codes of KIP-339.
     enum Operation: Int8 {
         case set = 0
         case delete = 1
@@ -20,11 +20,11 @@ struct ConfigChange: Equatable {
 }
 
 extension Controller {
-    /// Decides over configs that replace all that a resource has (the legacy AlterConfigs).
+    /// Handles the legacy AlterConfigs, which replaces all configs of a resource.
     ///
-    /// Each resource is changed whole or refused: TOPIC_, GROUP_ or CLUSTER_AUTHORIZATION_FAILED,
-    /// INVALID_REQUEST (a resource or key twice, a null
-    /// value, an unknown type or a malformed name), INVALID_CONFIG, UNKNOWN_TOPIC_OR_PARTITION,
+    /// Each resource is changed or rejected atomically. Errors: TOPIC_, GROUP_ or
+    /// CLUSTER_AUTHORIZATION_FAILED, INVALID_REQUEST (a duplicate resource or key, a null value, an
+    /// unknown type or a malformed name), INVALID_CONFIG, UNKNOWN_TOPIC_OR_PARTITION,
     /// BROKER_ID_NOT_REGISTERED.
     public func alterConfigs(
         _ request: AlterConfigsRequest, allows: AccessCheck = { _, _, _, _ in true }
@@ -57,9 +57,11 @@ extension Controller {
         return decision
     }
 
-    /// Decides over single config keys to set, delete, append to or subtract from (KIP-339).
+    /// Handles IncrementalAlterConfigs, which sets, deletes, appends to or subtracts from
+    /// individual keys (KIP-339).
     ///
-    /// Refusals as for `alterConfigs`; INVALID_CONFIG also for appending to what is not a list.
+    /// Errors are those of `alterConfigs`, plus INVALID_CONFIG for appending to a key that is not a
+    /// list.
     public func incrementalAlterConfigs(
         _ request: IncrementalAlterConfigsRequest, allows: AccessCheck = { _, _, _, _ in true }
     ) -> Decision<IncrementalAlterConfigsResponse> {
@@ -89,7 +91,8 @@ extension Controller {
         return decision
     }
 
-    /// Whether a topic's `min.insync.replicas` is set, though it be to what it is, or removed.
+    /// Returns whether a topic's `min.insync.replicas` is set, even to its current value, or
+    /// removed.
     private static func setsMinimum(
         _ changes: [ConfigChange], _ records: [MetadataRecord], of resource: ConfigResource
     ) -> Bool {
@@ -129,7 +132,7 @@ extension Controller {
 }
 
 extension Controller {
-    /// The records of the changes to one resource, after all checks.
+    /// Validates the changes to one resource and returns their records.
     private func records(
         of changes: [ConfigChange], to resource: ConfigResource, replacing: Bool
     ) throws(DecisionFailure) -> [MetadataRecord] {
@@ -142,7 +145,7 @@ extension Controller {
             let old = replacing ? nil : current[change.key]
             let value = try Self.value(after: change, from: old, of: resource)
             next[change.key] = value
-            // Brokers re-read files that a config names, even when the config is what it was.
+            // Brokers reload the files that a config names, even if its value is unchanged.
             if !current[change.key].hasSameBytes(as: value) || resource.type == .broker {
                 records.append(ConfigRecord(resource, change.key, value))
             }
@@ -196,7 +199,7 @@ extension Controller {
         }
     }
 
-    /// Whether the resource has a type and a name that can have configs, and exists.
+    /// Checks that the resource has a valid type and name, and that it exists.
     private func checkResource(_ resource: ConfigResource) throws(DecisionFailure) {
         let name = resource.name
         switch resource.type {
@@ -247,7 +250,7 @@ extension Controller {
 }
 
 extension Controller {
-    /// Longest value of a config, in UTF-16 units.
+    /// The maximum length of a config value, in UTF-16 code units.
     static let maxConfigValueLength = Int(Int16.max)
 
     private func checkRecord(
@@ -280,7 +283,8 @@ extension Controller {
         }
     }
 
-    /// A new minimum of in-sync replicas voids the eligible leaders that the old one gave.
+    /// Appends a `ClearElrRecord` for each change of `min.insync.replicas`, which invalidates the
+    /// ELR computed under the old value.
     func withClearedELR(_ records: [MetadataRecord]) -> [MetadataRecord] {
         guard image.features.keepsEligibleLeaders else { return records }
         var cleared: [MetadataRecord] = []
@@ -292,7 +296,7 @@ extension Controller {
         return records + cleared
     }
 
-    /// The configs of a topic to be created, checked, in order of their keys.
+    /// Validates the configs of a new topic and returns their records, sorted by key.
     func creationConfigs(
         of topic: CreateTopicsRequest.CreatableTopic
     ) throws(DecisionFailure) -> [ConfigRecord] {

@@ -2,13 +2,13 @@ import KafkaProtocol
 import KafkaWire
 
 extension Controller {
-    /// Decides over a new ISR that a partition's leader proposes (KIP-497, KIP-841, KIP-903), or
-    /// the end of its recovery from an unclean election.
+    /// Handles AlterPartition, in which a leader proposes a new ISR (KIP-497, KIP-841, KIP-903) or
+    /// reports that it has recovered from an unclean election.
     ///
-    /// Refusals: STALE_BROKER_EPOCH for the request; per partition UNKNOWN_TOPIC_ID,
-    /// UNKNOWN_TOPIC_OR_PARTITION, NOT_CONTROLLER (the leader knows more than this controller),
-    /// FENCED_LEADER_EPOCH, INVALID_UPDATE_VERSION, INVALID_REQUEST, INELIGIBLE_REPLICA, and
-    /// NEW_LEADER_ELECTED when the change itself moved the leader.
+    /// Errors: STALE_BROKER_EPOCH for the request; per partition UNKNOWN_TOPIC_ID,
+    /// UNKNOWN_TOPIC_OR_PARTITION, NOT_CONTROLLER (the leader has newer metadata than this
+    /// controller), FENCED_LEADER_EPOCH, INVALID_UPDATE_VERSION, INVALID_REQUEST,
+    /// INELIGIBLE_REPLICA, and NEW_LEADER_ELECTED if the change itself moved leadership.
     public func alterPartition(
         _ request: AlterPartitionRequest, context: DecisionContext
     ) -> Decision<AlterPartitionResponse> {
@@ -55,7 +55,7 @@ extension Controller {
         guard let partition = topic[wanted.partitionIndex] else {
             throw .init(.unknownTopicOrPartition)
         }
-        // Version 2 has ids alone; -1 skips the check of the epoch.
+        // Version 2 has no broker epochs; -1 skips the epoch check.
         let isr =
             wanted.newIsrWithEpochs.isEmpty
             ? wanted.newIsr.map { (id: $0, epoch: Int64(-1)) }

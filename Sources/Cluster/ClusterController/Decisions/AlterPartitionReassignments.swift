@@ -2,10 +2,10 @@ import KafkaProtocol
 import KafkaWire
 
 extension Controller {
-    /// Decides over reassignments: new replicas for partitions, or, with `null`, the end of one
-    /// that is under way (KIP-455, KIP-860).
+    /// Handles AlterPartitionReassignments, which starts a reassignment or, with `null` replicas,
+    /// cancels one in progress (KIP-455, KIP-860).
     ///
-    /// Refusals per partition: UNKNOWN_TOPIC_OR_PARTITION, INVALID_REPLICA_ASSIGNMENT,
+    /// Errors per partition: UNKNOWN_TOPIC_OR_PARTITION, INVALID_REPLICA_ASSIGNMENT,
     /// INVALID_REPLICATION_FACTOR, NO_REASSIGNMENT_IN_PROGRESS.
     public func alterPartitionReassignments(
         _ request: AlterPartitionReassignmentsRequest
@@ -38,8 +38,8 @@ extension Controller {
         return decision
     }
 
-    /// Whether an operator leaves a partition of an internal topic with fewer replicas than the
-    /// controller would give it by and by.
+    /// Returns whether an operator leaves a partition of an internal topic with fewer replicas than
+    /// the controller would eventually give it.
     private func isSmallByChoice(
         _ target: AlterPartitionReassignmentsRequest.ReassignablePartition, of name: String
     ) -> Bool {
@@ -51,7 +51,7 @@ extension Controller {
         return chosen < replicationFactor(of: topic, brokers: .max)
     }
 
-    /// The reassignments under way, of all topics or the given partitions.
+    /// Returns the reassignments in progress, for all topics or for the requested partitions.
     public func listPartitionReassignments(
         _ request: ListPartitionReassignmentsRequest
     ) -> ListPartitionReassignmentsResponse {

@@ -3,10 +3,10 @@ import KafkaSecurity
 import KafkaText
 
 extension Controller {
-    /// Decides over SCRAM credentials (KIP-554): what is kept of a password is enough to check it,
-    /// and not the password.
+    /// Handles AlterUserScramCredentials (KIP-554). The stored credential can verify a password but
+    /// does not contain it.
     ///
-    /// Refusals by user: DUPLICATE_RESOURCE, UNSUPPORTED_VERSION, UNACCEPTABLE_CREDENTIAL,
+    /// Errors per user: DUPLICATE_RESOURCE, UNSUPPORTED_VERSION, UNACCEPTABLE_CREDENTIAL,
     /// UNSUPPORTED_SASL_MECHANISM, RESOURCE_NOT_FOUND.
     public func alterUserScramCredentials(
         _ request: AlterUserScramCredentialsRequest

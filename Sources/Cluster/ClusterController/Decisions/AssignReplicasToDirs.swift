@@ -2,14 +2,15 @@ import KafkaProtocol
 import KafkaWire
 
 extension Controller {
-    /// Decides over where a broker keeps its replicas: it says in which log directory each lies
-    /// (KIP-858). A replica in a directory that is offline leaves the ISR.
+    /// Handles AssignReplicasToDirs, in which a broker reports the log directory of each replica
+    /// (KIP-858). A replica in an offline directory leaves the ISR.
     ///
-    /// Refusals: UNSUPPORTED_VERSION or STALE_BROKER_EPOCH for the request; per partition
+    /// Errors: UNSUPPORTED_VERSION or STALE_BROKER_EPOCH for the request; per partition
     /// UNKNOWN_TOPIC_ID, UNKNOWN_TOPIC_OR_PARTITION, NOT_LEADER_OR_FOLLOWER.
     ///
-    /// - Parameter failed: directories that have failed since the broker's process began. A replica
-    ///   that lay in one does not begin anew elsewhere: it has been moved, and is told of late.
+    /// - Parameter failed: The directories that have failed since the broker process started. A
+    ///   replica recorded in one of them was not re-created empty elsewhere: it was moved, and the
+    ///   move is being reported late.
     public func assignReplicasToDirs(
         _ request: AssignReplicasToDirsRequest, failed: [KafkaUUID] = []
     ) -> Decision<AssignReplicasToDirsResponse> {

@@ -1,21 +1,22 @@
 import KafkaProtocol
 import KafkaWire
 
-/// What a heartbeat makes of a broker.
+/// The state of a broker before or after a heartbeat.
 private enum BrokerState {
     case fenced, unfenced, controlledShutdown, shutdownNow
 }
 
 extension Controller {
-    /// Decides over a broker's heartbeat: unfences it once it has applied its own registration and
-    /// wants to serve, fences it when it asks, takes it out of ISRs when it wants to stop, and
-    /// notes directories that failed or were cordoned.
+    /// Handles BrokerHeartbeat. Unfences the broker once it has applied its own registration and is
+    /// ready to serve, fences it on request, removes it from ISRs when it requests shutdown, and
+    /// records failed or cordoned directories.
     ///
-    /// The caller notes the sign of life in `sessions` (`touch`), the directories that have failed
-    /// (`noteFailed`), and the end offset of the records when the broker is in controlled shutdown
+    /// The caller updates `sessions` with the contact (`touch`), the failed directories
+    /// (`noteFailed`) and, during a controlled shutdown, the end offset of the records
     /// (`noteShutdown`).
     ///
-    /// - Returns: an answer with STALE_BROKER_EPOCH for another incarnation's heartbeat.
+    /// - Returns: The decision. Its error is STALE_BROKER_EPOCH if the heartbeat is from another
+    ///   incarnation.
     public func heartbeat(
         _ request: BrokerHeartbeatRequest, sessions: BrokerSessions
     ) -> Decision<BrokerHeartbeatResponse> {
@@ -41,7 +42,7 @@ extension Controller {
         return decision
     }
 
-    /// Decides to fence a broker that was not heard of for too long; nothing for an unknown one.
+    /// Fences a broker whose session has expired. Does nothing for an unknown broker.
     public func fenceBroker(_ id: Int32) -> Decision<Void> {
         guard let broker = image.brokers[id], !broker.isFenced else { return Decision(()) }
         return Decision((), records: fencing(of: broker), isAtomic: false)
@@ -72,7 +73,7 @@ extension Controller {
         return (.unfenced, .unfenced)
     }
 
-    /// Looks at every partition, in the worst case.
+    /// Returns whether the broker leads any partition. Scans every partition in the worst case.
     private func leadsAny(_ broker: Int32) -> Bool {
         image.topics.unordered.contains { topic in
             topic.partitions.contains { $0.leader == broker }

@@ -4,9 +4,9 @@ import KafkaText
 import KafkaWire
 
 extension Controller {
-    /// Decides over more partitions for existing topics.
+    /// Handles CreatePartitions, which adds partitions to existing topics.
     ///
-    /// Refusals: TOPIC_AUTHORIZATION_FAILED, INVALID_REQUEST (a topic twice),
+    /// Errors: TOPIC_AUTHORIZATION_FAILED, INVALID_REQUEST (a duplicate topic),
     /// UNKNOWN_TOPIC_OR_PARTITION, INVALID_PARTITIONS (no increase), INVALID_REPLICA_ASSIGNMENT,
     /// INVALID_REPLICATION_FACTOR.
     public func createPartitions(

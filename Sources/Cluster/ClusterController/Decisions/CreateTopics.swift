@@ -4,16 +4,16 @@ import KafkaText
 import KafkaWire
 
 extension Controller {
-    /// Most partitions that one CreateTopics request may ask for.
+    /// The maximum number of partitions in one CreateTopics request.
     static let maxPartitionsPerRequest = 10_000
 
-    /// Decides over new topics: each of them is created whole or refused by itself.
+    /// Handles CreateTopics. Each topic is created or rejected atomically and independently.
     ///
-    /// Refusals: TOPIC_AUTHORIZATION_FAILED,
-    /// INVALID_REQUEST (a name twice, the metadata topic, both an assignment and counts),
-    /// INVALID_TOPIC_EXCEPTION (the name's characters, or a collision), TOPIC_ALREADY_EXISTS,
-    /// INVALID_PARTITIONS, INVALID_REPLICATION_FACTOR, INVALID_REPLICA_ASSIGNMENT, INVALID_CONFIG,
-    /// and POLICY_VIOLATION for all of them when there are too many partitions in one request.
+    /// Errors: TOPIC_AUTHORIZATION_FAILED, INVALID_REQUEST (a duplicate name, the metadata topic,
+    /// or both an assignment and counts), INVALID_TOPIC_EXCEPTION (illegal characters or a name
+    /// collision), TOPIC_ALREADY_EXISTS, INVALID_PARTITIONS, INVALID_REPLICATION_FACTOR,
+    /// INVALID_REPLICA_ASSIGNMENT, INVALID_CONFIG, and POLICY_VIOLATION for all topics if the
+    /// request has too many partitions.
     public func createTopics(
         _ request: CreateTopicsRequest, context: DecisionContext,
         using generator: inout some RandomNumberGenerator
@@ -46,7 +46,7 @@ extension Controller {
         return decision
     }
 
-    /// What occurs more than once in `names`, each once, in order of appearance.
+    /// Returns each name that occurs more than once in `names`, in order of first appearance.
     static func duplicates(_ names: [String]) -> [String] {
         var counts: UTF8Dictionary<Int> = [:]
         for name in names { counts[name, default: 0] += 1 }
@@ -136,7 +136,7 @@ extension Controller {
         }
     }
 
-    /// Partitions on the brokers that the request names.
+    /// Returns the partitions of a topic with a manual replica assignment.
     private func assignedPartitions(
         of topic: CreateTopicsRequest.CreatableTopic
     ) throws(DecisionFailure) -> [PartitionImage] {
@@ -181,7 +181,8 @@ extension Controller {
                 + "are fenced or in controlled shutdown.")
     }
 
-    /// As many partitions and replicas as the request or the defaults say, placed by rack.
+    /// Returns the partitions of a topic with rack-aware placement, using the requested or default
+    /// partition count and replication factor.
     private func placedPartitions(
         of topic: CreateTopicsRequest.CreatableTopic,
         using generator: inout some RandomNumberGenerator
@@ -210,7 +211,7 @@ extension Controller {
         }
     }
 
-    /// New partitions numbered from `first` on, placed by rack.
+    /// Returns new partitions numbered from `first`, with rack-aware placement.
     ///
     /// - Throws: INVALID_REPLICATION_FACTOR.
     func place(

@@ -1,18 +1,19 @@
 import KafkaProtocol
 public import KafkaSecurity
 
-/// What the controller decided: records to append, and the answer for when they are committed.
+/// The result of a controller operation: records to append, and the response to send once they are
+/// committed.
 ///
-/// A decision changes nothing by itself: replay of the appended records does.
+/// A decision has no effect until its records are appended and replayed.
 public struct Decision<Response: Sendable>: Sendable {
-    /// To be appended in this order; empty when nothing changes.
+    /// The records to append, in order. Empty if nothing changes.
     public var records: [MetadataRecord]
     public var response: Response
-    /// Whether all records must be appended as one batch, so that none is ever seen without the
-    /// others. Only a broker's registration and its fencing may be split.
+    /// Whether the records must be appended as one batch, so that they become visible together.
+    /// Large changes, such as a broker's registration or fencing, may be split.
     public var isAtomic: Bool
 
-    /// A decision with these records.
+    /// Creates a decision with these records.
     public init(_ response: Response, records: [MetadataRecord] = [], isAtomic: Bool = true) {
         self.response = response
         self.records = records
@@ -20,41 +21,41 @@ public struct Decision<Response: Sendable>: Sendable {
     }
 }
 
-/// Why something was refused: the error code and what a client prints beside it.
+/// A rejection: the error code and the message that a client displays with it.
 public struct DecisionFailure: Error, Equatable, Sendable {
     public var error: KafkaError
-    /// `nil` when the code says it all.
+    /// The error message, or `nil` if the code needs no explanation.
     public var message: String?
 
-    /// A refusal with `error`, explained by `message`.
+    /// Creates a failure with an error code and an optional message.
     public init(_ error: KafkaError, _ message: String? = nil) {
         self.error = error
         self.message = message
     }
 }
 
-/// How many partitions who asks may still make and delete.
+/// The quota on the number of partitions that a client may create and delete.
 public protocol MutationQuota: Sendable {
-    /// Uses up so many; `false` where that is refused.
+    /// Consumes quota for `partitions`. Returns `false` if the mutation is rejected.
     func take(_ partitions: Int) -> Bool
-    /// How long who asks has to wait until it may have more, in ms.
+    /// The client's throttle time in milliseconds.
     var pauseMs: Int32 { get }
 }
 
-/// What a decision depends on besides the image and the request.
+/// The inputs of a decision other than the image and the request.
 public struct DecisionContext: Sendable {
     /// Milliseconds since the epoch.
     public var now: Int64
-    /// Who asks.
+    /// The principal that sent the request.
     public var principal: Principal
-    /// The version of the request: some answers depend on it.
+    /// The request version, on which some responses depend.
     public var requestVersion: Int16
-    /// What the principal may do.
+    /// The authorization check for the principal.
     public var allows: AccessCheck
-    /// `nil` for no bound.
+    /// The mutation quota, or `nil` if unlimited.
     public var mutations: (any MutationQuota)?
 
-    /// A request of version `requestVersion` that `principal` sent at `now`.
+    /// Creates the context of a request of version `requestVersion` that `principal` sent at `now`.
     public init(
         now: Int64, principal: Principal = .anonymous, requestVersion: Int16,
         allows: @escaping AccessCheck = { _, _, _, _ in true },
@@ -69,10 +70,10 @@ public struct DecisionContext: Sendable {
 }
 
 extension DecisionContext {
-    /// The node itself asks, which may do everything.
+    /// The context of the node's own requests, which are always authorized.
     public static let node = DecisionContext(now: 0, requestVersion: 0)
 
-    /// Uses up the quota of who asks.
+    /// Consumes the client's mutation quota.
     ///
     /// - Throws: THROTTLING_QUOTA_EXCEEDED.
     func mutate(_ partitions: Int) throws(DecisionFailure) {

@@ -3,26 +3,27 @@ public import KafkaSecurity
 import KafkaText
 import KafkaWire
 
-/// How delegation tokens are made (KIP-48), the same at every node.
+/// The delegation token settings (KIP-48), which must be the same on every node.
 public struct DelegationTokenSettings: Sendable {
     /// `delegation.token.secret.key`
     public var secret: Secret
     /// `delegation.token.max.lifetime.ms`
     public var maxLifetimeMs: Int64 = 604_800_000
-    /// `delegation.token.expiry.time.ms`: how long a token lasts that nobody renews.
+    /// `delegation.token.expiry.time.ms`: how long a token is valid unless it is renewed.
     public var expiryMs: Int64 = 86_400_000
     /// `delegation.token.expiry.check.interval.ms`
     public var checkMs: Int64 = 3_600_000
 
-    /// Tokens with Kafka's life times.
+    /// Creates settings with Kafka's default lifetimes.
     public init(secret: Secret) { self.secret = secret }
 
-    /// What a token's holder shows: only who knows the secret can make it.
+    /// Returns the token's HMAC, which its holder presents. Computing it requires the secret.
     public func code(ofToken id: String) -> [UInt8] {
         ScramHash.sha512.code(of: Array(id.utf8), key: Array(secret.text.utf8))
     }
 
-    /// What checks a login by a token, whose password is its code in base64.
+    /// Returns the SCRAM credential for token authentication. The password is the token's HMAC in
+    /// base64.
     public func credential(ofToken id: String, _ hash: ScramHash) -> ScramCredential {
         let salt = ScramHash.sha256.code(of: Array("salt \(id)".utf8), key: Array(secret.text.utf8))
         return hash.credential(
@@ -32,10 +33,10 @@ public struct DelegationTokenSettings: Sendable {
 }
 
 extension DelegationTokenRecord {
-    /// Whether nobody can use it any more.
+    /// Returns whether the token has expired.
     public func isOver(_ now: Int64) -> Bool { maxTimestamp < now || expirationTimestamp < now }
 
-    /// Whether somebody may renew it, and end it.
+    /// Returns whether `principal` may renew or expire the token.
     fileprivate func belongs(to principal: Principal) -> Bool {
         owner.hasSameBytes(as: principal.description)
             || renewers.containsBytes(of: principal.description)
@@ -43,9 +44,9 @@ extension DelegationTokenRecord {
 }
 
 extension Controller {
-    /// Decides over a new token, for who asks or, if that is allowed, for another user.
+    /// Handles CreateDelegationToken. The owner is the requester or, if authorized, another user.
     ///
-    /// Refusals: DELEGATION_TOKEN_AUTH_DISABLED, DELEGATION_TOKEN_AUTHORIZATION_FAILED,
+    /// Errors: DELEGATION_TOKEN_AUTH_DISABLED, DELEGATION_TOKEN_AUTHORIZATION_FAILED,
     /// INVALID_PRINCIPAL_TYPE, UNSUPPORTED_VERSION.
     public func createDelegationToken(
         _ request: CreateDelegationTokenRequest, context: DecisionContext,
@@ -92,9 +93,9 @@ extension Controller {
         }
     }
 
-    /// Decides over a longer life of a token, for its owner or one of its renewers.
+    /// Handles RenewDelegationToken from the token's owner or one of its renewers.
     ///
-    /// Refusals: DELEGATION_TOKEN_AUTH_DISABLED, DELEGATION_TOKEN_NOT_FOUND,
+    /// Errors: DELEGATION_TOKEN_AUTH_DISABLED, DELEGATION_TOKEN_NOT_FOUND,
     /// DELEGATION_TOKEN_EXPIRED, DELEGATION_TOKEN_OWNER_MISMATCH, UNSUPPORTED_VERSION.
     public func renewDelegationToken(
         _ request: RenewDelegationTokenRequest, context: DecisionContext
@@ -118,8 +119,8 @@ extension Controller {
         }
     }
 
-    /// Decides over an earlier end of a token: after a period, or at once for a negative one.
-    /// Refusals are those of `renewDelegationToken`.
+    /// Handles ExpireDelegationToken. The token expires after the given period, or immediately if
+    /// the period is negative. Errors are those of `renewDelegationToken`.
     public func expireDelegationToken(
         _ request: ExpireDelegationTokenRequest, context: DecisionContext
     ) -> Decision<ExpireDelegationTokenResponse> {
@@ -143,7 +144,7 @@ extension Controller {
         }
     }
 
-    /// Removes tokens whose time has passed, a thousand at most.
+    /// Removes up to 1,000 expired tokens.
     public func removeExpiredTokens(now: Int64) -> Decision<Void> {
         let tokens = image.security.delegationTokens
         let expired = tokens.sortedKeys.filter { tokens[$0]?.isOver(now) ?? false }
@@ -177,7 +178,7 @@ extension Controller {
         return found
     }
 
-    /// The tokens that a request asks for, as far as `maySee` lets them be seen.
+    /// Returns the requested tokens for which `maySee` is true.
     public func describeDelegationTokens(
         _ request: DescribeDelegationTokenRequest,
         maySee: (DelegationTokenRecord) -> Bool

@@ -4,14 +4,14 @@ import KafkaText
 import KafkaWire
 
 extension Controller {
-    /// Decides over topics to delete, given by name or by id (version 6 and later).
+    /// Handles DeleteTopics, with topics given by name or, from version 6, by id.
     ///
-    /// Refusals: INVALID_REQUEST (neither name nor id, both, or one topic twice),
-    /// UNKNOWN_TOPIC_OR_PARTITION, UNKNOWN_TOPIC_ID. `delete.topic.enable` is checked by the
-    /// caller.
+    /// Errors: INVALID_REQUEST (neither name nor id, both, or a duplicate topic),
+    /// UNKNOWN_TOPIC_OR_PARTITION, UNKNOWN_TOPIC_ID. The caller checks `delete.topic.enable`.
     ///
-    /// Who may not delete a topic gets TOPIC_AUTHORIZATION_FAILED; who may not see it either is not
-    /// told its name, nor whether it is there.
+    /// A principal that may not delete a topic gets TOPIC_AUTHORIZATION_FAILED. If it may not
+    /// describe the topic either, the response reveals neither the name for an id nor whether a
+    /// name exists.
     public func deleteTopics(
         _ request: DeleteTopicsRequest,
         context: DecisionContext = .node
@@ -23,7 +23,7 @@ extension Controller {
             topic.name = name
             wanted.append(topic)
         }
-        // A topic that is asked for twice, in whatever way, is not deleted.
+        // A topic that is listed twice, by name or by id, is not deleted.
         var uses: [KafkaUUID: Int] = [:]
         for topic in wanted {
             if let id = resolvedID(of: topic) { uses[id, default: 0] += 1 }
@@ -34,7 +34,7 @@ extension Controller {
         }
         var answered: UTF8Set = []
         for topic in wanted {
-            // Duplicates get one answer each.
+            // Duplicate entries share one result.
             let key = "\(topic.name ?? "")/\(topic.topicID)"
             let isNew = answered.insert(key).inserted
             if !isNew, topic.name != nil || topic.topicID != .zero { continue }

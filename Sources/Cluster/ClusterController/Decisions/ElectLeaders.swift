@@ -2,11 +2,11 @@ import KafkaProtocol
 import KafkaWire
 
 extension Controller {
-    /// Decides over elections: the preferred leader (type 0), or any replica when nobody in sync is
-    /// left (type 1, unclean), for the given partitions or, with `null`, for all (KIP-183,
-    /// KIP-460).
+    /// Handles ElectLeaders for the given partitions or, with `null`, for all (KIP-183, KIP-460).
+    /// Type 0 elects the preferred leader. Type 1 (unclean) elects any replica if no in-sync
+    /// replica is left.
     ///
-    /// Refusals: INVALID_REQUEST for another type; per partition UNKNOWN_TOPIC_OR_PARTITION,
+    /// Errors: INVALID_REQUEST for another type; per partition UNKNOWN_TOPIC_OR_PARTITION,
     /// ELECTION_NOT_NEEDED, PREFERRED_LEADER_NOT_AVAILABLE, ELIGIBLE_LEADERS_NOT_AVAILABLE.
     public func electLeaders(_ request: ElectLeadersRequest) -> Decision<ElectLeadersResponse> {
         var decision = Decision(ElectLeadersResponse(), isAtomic: false)
@@ -31,7 +31,7 @@ extension Controller {
                     results.partitionResult.append(
                         .init(partitionID: partition, errorMessage: nil))
                 } catch {
-                    // Asked for all, those that have their leader already are not mentioned.
+                    // When all partitions are requested, omit those that need no election.
                     if request.topicPartitions == nil, error.error == .electionNotNeeded {
                         continue
                     }

@@ -2,11 +2,11 @@ import KafkaProtocol
 import KafkaWire
 
 extension Controller {
-    /// Most partitions whose leader moves at one occasion, as in Kafka.
+    /// The maximum number of leader changes in one pass, as in Kafka.
     static let maxElectionsAtOnce = 1000
 
-    /// Decides to give leadership back to preferred leaders that are in sync
-    /// (`auto.leader.rebalance.enable`). Looks at every partition.
+    /// Moves leadership back to preferred leaders that are in sync
+    /// (`auto.leader.rebalance.enable`). Scans every partition.
     public func balanceLeaders() -> Decision<Void> {
         elect(.preferred) { partition in
             partition.leader != partition.preferredLeader
@@ -15,8 +15,8 @@ extension Controller {
         }
     }
 
-    /// Decides over leaders for partitions without one whose topics allow that records are lost for
-    /// it (`unclean.leader.election.enable`). Looks at every partition.
+    /// Elects leaders for leaderless partitions whose topics accept the possible data loss
+    /// (`unclean.leader.election.enable`). Scans every partition.
     public func electUncleanLeaders() -> Decision<Void> {
         elect(.unclean) { $0.leader == PartitionImage.noLeader }
     }

@@ -3,17 +3,18 @@ import KafkaText
 import KafkaWire
 
 extension Controller {
-    /// Decides over a broker that registers: a new process, or one that amends its registration.
+    /// Handles BrokerRegistration from a new process, or from one that amends its registration.
     ///
-    /// A new process takes its earlier self out of every ISR first, and out of the eligible leaders
-    /// when it did not stop cleanly (KIP-966). The registration is the last record, fenced until
-    /// the broker's heartbeats ask otherwise.
+    /// For a new process, the previous incarnation is first removed from every ISR, and from every
+    /// ELR if it did not shut down cleanly (KIP-966). The registration is the last record. The
+    /// broker stays fenced until a heartbeat requests unfencing.
     ///
     /// - Parameters:
-    ///   - newEpoch: the offset at which the first record will be appended: the broker's epoch.
-    ///   - hasValidSession: whether another process with this id was heard of lately.
-    /// - Returns: an answer with INCONSISTENT_CLUSTER_ID, DUPLICATE_BROKER_REGISTRATION,
-    ///   INVALID_REGISTRATION, UNSUPPORTED_VERSION or BROKER_ID_NOT_REGISTERED when refused.
+    ///   - newEpoch: The offset of the first appended record, which becomes the broker epoch.
+    ///   - hasValidSession: Whether a process with this id has an unexpired session.
+    /// - Returns: The decision. A rejection has INCONSISTENT_CLUSTER_ID,
+    ///   DUPLICATE_BROKER_REGISTRATION, INVALID_REGISTRATION, UNSUPPORTED_VERSION or
+    ///   BROKER_ID_NOT_REGISTERED.
     public func registerBroker(
         _ request: BrokerRegistrationRequest, context: DecisionContext, newEpoch: Int64,
         hasValidSession: Bool = false
@@ -35,7 +36,8 @@ extension Controller {
                 record.brokerEpoch = existing.epoch
             } else {
                 record.brokerEpoch = newEpoch
-                // Brokers that do not say where they stopped cannot have stopped cleanly.
+                // A broker that does not report its previous epoch is treated as having shut down
+                // uncleanly.
                 let isClean =
                     context.requestVersion >= 3
                     && existing?.hasAllSince(request.previousBrokerEpoch) == true

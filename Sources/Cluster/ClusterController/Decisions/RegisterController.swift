@@ -2,9 +2,9 @@ import KafkaProtocol
 import KafkaWire
 
 extension Controller {
-    /// Decides over a controller's registration (KIP-919).
+    /// Handles ControllerRegistration (KIP-919).
     ///
-    /// - Returns: an answer with UNSUPPORTED_VERSION when `metadata.version` is too old.
+    /// - Returns: The decision. Its error is UNSUPPORTED_VERSION if `metadata.version` is too old.
     public func registerController(
         _ request: ControllerRegistrationRequest
     ) -> Decision<ControllerRegistrationResponse> {

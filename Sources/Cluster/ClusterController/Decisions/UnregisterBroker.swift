@@ -2,9 +2,9 @@ import KafkaProtocol
 import KafkaWire
 
 extension Controller {
-    /// Decides to forget a broker: it leaves every ISR and the eligible leaders.
+    /// Handles UnregisterBroker, which also removes the broker from every ISR and ELR.
     ///
-    /// - Returns: an answer with BROKER_ID_NOT_REGISTERED for an unknown one.
+    /// - Returns: The decision. Its error is BROKER_ID_NOT_REGISTERED for an unknown broker.
     public func unregisterBroker(
         _ request: UnregisterBrokerRequest
     ) -> Decision<UnregisterBrokerResponse> {

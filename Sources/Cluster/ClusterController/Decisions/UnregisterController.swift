@@ -2,10 +2,10 @@ import KafkaProtocol
 import KafkaWire
 
 extension Controller {
-    /// Decides to forget a controller's registration (KIP-1312).
+    /// Handles UnregisterController (KIP-1312).
     ///
-    /// - Returns: an answer with UNSUPPORTED_VERSION when `metadata.version` is too old, or
-    ///   CONTROLLER_ID_NOT_REGISTERED.
+    /// - Returns: The decision. Its error is UNSUPPORTED_VERSION if `metadata.version` is too old,
+    ///   or CONTROLLER_ID_NOT_REGISTERED for an unknown controller.
     public func unregisterController(
         _ request: UnregisterControllerRequest
     ) -> Decision<UnregisterControllerResponse> {

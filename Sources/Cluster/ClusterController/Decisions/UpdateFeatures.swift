@@ -2,7 +2,7 @@ import KafkaConfig
 import KafkaProtocol
 import KafkaWire
 
-/// How a feature's level may move; the numbers are the protocol's.
+/// The kind of feature level change. The raw values are the protocol's.
 private enum UpgradeType: Int8 {
     case upgrade = 1
     case safeDowngrade = 2
@@ -10,13 +10,15 @@ private enum UpgradeType: Int8 {
 }
 
 extension Controller {
-    /// Decides over new feature levels: all of them or none (KIP-584, KIP-778).
+    /// Handles UpdateFeatures, applying all updates or none (KIP-584, KIP-778).
     ///
-    /// A dry run (`validateOnly`) checks and changes nothing. Turning eligible leader replicas on
-    /// also gives the cluster one `min.insync.replicas` and takes it from single brokers.
+    /// A dry run (`validateOnly`) only validates. Enabling ELR also sets a cluster-wide
+    /// `min.insync.replicas` and removes per-broker values.
     ///
-    /// - Parameter kraftObstacle: why the quorum cannot raise `kraft.version`; it does so itself.
-    /// - Returns: an answer with INVALID_UPDATE_VERSION and the first feature's flaw when refused.
+    /// - Parameter kraftObstacle: The reason, if any, that the quorum cannot upgrade
+    ///   `kraft.version`. The quorum performs that upgrade itself.
+    /// - Returns: The decision. A rejection has INVALID_UPDATE_VERSION and the first failing
+    ///   feature's error.
     public func updateFeatures(
         _ request: UpdateFeaturesRequest, context: DecisionContext, kraftObstacle: String? = nil
     ) -> Decision<UpdateFeaturesResponse> {
@@ -119,7 +121,7 @@ extension Controller {
         return type
     }
 
-    /// Which node cannot run with `level`; `nil` when all can.
+    /// Returns a message naming a node that does not support `level`, or `nil` if all do.
     private func reasonNotSupported(_ name: String, _ level: Int16) -> String? {
         func reason(_ who: String, _ range: VersionRange?) -> String? {
             let range = range ?? .disabled
@@ -183,7 +185,7 @@ extension Controller {
         }
     }
 
-    /// With eligible leaders, every broker must agree on one minimum of in-sync replicas.
+    /// The records that give all brokers the same `min.insync.replicas`, as ELR requires.
     private var minISRRecords: [MetadataRecord] {
         let key = "min.insync.replicas"
         var records: [MetadataRecord] = []
@@ -202,7 +204,8 @@ extension Controller {
 }
 
 extension ConfigRecord {
-    /// Sets `key` of `resource` to `value`, or removes it.
+    /// Creates a record that sets `key` of `resource` to `value`, or removes it if `value` is
+    /// `nil`.
     init(_ resource: ConfigResource, _ key: String, _ value: String?) {
         self.init()
         resourceType = resource.type.rawValue

@@ -1,4 +1,5 @@
-/// The features other than `metadata.version` whose levels a cluster agrees on (KIP-584, KIP-1022).
+/// The features other than `metadata.version` whose levels are finalized cluster-wide (KIP-584,
+/// KIP-1022).
 public enum Feature: String, CaseIterable, Sendable {
     /// KRaft's own version: 1 allows voters to change (KIP-853). Kept in control records of the
     /// log, never in a `FeatureLevelRecord`.
@@ -14,7 +15,7 @@ public enum Feature: String, CaseIterable, Sendable {
     /// Streams groups (KIP-1071).
     case streams = "streams.version"
 
-    /// The metadata levels from which on a new cluster gets level 1, 2, … by default.
+    /// The lowest `metadata.version` at which a new cluster defaults to level 1, 2, and so on.
     private var bootstrapLevels: [Int16] {
         switch self {
         case .kraft: [21]
@@ -26,11 +27,11 @@ public enum Feature: String, CaseIterable, Sendable {
         }
     }
 
-    /// The highest level that there is.
+    /// The highest known level.
     public var latest: Int16 { Int16(bootstrapLevels.count) }
 
-    /// Whether nodes of this build have what the feature turns on. They register its levels all
-    /// the same, and so can join a cluster of Apache Kafka that has it on.
+    /// Whether this build implements the feature. Nodes register its levels regardless, so that
+    /// they can join an Apache Kafka cluster that has it enabled.
     private var isServed: Bool {
         switch self {
         case .share: false
@@ -38,23 +39,23 @@ public enum Feature: String, CaseIterable, Sendable {
         }
     }
 
-    /// The level that Apache Kafka gives a new cluster of `metadataVersion`.
+    /// Returns the level that Apache Kafka gives a new cluster at `metadataVersion`.
     public func kafkaLevel(at metadataVersion: MetadataVersion) -> Int16 {
         Int16(bootstrapLevels.prefix { $0 <= metadataVersion.rawValue }.count)
     }
 
-    /// The level that a new cluster of `metadataVersion` gets: Kafka's, and 0 of what is not
-    /// served.
+    /// Returns the default level for a new cluster at `metadataVersion`: Kafka's, or 0 if the
+    /// feature is not implemented.
     public func defaultLevel(at metadataVersion: MetadataVersion) -> Int16 {
         isServed ? kafkaLevel(at: metadataVersion) : 0
     }
 
-    /// The `metadata.version` that `level` needs; `nil` when level 0 or any version will do.
+    /// Returns the `metadata.version` that `level` requires, or `nil` if it has no requirement.
     func requiredMetadataLevel(at level: Int16) -> Int16? {
         self == .eligibleLeaderReplicas && level >= 1 ? 23 : nil
     }
 
-    /// Why `level` cannot be set in a cluster at `metadataVersion`; `nil` when it can.
+    /// Returns the reason that `level` cannot be set at `metadataVersion`, or `nil` if it can.
     func unmetDependency(level: Int16, metadataVersion: MetadataVersion) -> String? {
         guard let needed = requiredMetadataLevel(at: level), metadataVersion.rawValue < needed
         else { return nil }
@@ -63,11 +64,11 @@ public enum Feature: String, CaseIterable, Sendable {
     }
 }
 
-/// Which feature levels a node can run with.
+/// The feature levels that a node supports.
 public enum SupportedFeatures {
-    /// The ranges that this build registers, by feature name.
+    /// Returns the ranges that this build registers, by feature name.
     ///
-    /// - Parameter allowUnstable: whether `unstable.feature.versions.enable` is set; it admits
+    /// - Parameter allowUnstable: Whether `unstable.feature.versions.enable` is set, which allows
     ///   `metadata.version` levels above the stable ones.
     public static func ranges(allowUnstable: Bool) -> [String: VersionRange] {
         let top: MetadataVersion = allowUnstable ? .latest : .latestProduction

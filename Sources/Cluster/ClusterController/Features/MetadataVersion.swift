@@ -10,7 +10,7 @@ public struct MetadataVersion: RawRepresentable, Hashable, Comparable, Sendable 
     /// The feature's name in records and requests.
     public static let featureName = "metadata.version"
 
-    /// A level that this build knows; `nil` for any other.
+    /// Creates a version from its level, or returns `nil` if this build does not know the level.
     public init?(rawValue: Int16) {
         guard Self.minimum.rawValue...Self.latest.rawValue ~= rawValue else { return nil }
         self.rawValue = rawValue
@@ -18,11 +18,11 @@ public struct MetadataVersion: RawRepresentable, Hashable, Comparable, Sendable 
 
     private init(level: Int16) { rawValue = level }
 
-    /// The oldest level that Kafka 4.x starts with, `3.3-IV3`.
+    /// The oldest level that Kafka 4.x supports, `3.3-IV3`.
     public static let minimum = MetadataVersion(level: 7)
     /// The newest level that is declared stable on Kafka's branch 4.4, `4.3-IV0`.
     public static let latestProduction = MetadataVersion(level: 30)
-    /// The newest level that there is, `4.4-IV2`; needs `unstable.feature.versions.enable`.
+    /// The newest known level, `4.4-IV2`. Requires `unstable.feature.versions.enable`.
     public static let latest = MetadataVersion(level: 33)
 
     /// Every level, oldest first.
@@ -72,11 +72,11 @@ extension MetadataVersion: CustomStringConvertible {
     /// The level's full name, `4.0-IV3`.
     public var description: String { "\(row.release)-IV\(row.internalVersion)" }
 
-    /// Reads a release or a full name: `4.0`, `4.0.1`, `4.0-IV3`.
+    /// Parses a release or a full name: `4.0`, `4.0.1`, `4.0-IV3`.
     ///
-    /// Digits behind the second dot are ignored, as Kafka does. A release alone means its newest
-    /// stable level. `nil` for an unknown name, and for a level that is not stable unless
-    /// `allowUnstable`.
+    /// As in Kafka, anything after the second dot is ignored. A release alone means its newest
+    /// stable level. Returns `nil` for an unknown name, and for an unstable level unless
+    /// `allowUnstable` is set.
     public init?(name: String, allowUnstable: Bool) {
         let parts = name.split(separator: ".", omittingEmptySubsequences: false)
         let key = parts.count > 2 ? parts.prefix(2).joined(separator: ".") : name
@@ -88,8 +88,8 @@ extension MetadataVersion: CustomStringConvertible {
         self = found
     }
 
-    /// Whether some record's shape differs between this level and `other`: if so, a downgrade from
-    /// the higher to the lower one could lose metadata.
+    /// Returns whether any record format differs between this level and `other`. If so, a downgrade
+    /// from the higher to the lower could lose metadata.
     public func recordsDiffer(from other: MetadataVersion) -> Bool {
         let low = min(self, other)
         let high = max(self, other)
@@ -100,7 +100,7 @@ extension MetadataVersion: CustomStringConvertible {
 extension MetadataVersion {
     /// SCRAM credentials are kept in the metadata log (KIP-900).
     public var supportsScram: Bool { rawValue >= 11 }
-    /// A shrinking ISR need not raise the leader epoch any more (KAFKA-15021).
+    /// Whether shrinking the ISR bumps the leader epoch, as it did before KAFKA-15021.
     public var bumpsLeaderEpochOnShrink: Bool { rawValue < 12 }
     /// Records may be grouped in metadata transactions (KIP-868).
     public var supportsTransactions: Bool { rawValue >= 13 }
@@ -114,7 +114,7 @@ extension MetadataVersion {
     public var supportsEligibleLeaderReplicas: Bool { rawValue >= 23 }
     /// Brokers report cordoned log directories (KIP-1066).
     public var supportsCordonedDirectories: Bool { rawValue >= 30 }
-    /// Access rules may name ranges of hosts.
+    /// ACLs may specify host ranges.
     public var supportsHostRanges: Bool { rawValue >= 32 }
     /// A controller's registration can be removed (KIP-1312).
     public var supportsControllerUnregistration: Bool { rawValue >= 33 }

@@ -2,15 +2,15 @@ import KafkaProtocol
 import KafkaText
 import KafkaWire
 
-/// Where a node listens under one listener name.
+/// The address of one of a node's listeners.
 public struct Endpoint: Hashable, Sendable {
     public var listener: String
     public var host: String
     public var port: UInt16
-    /// Kafka's number of the security protocol: 0 PLAINTEXT, 1 SSL, 2 SASL_PLAINTEXT, 3 SASL_SSL.
+    /// Kafka's security protocol id: 0 PLAINTEXT, 1 SSL, 2 SASL_PLAINTEXT, 3 SASL_SSL.
     public var securityProtocol: Int16
 
-    /// An endpoint that clients reach at `host:port`.
+    /// Creates an endpoint that clients reach at `host:port`.
     public init(listener: String, host: String, port: UInt16, securityProtocol: Int16) {
         self.listener = listener
         self.host = host
@@ -19,55 +19,57 @@ public struct Endpoint: Hashable, Sendable {
     }
 }
 
-/// What the cluster knows of one broker: its registration and whether it may lead.
+/// A broker's registration and its fencing state.
 public struct BrokerRegistration: Equatable, Sendable {
     public var id: Int32
-    /// The broker's epoch: the offset that its registration was written at. Grows with each
-    /// incarnation, and fences requests of earlier ones.
+    /// The broker epoch: the offset at which its registration was written. It increases with each
+    /// incarnation and fences requests from earlier ones.
     public var epoch: Int64
-    /// Chosen anew by every process that starts.
+    /// An id that is generated each time the process starts.
     public var incarnationID: KafkaUUID
-    /// In the order in which the broker gave them.
+    /// The endpoints, in the order in which the broker registered them.
     public var endpoints: [Endpoint]
-    /// By feature name.
+    /// The supported levels, by feature name.
     public var features: [String: VersionRange]
     @ComparedByBytes public var rack: String?
     /// A fenced broker leads nothing, is in no ISR, and is not shown to clients.
     public var isFenced: Bool { didSet { if !isFenced { servedEpoch.value = epoch } } }
-    /// The epoch of the last registration that it was not fenced with. Not in snapshots: after one
-    /// it is taken for the present one.
+    /// The epoch of the last registration under which the broker was unfenced. Snapshots do not
+    /// store it, so after loading one it is the current epoch.
     private(set) var servedEpoch: BesidesSnapshots<Int64>
-    /// It has asked to stop and hands over what it leads.
+    /// Whether the broker has requested shutdown and is handing over its leaderships.
     public var inControlledShutdown: Bool
     public var isMigratingZkBroker: Bool
     /// The log directories that are online, sorted.
     public var logDirs: [KafkaUUID]
-    /// Directories that take no new replicas (KIP-1066); `nil` until the broker has said.
+    /// The directories that accept no new replicas (KIP-1066), or `nil` until the broker reports
+    /// them.
     public var cordonedLogDirs: [KafkaUUID]?
 
-    /// Neither fenced nor shutting down: may lead and join an ISR.
+    /// Whether the broker is neither fenced nor shutting down, and so may lead and join an ISR.
     public var isActive: Bool { !isFenced && !inControlledShutdown }
 
-    /// Whether some directory takes new replicas.
+    /// Whether any directory accepts new replicas.
     public var hasUncordonedDirs: Bool {
         guard let cordonedLogDirs, !logDirs.isEmpty else { return true }
         return !logDirs.allSatisfy(cordonedLogDirs.contains)
     }
 
-    /// Whether a process that stopped in order at `epoch` left all that the cluster counts on: no
-    /// later one was unfenced, so none was in an ISR.
+    /// Returns whether a process that shut down cleanly at `epoch` left all the data that the
+    /// cluster relies on. That holds if no later incarnation was unfenced, because then none was in
+    /// an ISR.
     ///
-    /// The epoch may be older than the last registration's when the answer to that was lost.
+    /// `epoch` can be older than the latest registration if that registration's response was lost.
     func hasAllSince(_ epoch: Int64) -> Bool {
         epoch >= servedEpoch.value && epoch <= self.epoch
     }
 
-    /// The endpoint of `listener`, if the broker has it.
+    /// Returns the endpoint of `listener`, if the broker has one.
     public func endpoint(of listener: String) -> Endpoint? {
         endpoints.first { $0.listener == listener }
     }
 
-    /// Whether a replica that is recorded in `directory` is online.
+    /// Returns whether a replica assigned to `directory` is online.
     ///
     /// A broker that registered before directories had ids (KAFKA-16162) counts as online.
     public func isOnline(_ directory: KafkaUUID) -> Bool {
@@ -78,14 +80,15 @@ public struct BrokerRegistration: Equatable, Sendable {
         }
     }
 
-    /// The directory of a replica that is newly placed here: the only one, or left to the broker.
+    /// The directory for a new replica: the broker's only directory, or a placeholder that lets the
+    /// broker choose.
     var defaultDirectory: KafkaUUID {
         if logDirs.isEmpty { return DirectoryID.migrating }
         return logDirs.count == 1 ? logDirs[0] : DirectoryID.unassigned
     }
 }
 
-/// What replaying records tells and a snapshot does not hold: images are equal without it.
+/// A value derived by replay that snapshots do not store. It is ignored when comparing images.
 struct BesidesSnapshots<Value: Sendable>: Equatable, Sendable {
     var value: Value
 
@@ -93,7 +96,7 @@ struct BesidesSnapshots<Value: Sendable>: Equatable, Sendable {
 }
 
 extension BrokerRegistration {
-    /// What the record says of a broker that was registered as `earlier` before.
+    /// Creates a registration from `record`, given the broker's previous registration `earlier`.
     init(_ record: RegisterBrokerRecord, after earlier: BrokerRegistration?) {
         id = record.brokerID
         epoch = record.brokerEpoch
@@ -118,7 +121,8 @@ extension BrokerRegistration {
         cordonedLogDirs = record.cordonedLogDirs
     }
 
-    /// The record that re-creates this registration. What `version` cannot hold is left out.
+    /// Returns the record that re-creates this registration, omitting fields that `version` does
+    /// not support.
     func record(at version: MetadataVersion) -> RegisterBrokerRecord {
         var record = RegisterBrokerRecord()
         record.brokerID = id

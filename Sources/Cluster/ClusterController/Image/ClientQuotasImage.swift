@@ -1,9 +1,10 @@
 import KafkaProtocol
 import KafkaText
 
-/// Whom a client quota limits: a user, a client id, both, or an IP (KIP-546, KIP-612).
+/// The entity that a client quota applies to: a user, a client id, both, or an IP (KIP-546,
+/// KIP-612).
 public struct ClientQuotaEntity: Hashable, Comparable, Sendable {
-    /// One part: its type and its name, `nil` for the default of that type.
+    /// One component of an entity. A `nil` name means the default for that type.
     public struct Part: Hashable, Comparable, Sendable {
         /// `user`, `client-id` or `ip`.
         public var type: String
@@ -19,7 +20,7 @@ public struct ClientQuotaEntity: Hashable, Comparable, Sendable {
     /// Sorted by type, each type once.
     public let parts: [Part]
 
-    /// An entity of these parts, in whatever order.
+    /// Creates an entity from parts in any order.
     public init(_ parts: [Part]) { self.parts = parts.sorted() }
 
     /// The part of one type.
@@ -34,23 +35,22 @@ public struct ClientQuotaEntity: Hashable, Comparable, Sendable {
 public struct ClientQuotasImage: Equatable, Sendable {
     private var byEntity = ShardedMap<ClientQuotaEntity, [String: Double]>()
 
-    /// No quotas.
     init() {}
 
     /// The quotas of one entity by key (`producer_byte_rate`, …); empty when it has none.
     public subscript(entity: ClientQuotaEntity) -> [String: Double] { byEntity[entity] ?? [:] }
 
-    /// Nobody has any.
+    /// Whether no quota is set.
     public var isEmpty: Bool { byEntity.count == 0 }
 
     /// All entities that have quotas, sorted.
     public var entities: [ClientQuotaEntity] { byEntity.sortedKeys }
 
-    /// The quota for `key` that holds for a client, the most specific one as Kafka orders them:
-    /// those of the user come before those of all users, and any of these before those of a client
-    /// id alone; `nil` for none.
+    /// Returns the most specific quota for `key` that applies to a client. As in Kafka, the user's
+    /// quotas take precedence over the default user's, and both over quotas for a client id alone.
     ///
-    /// - Returns: the value, and whether each user and each client id has it for itself.
+    /// - Returns: The value and whether it is tracked per user and per client id, or `nil` if no
+    ///   quota applies.
     public func limit(
         _ key: String, user: String, clientID: String
     ) -> (value: Double, isByUser: Bool, isByClientID: Bool)? {
@@ -69,8 +69,8 @@ public struct ClientQuotasImage: Equatable, Sendable {
         return nil
     }
 
-    /// New connections a second that an address may make (KIP-612): its own quota, or that of all
-    /// addresses; `nil` for no bound.
+    /// Returns the connections per second allowed for an address (KIP-612): its own quota, else the
+    /// default IP quota, else `nil` for unlimited.
     public func connectionRate(of address: String) -> Int? {
         for name in [address, nil] {
             let quotas = self[ClientQuotaEntity([.init(type: "ip", name: name)])]
@@ -103,7 +103,7 @@ public struct ClientQuotasImage: Equatable, Sendable {
         byEntity[entity] = quotas.isEmpty ? nil : quotas
     }
 
-    /// The records that set all quotas again, sorted by entity and key.
+    /// The records that re-create all quotas, sorted by entity and key.
     var records: [ClientQuotaRecord] {
         entities.flatMap { entity in
             self[entity].sorted { $0.key < $1.key }.map { key, value in

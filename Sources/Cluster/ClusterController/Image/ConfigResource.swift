@@ -1,21 +1,21 @@
 import KafkaText
 
-/// What a set of configs belongs to.
+/// The type of resource that a set of configs belongs to.
 public struct ConfigResourceType: RawRepresentable, Hashable, Comparable, Sendable {
-    /// Kafka's number of the type.
+    /// Kafka's id for the type.
     public var rawValue: Int8
-    /// A type by Kafka's number, known or not.
+    /// Creates a type from Kafka's id, which may be unknown.
     public init(rawValue: Int8) { self.rawValue = rawValue }
 
     public static let topic = ConfigResourceType(rawValue: 2)
     public static let broker = ConfigResourceType(rawValue: 4)
     /// Log levels, which live in each process and are not in the metadata log.
     public static let brokerLogger = ConfigResourceType(rawValue: 8)
-    /// Subscriptions of client metrics (KIP-714).
+    /// Client metrics subscriptions (KIP-714).
     public static let clientMetrics = ConfigResourceType(rawValue: 16)
     public static let group = ConfigResourceType(rawValue: 32)
 
-    /// All that there are, in ascending order of their numbers.
+    /// All known types, in ascending order of id.
     public static let all: [ConfigResourceType] = [
         .topic, .broker, .brokerLogger, .clientMetrics, .group,
     ]
@@ -26,7 +26,7 @@ public struct ConfigResourceType: RawRepresentable, Hashable, Comparable, Sendab
 }
 
 extension ConfigResourceType: CustomStringConvertible {
-    /// Kafka's name of the type, as its error messages have it.
+    /// Kafka's name for the type, as used in its error messages.
     public var description: String {
         switch self {
         case .topic: "TOPIC"
@@ -39,24 +39,24 @@ extension ConfigResourceType: CustomStringConvertible {
     }
 }
 
-/// Something that has configs: a topic, one broker, all brokers (a broker resource with the empty
-/// name), a group, a subscription of client metrics.
+/// A resource that has configs: a topic, one broker, all brokers (a broker resource with an empty
+/// name), a group, or a client metrics subscription.
 public struct ConfigResource: Hashable, Comparable, Sendable {
     public var type: ConfigResourceType
     @ComparedByBytes public var name: String
 
-    /// The resource `name` of `type`.
+    /// Creates the resource `name` of `type`.
     public init(_ type: ConfigResourceType, _ name: String) {
         self.type = type
         self.name = name
     }
 
-    /// The configs that hold for every broker that has not its own.
+    /// The cluster-wide defaults, which apply to every broker that does not override them.
     public static let allBrokers = ConfigResource(.broker, "")
 
-    /// The configs of one broker.
+    /// Returns the resource for one broker.
     public static func broker(_ id: Int32) -> ConfigResource { .init(.broker, "\(id)") }
-    /// The configs of one topic.
+    /// Returns the resource for one topic.
     public static func topic(_ name: String) -> ConfigResource { .init(.topic, name) }
 
     public static func < (a: ConfigResource, b: ConfigResource) -> Bool {

@@ -2,11 +2,11 @@ import KafkaConfig
 import KafkaProtocol
 import KafkaText
 
-/// The dynamic configs of all resources, each read as its record is replayed; not defaulted.
+/// The dynamic configs of all resources, without defaults. Each value is parsed when its record is
+/// replayed.
 public struct ConfigsImage: Equatable, Sendable {
     private var byResource = ShardedMap<ConfigResource, ConfigSet>()
 
-    /// No configs.
     init() {}
 
     /// The configs of a resource by key; empty when it has none.
@@ -14,7 +14,7 @@ public struct ConfigsImage: Equatable, Sendable {
         byResource[resource] ?? [:]
     }
 
-    /// All resources that have configs, sorted. Costs a sort.
+    /// All resources that have configs, sorted on each access.
     public var resources: [ConfigResource] { byResource.sortedKeys }
 
     mutating func apply(_ record: ConfigRecord) {
@@ -50,7 +50,7 @@ public struct ConfigsImage: Equatable, Sendable {
         return byResource[resource] != nil
     }
 
-    /// The records that set all configs again, sorted by resource and key.
+    /// The records that re-create all configs, sorted by resource and key.
     var records: [ConfigRecord] {
         resources.flatMap { resource in
             self[resource].texts.sorted { $0.key < $1.key }.map { key, value in

@@ -1,15 +1,15 @@
 import KafkaProtocol
 import KafkaWire
 
-/// What the cluster knows of one controller (KIP-919).
+/// A controller's registration (KIP-919).
 public struct ControllerRegistration: Equatable, Sendable {
     public var id: Int32
-    /// Chosen anew by every process that starts.
+    /// An id that is generated each time the process starts.
     public var incarnationID: KafkaUUID
     public var zkMigrationReady: Bool
-    /// In the order in which the controller gave them.
+    /// The endpoints, in the order in which the controller registered them.
     public var endpoints: [Endpoint]
-    /// By feature name.
+    /// The supported levels, by feature name.
     public var features: [String: VersionRange]
 
     init(_ record: RegisterControllerRecord) {

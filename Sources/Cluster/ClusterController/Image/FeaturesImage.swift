@@ -1,22 +1,21 @@
 import KafkaProtocol
 
-/// The feature levels that the cluster agreed on.
+/// The cluster's finalized feature levels.
 public struct FeaturesImage: Equatable, Sendable {
     /// `nil` before the first record of a new cluster.
     public private(set) var metadataVersion: MetadataVersion?
     /// Levels of all other features that are above 0, by name.
     public private(set) var levels: [String: Int16] = [:]
 
-    /// None.
     init() {}
 
-    /// The level of `feature`, 0 when it is not on.
+    /// Returns the level of `feature`, or 0 if it is disabled.
     public func level(of feature: Feature) -> Int16 { levels[feature.rawValue] ?? 0 }
 
     /// Whether partitions keep eligible leader replicas (KIP-966).
     public var keepsEligibleLeaders: Bool { level(of: .eligibleLeaderReplicas) >= 1 }
 
-    /// All levels with `metadata.version` among them, sorted by name: what ApiVersions reports.
+    /// All levels including `metadata.version`, sorted by name, as ApiVersions reports them.
     public var finalized: [(name: String, level: Int16)] {
         var all = levels.map { (name: $0.key, level: $0.value) }
         if let metadataVersion {

@@ -1,17 +1,18 @@
 import KafkaWire
 
-/// What a run of records changed: the broker applies this, not the whole image.
+/// The changes made by a sequence of records. The broker applies the delta instead of the whole
+/// image.
 ///
-/// Topics are named by id; look names and partitions up in the image before or after. A topic that
-/// was created and deleted within the run is in neither set.
+/// Topics are identified by id; look up names and partitions in the old or new image. A topic that
+/// was both created and deleted within the sequence is in neither set.
 public struct MetadataDelta: Equatable, Sendable {
-    /// Topics that are there now and were not before.
+    /// The topics that were created.
     public internal(set) var createdTopics: Set<KafkaUUID> = []
-    /// Topics that were there before and are gone, as they last were.
+    /// The topics that were deleted, with their last state.
     public internal(set) var deletedTopics: [KafkaUUID: TopicImage] = [:]
-    /// The partitions that were added or changed, by topic; created topics are among them.
+    /// The partitions that were added or changed, by topic, including those of created topics.
     public internal(set) var changedPartitions: [KafkaUUID: Set<Int32>] = [:]
-    /// Resources whose configs may have changed. Those of deleted topics are among them.
+    /// The resources whose configs may have changed, including deleted topics.
     public internal(set) var configs: Set<ConfigResource> = []
     /// Brokers that were registered, changed or removed.
     public internal(set) var brokers: Set<Int32> = []
@@ -25,7 +26,7 @@ public struct MetadataDelta: Equatable, Sendable {
     public internal(set) var delegationTokens = false
     public internal(set) var producerIDs = false
 
-    /// No change.
+    /// Creates an empty delta.
     public init() {}
 
     /// Whether nothing changed.
@@ -55,8 +56,8 @@ public struct MetadataDelta: Equatable, Sendable {
 }
 
 extension MetadataDelta {
-    /// What differs between two images, for an image that came from a snapshot. Looks at
-    /// everything.
+    /// Creates the delta between two images by comparing them in full. Used after loading a
+    /// snapshot.
     public init(from old: MetadataImage, to new: MetadataImage) {
         self.init()
         for topic in old.topics.unordered where new.topics[topic.id] == nil {

@@ -1,10 +1,10 @@
 import KafkaProtocol
 import KafkaWire
 
-/// All that the metadata log says, after some prefix of it: an immutable value once published.
+/// The cluster state after replaying a prefix of the metadata log. It is immutable once published.
 ///
-/// Only `replay` changes it, on the leader, on followers and after a restart alike. A copy shares
-/// all storage with the original; a later change clones small pieces only (`ShardedMap`).
+/// Only `replay` changes it, whether on the leader, on a follower or after a restart. A copy shares
+/// all storage with the original, and a later change clones only small pieces (`ShardedMap`).
 public struct MetadataImage: Equatable, Sendable {
     public internal(set) var features = FeaturesImage()
     public internal(set) var brokers: [Int32: BrokerRegistration] = [:]
@@ -13,19 +13,20 @@ public struct MetadataImage: Equatable, Sendable {
     public internal(set) var configs = ConfigsImage()
     public internal(set) var quotas = ClientQuotasImage()
     public internal(set) var security = SecurityImage()
-    /// The first producer id that no block has been allocated of; -1 before the first block.
+    /// The first unallocated producer id, or -1 before the first block is allocated.
     public internal(set) var nextProducerID: Int64 = -1
-    /// The metadata transaction that is open, with what there was before it (KIP-868).
+    /// The open metadata transaction, with the state before it began (KIP-868).
     var transaction: MetadataTransaction?
 
     /// The image before any record.
     public static let empty = MetadataImage()
 
-    /// The level that records are written at: the agreed one, or the oldest one before there is
-    /// one.
+    /// The level at which records are written: the finalized one, or the minimum if there is none
+    /// yet.
     public var metadataVersion: MetadataVersion { features.metadataVersion ?? .minimum }
 
-    /// Whether a metadata transaction is open: the image must not be published or snapshot then.
+    /// Whether a metadata transaction is open. If so, the image must not be published or
+    /// snapshotted.
     public var isInTransaction: Bool { transaction != nil }
 
     /// The image without the records of an open transaction.
@@ -41,14 +42,14 @@ public struct MetadataImage: Equatable, Sendable {
         controllers.values.sorted { $0.id < $1.id }
     }
 
-    /// What shapes the records that are written now.
+    /// The options that determine the format of new records.
     var recordOptions: RecordOptions {
         RecordOptions(
             version: metadataVersion, eligibleLeaderReplicas: features.keepsEligibleLeaders)
     }
 }
 
-/// An open metadata transaction: what an abort goes back to.
+/// An open metadata transaction, holding the state that an abort restores.
 final class MetadataTransaction: Equatable, Sendable {
     let name: String?
     let image: MetadataImage

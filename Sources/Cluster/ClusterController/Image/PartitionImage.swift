@@ -1,7 +1,7 @@
 import KafkaProtocol
 import KafkaWire
 
-/// Where one partition's replicas are, which of them are in sync, and who leads.
+/// The replica assignment, ISR and leader of one partition.
 public struct PartitionImage: Equatable, Sendable {
     /// The partition's number, from 0.
     public var id: Int32
@@ -11,9 +11,9 @@ public struct PartitionImage: Equatable, Sendable {
     public var directories: [KafkaUUID]
     /// The replicas that hold every committed record.
     public var isr: [Int32]
-    /// Replicas that a reassignment will take away.
+    /// The replicas that a reassignment is removing.
     public var removingReplicas: [Int32]
-    /// Replicas that a reassignment brings.
+    /// The replicas that a reassignment is adding.
     public var addingReplicas: [Int32]
     /// Eligible leader replicas: out of the ISR, yet known to hold all committed records (KIP-966).
     public var eligibleLeaderReplicas: [Int32]
@@ -23,27 +23,27 @@ public struct PartitionImage: Equatable, Sendable {
     public var leader: Int32
     /// Whether the leader was elected uncleanly and has not recovered yet.
     public var isRecovering: Bool
-    /// Grows with each election.
+    /// Incremented by each leader election.
     public var leaderEpoch: Int32
-    /// Grows with each change of the partition.
+    /// Incremented by each change to the partition.
     public var partitionEpoch: Int32
 
-    /// The leader's id when there is none.
+    /// The value of `leader` for a partition without a leader.
     public static let noLeader: Int32 = -1
-    /// `leader` of a change record that leaves the leader alone.
+    /// The `leader` value in a change record that keeps the current leader.
     static let noLeaderChange: Int32 = -2
 
-    /// The first replica, which balancing brings back to lead.
+    /// The first replica, to which leader balancing restores leadership.
     public var preferredLeader: Int32 { replicas.first ?? Self.noLeader }
-    /// Whether a reassignment is under way.
+    /// Whether a reassignment is in progress.
     public var isReassigning: Bool { !addingReplicas.isEmpty || !removingReplicas.isEmpty }
 
-    /// The directory that `broker` keeps the partition in; `nil` when it holds no replica.
+    /// Returns the directory of the replica on `broker`, or `nil` if it has no replica.
     public func directory(of broker: Int32) -> KafkaUUID? {
         replicas.firstIndex(of: broker).map { directories[$0] }
     }
 
-    /// A new partition with a leader from `isr`, at epoch 0.
+    /// Creates a partition at epoch 0 with a leader from `isr`.
     ///
     /// - Precondition: `isr` is not empty, and there are as many directories as replicas.
     init(id: Int32, replicas: [Int32], directories: [KafkaUUID], isr: [Int32]) {
@@ -70,7 +70,7 @@ extension PartitionImage {
         replicas = record.replicas
         directories = try Self.directories(
             record.directories, replicas: record.replicas.count, of: record.topicID)
-        // One array serves both while every replica is in sync, which is nearly always.
+        // Share the array's storage while every replica is in sync, which is the common case.
         isr = record.isr == record.replicas ? record.replicas : record.isr
         removingReplicas = record.removingReplicas
         addingReplicas = record.addingReplicas
@@ -82,7 +82,8 @@ extension PartitionImage {
         partitionEpoch = record.partitionEpoch
     }
 
-    /// A record without directories comes from a level that had none.
+    /// Returns the directories of a record. A record without any was written at a level that did
+    /// not support them.
     private static func directories(
         _ given: [KafkaUUID], replicas: Int, of topicID: KafkaUUID
     ) throws(ReplayError) -> [KafkaUUID] {
@@ -94,8 +95,8 @@ extension PartitionImage {
         return given
     }
 
-    /// Applies a change record: each change raises the partition epoch, a given leader also the
-    /// leader epoch, even when it is the same broker.
+    /// Applies a change record. Every change bumps the partition epoch. A record that names a
+    /// leader also bumps the leader epoch, even if the leader is the same broker.
     mutating func apply(_ change: PartitionChangeRecord) throws(ReplayError) {
         var next = self
         next.replicas = change.replicas ?? replicas
@@ -121,9 +122,9 @@ extension PartitionImage {
         self = next
     }
 
-    /// Forgets eligible and last known leaders; does nothing, and raises no epoch, without any.
+    /// Clears the ELR and the last known ELR. If both are empty, does nothing and bumps no epoch.
     ///
-    /// - Returns: whether there were any.
+    /// - Returns: Whether anything was cleared.
     mutating func clearEligibleLeaders() -> Bool {
         if eligibleLeaderReplicas.isEmpty, lastKnownELR.isEmpty { return false }
         eligibleLeaderReplicas = []
@@ -132,7 +133,8 @@ extension PartitionImage {
         return true
     }
 
-    /// The record that re-creates this partition. What `version` cannot hold is left out.
+    /// Returns the record that re-creates this partition, omitting fields that `options` does not
+    /// support.
     func record(of topicID: KafkaUUID, options: RecordOptions) -> PartitionRecord {
         var record = PartitionRecord()
         record.partitionID = id
@@ -156,7 +158,7 @@ extension PartitionImage {
     }
 }
 
-/// What shapes the records that are written: the level and whether ELR is on.
+/// The options that determine the record format: the metadata version and whether ELR is enabled.
 struct RecordOptions {
     var version: MetadataVersion
     /// Whether `eligible.leader.replicas.version` is 1 or more.

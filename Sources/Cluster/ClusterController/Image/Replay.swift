@@ -2,11 +2,11 @@ import KafkaProtocol
 import KafkaWire
 
 extension MetadataImage {
-    /// Applies one record of the metadata log: the only way in which the image changes.
+    /// Applies one record of the metadata log. This is the only way in which the image changes.
     ///
-    /// - Parameter delta: grows by what the record changed. An abort of a metadata transaction
-    ///   takes it back to what it was at the transaction's beginning.
-    /// - Throws: when the record contradicts the image, which is then left as it was.
+    /// - Parameter delta: Accumulates the record's changes. Aborting a metadata transaction
+    ///   restores the delta from the start of the transaction.
+    /// - Throws: If the record is inconsistent with the image, which is then left unchanged.
     public mutating func replay(
         _ record: MetadataRecord, noting delta: inout MetadataDelta
     ) throws(ReplayError) {
@@ -38,12 +38,12 @@ extension MetadataImage {
             try features.apply(record)
             delta.features = true
         case .noOpRecord, .zkMigrationStateRecord:
-            // Neither holds state: Kafka 4 reads and drops the marks of migrations from ZooKeeper.
+            // Neither record holds state. Kafka 4 also reads and drops ZooKeeper migration markers.
             break
         }
     }
 
-    /// Applies records for which nobody needs to know what they changed.
+    /// Applies records without tracking a delta.
     public mutating func replay(_ records: [MetadataRecord]) throws(ReplayError) {
         var delta = MetadataDelta()
         for record in records { try replay(record, noting: &delta) }
@@ -123,7 +123,7 @@ extension MetadataImage {
             throw .inconsistent("registration change of broker \(record.brokerID) is malformed")
         }
         try change(record.brokerID, epoch: record.brokerEpoch, noting: &delta) { broker in
-            // 1 fences, -1 unfences, 0 leaves as it is.
+            // 1 fences, -1 unfences, and 0 means no change.
             if record.fenced != 0 { broker.isFenced = record.fenced == 1 }
             if record.inControlledShutdown == 1 { broker.inControlledShutdown = true }
             if !record.logDirs.isEmpty { broker.logDirs = record.logDirs.sorted() }

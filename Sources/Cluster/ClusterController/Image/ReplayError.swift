@@ -1,5 +1,5 @@
-/// Why a record of the metadata log cannot be applied. The log is then not what this build, or any
-/// correct controller, would have written: the node must not go on with the image it has.
+/// The reason that a metadata record cannot be applied. Neither this build nor any correct
+/// controller would have written such a log, so the node must not continue with its image.
 public enum ReplayError: Error, Equatable, Sendable {
     /// The record contradicts the state before it, such as a change of a topic that does not exist.
     case inconsistent(String)

@@ -3,24 +3,24 @@ public import KafkaSecurity
 import KafkaText
 import KafkaWire
 
-/// Names one SCRAM credential: a user has at most one for each mechanism.
+/// Identifies a SCRAM credential. A user has at most one per mechanism.
 public struct ScramCredentialKey: Hashable, Comparable, Sendable {
     @ComparedByBytes public var user: String
     /// 1 SCRAM-SHA-256, 2 SCRAM-SHA-512.
     public var mechanism: Int8
 
-    /// The credential of `user` for `mechanism`.
+    /// Creates the key for `user` and `mechanism`.
     public init(user: String, mechanism: Int8) {
         self.user = user
         self.mechanism = mechanism
     }
 
-    /// The credential of `user` for the mechanism with that hash.
+    /// Creates the key for `user` and the mechanism that uses `hash`.
     public init(user: String, _ hash: ScramHash) {
         self.init(user: user, mechanism: hash == .sha256 ? 1 : 2)
     }
 
-    /// The hash of its mechanism; `nil` for one that Kafka does not have.
+    /// The mechanism's hash function, or `nil` if Kafka does not define the mechanism.
     public var hash: ScramHash? {
         switch mechanism {
         case 1: .sha256
@@ -35,7 +35,7 @@ public struct ScramCredentialKey: Hashable, Comparable, Sendable {
 }
 
 extension UserScramCredentialRecord {
-    /// The record that keeps what checks a user's password.
+    /// Creates the record that stores a user's SCRAM credential.
     public init(user: String, _ hash: ScramHash, _ credential: ScramCredential) {
         self.init(
             name: user, mechanism: ScramCredentialKey(user: user, hash).mechanism,
@@ -43,21 +43,20 @@ extension UserScramCredentialRecord {
             serverKey: credential.serverKey, iterations: Int32(credential.iterations))
     }
 
-    /// What checks the password.
+    /// The credential that verifies the user's password.
     public var credential: ScramCredential {
         ScramCredential(
             salt: salt, iterations: Int(iterations), storedKey: storedKey, serverKey: serverKey)
     }
 }
 
-/// ACLs, SCRAM credentials and delegation tokens, kept as the records that brought them.
+/// ACLs, SCRAM credentials and delegation tokens, stored as their metadata records.
 public struct SecurityImage: Equatable, Sendable {
     public internal(set) var acls = ShardedMap<KafkaUUID, AccessControlEntryRecord>()
     public internal(set) var scram = ShardedMap<ScramCredentialKey, UserScramCredentialRecord>()
     /// By token id.
     public internal(set) var delegationTokens = ShardedMap<UTF8Key, DelegationTokenRecord>()
 
-    /// None of them.
     init() {}
 
     mutating func apply(_ record: AccessControlEntryRecord) { acls[record.id] = record }

@@ -2,23 +2,24 @@
 /// and a write to a copy clones only the shard that it touches.
 ///
 /// The metadata image is published to every event loop after each batch of records and then changed
-/// again; a plain dictionary would be cloned whole each time. With 256 shards, a map of 100 000
-/// entries clones about 400. Iteration order shows nowhere: ask for `sorted`.
+/// again; a plain dictionary would be cloned whole each time. With 256 shards, a map of 100,000
+/// entries clones about 400. Iteration order is not exposed; use `sortedKeys`.
 public struct ShardedMap<Key: Hashable & Sendable, Value: Sendable>: Sendable {
-    /// How many shards there are; a power of two.
+    /// The number of shards, a power of two.
     static var shardCount: Int { 256 }
 
     private var shards: [[Key: Value]]
-    /// How many entries there are.
+    /// The number of entries.
     public private(set) var count = 0
 
-    /// An empty map.
+    /// Creates an empty map.
     public init() {
         shards = Array(repeating: [:], count: Self.shardCount)
     }
 
     private static func shard(of key: Key) -> Int {
-        // The upper bits: the dictionary in the shard uses the lower ones to choose its bucket.
+        // Use the upper bits, because the shard's dictionary selects its bucket with the lower
+        // ones.
         Int(truncatingIfNeeded: UInt(bitPattern: key.hashValue) >> 40) & (shardCount - 1)
     }
 
@@ -33,9 +34,9 @@ public struct ShardedMap<Key: Hashable & Sendable, Value: Sendable>: Sendable {
         }
     }
 
-    /// Changes the value of `key` in place, without a copy when this map alone holds it.
+    /// Changes the value of `key` in place, without a copy if it is uniquely referenced.
     ///
-    /// - Returns: what `change` returned, or `nil` when there is no such entry.
+    /// - Returns: The result of `change`, or `nil` if there is no such entry.
     @discardableResult
     public mutating func update<Result, Failure: Error>(
         _ key: Key, _ change: (inout Value) throws(Failure) -> Result
@@ -57,7 +58,7 @@ public struct ShardedMap<Key: Hashable & Sendable, Value: Sendable>: Sendable {
 }
 
 extension ShardedMap where Key: Comparable {
-    /// All keys in ascending order. Costs a sort.
+    /// All keys in ascending order, sorted on each access.
     public var sortedKeys: [Key] { unorderedKeys.sorted() }
 }
 

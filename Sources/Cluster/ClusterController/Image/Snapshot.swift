@@ -2,12 +2,12 @@ import KafkaProtocol
 import KafkaWire
 
 extension MetadataImage {
-    /// The records that give this image again when replayed on an empty one, in the order in which
-    /// Kafka writes its snapshots: features with `metadata.version` first, brokers, controllers,
-    /// topics, configs, quotas, producer ids, ACLs, SCRAM, delegation tokens.
+    /// Returns the records that re-create this image when replayed on an empty one, in Kafka's
+    /// snapshot order: features with `metadata.version` first, brokers, controllers, topics,
+    /// configs, quotas, producer ids, ACLs, SCRAM, delegation tokens.
     ///
-    /// What an older `version` cannot hold is left out, as for a downgrade. Records of an open
-    /// transaction are not among them.
+    /// Data that an older `version` does not support is omitted, as for a downgrade. Records of an
+    /// open transaction are excluded.
     public func snapshotRecords(at version: MetadataVersion? = nil) -> [MetadataRecord] {
         let image = committed
         let version = version ?? image.metadataVersion
@@ -20,7 +20,7 @@ extension MetadataImage {
     }
 
     private func featureRecords(at version: MetadataVersion) -> [MetadataRecord] {
-        // First of all, as it tells the reader how to read what follows.
+        // `metadata.version` is first because it determines how the remaining records are read.
         var records = [
             MetadataRecord.featureLevelRecord(
                 FeatureLevelRecord(

@@ -5,7 +5,7 @@ import KafkaWire
 public struct TopicImage: Equatable, Sendable {
     public let name: String
     public let id: KafkaUUID
-    /// In ascending order of their numbers. Those of a complete topic are 0, 1, 2, … without a gap.
+    /// The partitions in ascending order. A complete topic has 0, 1, 2, … without gaps.
     public private(set) var partitions: [PartitionImage] = []
 
     init(name: String, id: KafkaUUID) {
@@ -13,10 +13,10 @@ public struct TopicImage: Equatable, Sendable {
         self.id = id
     }
 
-    /// The place of a partition in `partitions`; `nil` when there is none.
+    /// Returns the index of a partition in `partitions`, or `nil` if it does not exist.
     private func index(of partition: Int32) -> Int? {
         let index = Int(partition)
-        // Without gaps, which is always so once a batch is complete, the number is the place.
+        // Without gaps, which always holds after a complete batch, the number is the index.
         if partitions.indices.contains(index), partitions[index].id == partition { return index }
         return partitions.firstIndex { $0.id == partition }
     }
@@ -47,9 +47,9 @@ public struct TopicImage: Equatable, Sendable {
         try partitions[index].apply(change)
     }
 
-    /// Forgets eligible leaders.
+    /// Clears the ELR of every partition.
     ///
-    /// - Returns: the partitions that had any.
+    /// - Returns: The partitions that changed.
     mutating func clearEligibleLeaders() -> [Int32] {
         var cleared: [Int32] = []
         for index in partitions.indices where partitions[index].clearEligibleLeaders() {

@@ -1,6 +1,6 @@
-/// The rules for names of topics.
+/// The rules for topic names.
 public enum TopicName {
-    /// The longest name, in bytes.
+    /// The maximum length of a name, in bytes.
     public static let maxLength = 249
     /// The metadata log's own topic, which no client can create.
     public static let clusterMetadata = "__cluster_metadata"
@@ -10,14 +10,14 @@ public enum TopicName {
     public static let consumerOffsets = "__consumer_offsets"
     /// Transactional ids.
     public static let transactionState = "__transaction_state"
-    /// What members of share groups have acquired.
+    /// The delivery state of share groups.
     public static let shareGroupState = "__share_group_state"
 
-    /// Whether clients are told that the topic is Kafka's own.
+    /// Returns whether the topic is reported to clients as internal.
     public static func isInternal(_ name: String) -> Bool { internalTopics.contains(name) }
 
-    /// What is wrong with `name`, as Kafka says it; `nil` for a legal name: letters, digits, `.`,
-    /// `_` and `-`, at most 249, neither `.` nor `..`.
+    /// Returns Kafka's error message for an invalid name, or `nil` for a valid one. A valid name
+    /// has 1 to 249 letters, digits, `.`, `_` or `-`, and is neither `.` nor `..`.
     public static func flaw(of name: String) -> String? {
         let reason: String? =
             switch name {
@@ -47,8 +47,8 @@ public enum TopicName {
         }
     }
 
-    /// The name with `.` written as `_`, for names that hold either; `nil` for all others. Two
-    /// topics may not share it: their metrics would have one name.
+    /// Returns the name with `.` replaced by `_`, or `nil` if it contains neither. Two topics may
+    /// not share this key, because their metric names would collide.
     static func collisionKey(of name: String) -> String? {
         guard name.utf8.contains(where: { $0 == UInt8(ascii: ".") || $0 == UInt8(ascii: "_") })
         else { return nil }

@@ -6,17 +6,17 @@ import KafkaWire
 public struct TopicsImage: Equatable, Sendable {
     private var byID = ShardedMap<KafkaUUID, TopicImage>()
     private var ids = ShardedMap<UTF8Key, KafkaUUID>()
-    /// Names by their collision key, for those that have one; almost always one name each.
+    /// Topic names by collision key, for names that have one. There is almost always one name per
+    /// key.
     private var collisions = ShardedMap<String, [String]>()
-    /// How many partitions all topics have together.
+    /// The total number of partitions.
     public private(set) var partitionCount = 0
 
-    /// No topics.
     init() {}
 
-    /// How many topics there are.
+    /// The number of topics.
     public var count: Int { byID.count }
-    /// All names, sorted. Costs a sort.
+    /// All topic names, sorted on each access.
     public var names: [String] { ids.sortedKeys.map(\.string) }
 
     /// The topic with this id.
@@ -32,7 +32,7 @@ public struct TopicsImage: Equatable, Sendable {
     /// All topics in no particular order: only for results that do not depend on it.
     var unordered: some Sequence<TopicImage> { byID.unorderedValues }
 
-    /// A topic whose metrics could not be told from those of a topic called `name`.
+    /// Returns an existing topic whose metric names would collide with those of `name`.
     func collision(with name: String) -> String? {
         TopicName.collisionKey(of: name).flatMap { collisions[$0]?.first }
     }
@@ -83,9 +83,9 @@ extension TopicsImage {
         guard found != nil else { throw .inconsistent("no topic with id \(record.topicID)") }
     }
 
-    /// Forgets the eligible leaders of one topic, or of all when `name` is empty.
+    /// Clears the ELR of one topic, or of all topics if `name` is empty.
     ///
-    /// - Returns: the partitions that had any, by topic.
+    /// - Returns: The partitions that changed, by topic.
     mutating func clearEligibleLeaders(of name: String) throws(ReplayError)
         -> [KafkaUUID: [Int32]]
     {

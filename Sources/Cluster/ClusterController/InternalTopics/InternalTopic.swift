@@ -2,8 +2,8 @@ import KafkaConfig
 import KafkaProtocol
 import KafkaWire
 
-/// A topic that coordinators keep their state in. It is made when it is first needed, as the
-/// broker's configs say.
+/// A topic in which a coordinator stores its state. It is created on first use, according to the
+/// broker's configs.
 public enum InternalTopic: CaseIterable, Sendable {
     /// `__consumer_offsets`
     case groups
@@ -12,7 +12,7 @@ public enum InternalTopic: CaseIterable, Sendable {
     /// `__share_group_state`
     case shareGroups
 
-    /// The topic of that name; `nil` for one that is not internal.
+    /// Creates the topic with that name, or returns `nil` if it is not internal.
     public init?(named name: String) {
         guard let topic = Self.allCases.first(where: { $0.name == name }) else { return nil }
         self = topic
@@ -27,7 +27,7 @@ public enum InternalTopic: CaseIterable, Sendable {
         }
     }
 
-    /// What the broker's config keys for the topic begin with.
+    /// The prefix of the broker config keys for this topic.
     private var prefix: String {
         switch self {
         case .groups: "offsets.topic"
@@ -36,7 +36,7 @@ public enum InternalTopic: CaseIterable, Sendable {
         }
     }
 
-    /// The broker's config key for a property of the topic.
+    /// Returns the broker config key for a property of the topic.
     func key(_ property: String) -> String { "\(prefix).\(property)" }
 }
 
@@ -45,36 +45,37 @@ extension Controller {
         Int(brokerConfigs.number(topic.key(property)))
     }
 
-    /// How many partitions the topic has, or will have once it is made.
+    /// Returns the topic's partition count, or the configured count if it does not exist yet.
     public func partitionCount(of topic: InternalTopic) -> Int32 {
         let count = image.topics[topic.name]?.partitions.count ?? 0
         return Int32(clamping: count > 0 ? count : number("num.partitions", of: topic))
     }
 
-    /// Whether somebody has configured how many replicas the topic has.
+    /// Returns whether the topic's replication factor is explicitly configured.
     ///
-    /// Then it is made with as many or not at all, as in Kafka. Otherwise it is made with the
-    /// brokers that there are, and gets more replicas as others join (`growInternalTopics`).
+    /// If so, the topic is created with that factor or not at all, as in Kafka. Otherwise it is
+    /// created on the available brokers and gains replicas as others join (`growInternalTopics`).
     func isReplicationConfigured(of topic: InternalTopic) -> Bool {
         settings.staticConfigs[topic.key("replication.factor")] != nil
     }
 
-    /// How many replicas the topic has where there are `brokers`.
+    /// Returns the topic's replication factor in a cluster of `brokers` brokers.
     func replicationFactor(of topic: InternalTopic, brokers: Int) -> Int {
         let factor = number("replication.factor", of: topic)
         return isReplicationConfigured(of: topic) ? factor : min(factor, max(1, brokers))
     }
 
-    /// The topic's `min.insync.replicas` with so many replicas; `nil` where it has the brokers'.
+    /// Returns the topic's `min.insync.replicas` for a replica count, or `nil` if it uses the
+    /// broker default.
     func minInSyncReplicas(of topic: InternalTopic, replicas: Int) -> Int? {
         topic == .groups ? nil : min(number("min.isr", of: topic), replicas)
     }
 
-    /// What makes the topic, as Kafka makes it.
+    /// Returns the CreateTopics entry for the topic, with the configs that Kafka uses.
     public func creation(of topic: InternalTopic) -> CreateTopicsRequest.CreatableTopic {
         let factor = replicationFactor(
             of: topic, brokers: image.brokers.values.count { !$0.isFenced })
-        // Topics have a least size of segments that brokers' keys do not have.
+        // The topic key has a minimum segment size that the broker keys do not have.
         let segmentBytes = number("segment.bytes", of: topic)
         let isSmall = TopicConfigs.definition("segment.bytes")?.allows(Int64(segmentBytes)) == false
         var configs = [

@@ -5,15 +5,15 @@ import KafkaWire
 extension Controller {
     private static let minInSyncKey = "min.insync.replicas"
 
-    /// Decides to give internal topics the replicas that they lack because the cluster had fewer
-    /// brokers when they were made, up to Kafka's default of 3.
+    /// Adds replicas to internal topics that were created when the cluster had fewer brokers, up to
+    /// Kafka's default of 3.
     ///
-    /// Of a topic whose replication factor is configured, or whose replicas an operator has chosen,
-    /// nothing is changed; nor of any while a broker is fenced or shutting down: it may be back
-    /// soon. While replicas are being added, `min.insync.replicas` asks for no more than there
-    /// were, so that the topic stays writable; it follows once all replicas are in sync.
+    /// A topic is left unchanged if its replication factor is configured or an operator has chosen
+    /// its replicas. No topic changes while a broker is fenced or shutting down, because it may
+    /// return soon. While replicas are being added, `min.insync.replicas` is capped at the previous
+    /// replica count so that the topic stays writable. It is raised once all replicas are in sync.
     ///
-    /// - Returns: the topics that get replicas.
+    /// - Returns: The decision, whose response lists the topics that gain replicas.
     public func growInternalTopics(
         using generator: inout some RandomNumberGenerator
     ) -> Decision<[InternalTopic]> {
@@ -40,8 +40,8 @@ extension Controller {
         return decision
     }
 
-    /// Reassignments that add replicas where the placement of a new partition would have them. A
-    /// partition that is being reassigned has its turn afterwards.
+    /// Returns reassignments that add replicas where a new partition would be placed. A partition
+    /// that is already being reassigned is handled in a later pass.
     private func replicasToAdd(
         to found: TopicImage, _ topic: InternalTopic,
         using generator: inout some RandomNumberGenerator
@@ -58,7 +58,7 @@ extension Controller {
             placed = try placer.place(
                 partitions: short.count, replicas: factor, using: &generator)
         } catch {
-            // Every log directory is cordoned: there is no place for a replica.
+            // Every log directory is cordoned, so no replica can be placed.
             return []
         }
         let change = ElectionRules(self).changes(in: found)
@@ -69,8 +69,8 @@ extension Controller {
         }
     }
 
-    /// `placed` with all of `replicas` in it: each takes the place of another one in its rack, so
-    /// that the partition is spread over as many racks.
+    /// Returns `placed`, modified to include all of `replicas`. Each existing replica preferably
+    /// replaces a broker in its own rack, which preserves the rack spread.
     private func keeping(_ replicas: [Int32], among placed: [Int32]) -> [Int32] {
         var kept = placed
         for replica in replicas where !kept.contains(replica) {
@@ -85,16 +85,16 @@ extension Controller {
 }
 
 extension Controller {
-    /// Sees to it that a topic can be written to while its new replicas are not in sync yet: they
-    /// count as replicas from the beginning, and so does the minimum.
+    /// Returns the records that keep a topic writable until its new replicas are in sync. They
+    /// count as replicas immediately, which would otherwise raise the effective minimum ISR.
     private func minimumWhileGrowing(
         of topic: InternalTopic, _ found: TopicImage, _ notes: inout InternalTopicNotes
     ) -> [MetadataRecord] {
         let resource = ConfigResource.topic(topic.name)
         guard !notes.has(.manualMinimum, of: topic) else { return [] }
         let own = image.configs[resource][Self.minInSyncKey]
-        // What coordinators make has a minimum of its own, or the brokers'; anything else is an
-        // operator's.
+        // Coordinator-created topics override the minimum, except the groups topic, which uses the
+        // broker default. Any other state was set by an operator.
         guard (own == nil) == (topic == .groups) || notes.has(.growing, of: topic) else {
             return []
         }
@@ -104,7 +104,7 @@ extension Controller {
         return [.configRecord(ConfigRecord(resource, Self.minInSyncKey, "\(least)"))]
     }
 
-    /// Gives a topic the minimum that it would have, were it made now.
+    /// Returns the records that give a topic the `min.insync.replicas` it would get if created now.
     private func minimumOnceGrown(
         of topic: InternalTopic, _ found: TopicImage
     ) -> [MetadataRecord] {
@@ -117,7 +117,7 @@ extension Controller {
 }
 
 extension TopicImage {
-    /// Whether no partition is being reassigned or lacks a replica in its in-sync set.
+    /// Whether every replica is in sync and no partition is being reassigned.
     fileprivate var hasAllInSync: Bool {
         partitions.allSatisfy { !$0.isReassigning && $0.isr.count == $0.replicas.count }
     }

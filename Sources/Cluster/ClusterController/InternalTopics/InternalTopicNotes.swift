@@ -1,24 +1,25 @@
 import KafkaProtocol
 import KafkaWire
 
-/// What the active controller has to remember of internal topics, whoever is active next: what an
-/// operator has chosen, and what is begun and not complete.
+/// State about internal topics that must survive a controller failover: operator overrides and
+/// unfinished replica growth.
 ///
-/// Kept as the config `martlet.internal.topics` of all brokers, a list of `TOPIC:NOTE`: Kafka's
-/// metadata records have no other place for it that Apache Kafka's nodes leave alone.
+/// It is stored in the cluster-wide broker config `martlet.internal.topics` as a list of
+/// `TOPIC:NOTE`, because no other metadata record can hold it without interference from Apache
+/// Kafka nodes.
 struct InternalTopicNotes {
     enum Note: String {
-        /// An operator has chosen the replicas: none are added.
+        /// An operator has chosen the replicas, so none are added.
         case manualReplicas = "manual-replicas"
-        /// An operator has set `min.insync.replicas`: it stays.
+        /// An operator has set `min.insync.replicas`, so it is left unchanged.
         case manualMinimum = "manual-min-isr"
-        /// Replicas are being added, and `min.insync.replicas` has yet to follow.
+        /// Replicas are being added, and `min.insync.replicas` has yet to be raised.
         case growing
     }
 
     static let key = "martlet.internal.topics"
     private let before: String?
-    /// In order, with what is not understood.
+    /// The sorted entries, including unrecognized ones.
     private var entries: [String]
 
     init(_ image: MetadataImage) {
@@ -42,7 +43,7 @@ struct InternalTopicNotes {
         entries.removeAll { $0 == Self.entry(note, topic) }
     }
 
-    /// What writes the notes down; empty when they are as they were.
+    /// The records that persist the notes; empty if they are unchanged.
     var records: [MetadataRecord] {
         let value = entries.isEmpty ? nil : entries.joined(separator: ",")
         if value == before { return [] }
@@ -51,11 +52,12 @@ struct InternalTopicNotes {
 }
 
 extension Controller {
-    /// Has the controller leave alone what an operator chooses: the records that note it.
+    /// Returns the records that mark an operator's choices, so that the controller does not
+    /// override them.
     ///
     /// - Parameters:
-    ///   - replicas: topics that an operator gives fewer replicas than the controller would.
-    ///   - minimum: topics whose `min.insync.replicas` an operator sets or removes.
+    ///   - replicas: Topics to which an operator gives fewer replicas than the controller would.
+    ///   - minimum: Topics whose `min.insync.replicas` an operator sets or removes.
     func recordsNoting(
         manualReplicas replicas: Set<String> = [], manualMinimum minimum: Set<String> = []
     ) -> [MetadataRecord] {

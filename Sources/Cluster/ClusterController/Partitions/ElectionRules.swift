@@ -2,22 +2,22 @@ import KafkaConfig
 import KafkaProtocol
 import KafkaWire
 
-/// What decides over leaders and in-sync replicas besides the partition itself: gathered once for
-/// all the partitions that one decision looks at.
+/// The cluster state that determines leaders and ISRs. It is gathered once for all partitions in a
+/// decision.
 struct ElectionRules {
     let options: RecordOptions
     private let brokers: [Int32: BrokerRegistration]
     private let configs: ConfigsImage
-    /// What topics have that do not set them.
+    /// The defaults for topics that do not override them.
     private let defaultMinISR: Int64
     private let defaultUnclean: ConfigValue?
-    /// Whether a broker may lead, its directories aside.
+    /// Whether a broker may lead, ignoring its directories.
     private let mayLead: (Int32) -> Bool
 
     private static let minISRKey = "min.insync.replicas"
     private static let uncleanKey = "unclean.leader.election.enable"
 
-    /// - Parameter mayLead: by default, brokers that are active may lead.
+    /// - Parameter mayLead: Whether a broker may lead. By default, active brokers may.
     init(_ controller: Controller, mayLead: ((Int32) -> Bool)? = nil) {
         let image = controller.image
         let brokers = image.brokers
@@ -30,19 +30,20 @@ struct ElectionRules {
         self.mayLead = mayLead ?? { brokers[$0]?.isActive ?? false }
     }
 
-    /// `min.insync.replicas` of a topic, at most its number of replicas.
+    /// Returns a topic's `min.insync.replicas`, capped at its number of replicas.
     func minISR(of topic: TopicImage) -> Int {
         let minISR = Int(
             configs[.topic(topic.name)].numberIfSet(Self.minISRKey) ?? defaultMinISR)
         return min(minISR, topic[0]?.replicas.count ?? minISR)
     }
 
-    /// Whether a topic allows leaders that may lack records.
+    /// Returns whether a topic allows unclean leader election.
     func allowsUnclean(_ topic: TopicImage) -> Bool {
         (configs[.topic(topic.name)].value(Self.uncleanKey) ?? defaultUnclean) == .boolean(true)
     }
 
-    /// Whether a broker may lead a partition: it is there, and so is the replica's directory.
+    /// Returns whether a broker may lead a partition: the broker must be eligible and the replica's
+    /// directory online.
     func mayLead(_ broker: Int32, _ partition: PartitionImage) -> Bool {
         guard mayLead(broker), let registration = brokers[broker],
             let directory = partition.directory(of: broker)
@@ -50,12 +51,12 @@ struct ElectionRules {
         return registration.isOnline(directory)
     }
 
-    /// The directory that a new replica on `broker` is recorded with.
+    /// Returns the directory to record for a new replica on `broker`.
     func defaultDirectory(of broker: Int32) -> KafkaUUID {
         brokers[broker]?.defaultDirectory ?? DirectoryID.unassigned
     }
 
-    /// Prepares changes of a topic's partitions.
+    /// Returns a function that creates a `PartitionChange` for any partition of `topic`.
     func changes(in topic: TopicImage) -> (PartitionImage) -> PartitionChange {
         let minISR = minISR(of: topic)
         let election: PartitionChange.Election = allowsUnclean(topic) ? .unclean : .online

@@ -1,19 +1,19 @@
 import KafkaProtocol
 import KafkaWire
 
-/// Works out the record that takes one partition to a wanted state: who leads, who is in the ISR
-/// and among the eligible leaders, which replicas there are.
+/// Builds the record that moves one partition to a target state: its leader, ISR, ELR and replicas.
 ///
-/// Set what is wanted, then call `record()`. The rules are those of KIP-966 (eligible leader
+/// Set the target values, then call `record()`. The rules are those of KIP-966 (eligible leader
 /// replicas), KIP-455 (reassignment) and KIP-841.
 struct PartitionChange {
-    /// How far an election may go.
+    /// The kind of leader election.
     enum Election {
-        /// Bring the preferred leader back when it is in sync.
+        /// Elects the preferred leader if it is in sync.
         case preferred
-        /// Keep the leader; else any replica in sync.
+        /// Keeps the current leader if possible, or else elects any in-sync replica.
         case online
-        /// As `online`; without any, take a replica out of sync and lose what it lacks.
+        /// Like `online`, but falls back to an out-of-sync replica, losing the records that it
+        /// lacks.
         case unclean
     }
 
@@ -23,7 +23,8 @@ struct PartitionChange {
     /// The topic's `min.insync.replicas`, at most its number of replicas.
     let minISR: Int
 
-    /// What the topic's configs allow; changes that must be clean, or that a user asks for, set it.
+    /// The election type. It defaults to what the topic's configs allow, and is overridden for
+    /// changes that must be clean or that a user requests.
     var election = Election.online
     var isr: [Int32]
     var replicas: [Int32]
@@ -32,8 +33,8 @@ struct PartitionChange {
     var isRecovering: Bool
     /// Replicas that lost their unflushed data: they must not be eligible leaders.
     var uncleanShutdown: [Int32] = []
-    /// A replica that begins anew for its directory is gone. As long as another one may have the
-    /// records it does not lead as the last leader.
+    /// A replica that restarts empty because its directory was lost. It is not elected as the last
+    /// known leader while another replica may have the records.
     var bareReplica: Int32?
     /// Directories that differ from the recorded ones, by broker.
     var directories: [Int32: KafkaUUID] = [:]
@@ -52,8 +53,9 @@ struct PartitionChange {
         elr = partition.eligibleLeaderReplicas
     }
 
-    /// Moves the partition to `wanted`, the preferred leader first, in place of any plan before:
-    /// who was to go may stay, who was to come may go.
+    /// Reassigns the partition to `wanted`, the preferred leader first. This replaces any
+    /// reassignment in progress, so a replica being removed may stay and one being added may be
+    /// removed.
     mutating func reassign(to wanted: [Int32]) {
         election = .online
         removing = partition.replicas.filter { !wanted.contains($0) }.sorted()
@@ -63,7 +65,7 @@ struct PartitionChange {
         replicas = wanted + removing
     }
 
-    /// The record that makes the change; `nil` when there is nothing to change.
+    /// Returns the change record, or `nil` if nothing changes.
     func record() -> PartitionChangeRecord? {
         var work = self
         return work.build()
@@ -92,9 +94,9 @@ struct PartitionChange {
         return record.changesNothing ? nil : record
     }
 
-    /// Ends a reassignment once every new replica is in sync. One that takes more replicas away
-    /// than it brings waits until all that stay are in sync, lest the ISR end up smaller than
-    /// before.
+    /// Completes a reassignment once every new replica is in sync. One that reduces the replication
+    /// factor waits until all remaining replicas are in sync, so that the ISR does not end up
+    /// smaller than before.
     private mutating func completeReassignment() {
         guard !adding.isEmpty || !removing.isEmpty else { return }
         let target = replicas.filter { !removing.contains($0) }
@@ -108,8 +110,8 @@ struct PartitionChange {
         adding = []
     }
 
-    /// What leaves the ISR while it is under the minimum stays eligible to lead, but not who leaves
-    /// the replicas: were it to become one again, it would have nothing.
+    /// Computes the ELR. A replica that leaves an ISR below the minimum stays eligible, unless it
+    /// is also removed from the replicas: it would be empty if it were added again.
     private mutating func computeEligibleLeaders() {
         guard rules.options.eligibleLeaderReplicas else { return }
         guard isr.count < minISR else {
@@ -135,7 +137,7 @@ extension PartitionChange {
         }
         record.leader = leader
         if isUnclean {
-            // Only the new leader's log counts from here on: this may lose records.
+            // Only the new leader's log counts from now on, which may lose records.
             record.isr = [leader]
             if !partition.isRecovering { record.leaderRecoveryState = 1 }
         }
@@ -159,13 +161,13 @@ extension PartitionChange {
 
     private func isAcceptable(_ replica: Int32) -> Bool { rules.mayLead(replica, partition) }
 
-    /// In the ISR, or, when that is empty, an eligible leader replica.
+    /// Returns whether an acceptable replica is in the ISR or, if the ISR is empty, in the ELR.
     private func isValidLeader(_ replica: Int32) -> Bool {
         (isr.contains(replica) || (isr.isEmpty && elr.contains(replica)))
             && isAcceptable(replica)
     }
 
-    /// The last leader, when nobody else has all records and it is back.
+    /// The last known leader, if it is available again and both the ISR and the ELR are empty.
     private var electableLastLeader: Int32? {
         guard rules.options.eligibleLeaderReplicas, elr.isEmpty, isr.isEmpty,
             partition.lastKnownELR.count == 1, !isLastLeaderBare,
@@ -195,7 +197,7 @@ extension PartitionChange {
     }
 
     private mutating func recordEligibleLeaders(_ record: inout PartitionChangeRecord) {
-        // An unclean election has set the ISR by now; nobody else's log counts then.
+        // If an unclean election has set the ISR, no other replica's log counts any more.
         if record.isr != nil || !rules.options.eligibleLeaderReplicas { elr = [] }
         if elr != partition.eligibleLeaderReplicas { record.eligibleLeaderReplicas = elr }
     }

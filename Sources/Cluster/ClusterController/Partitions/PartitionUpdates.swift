@@ -2,19 +2,19 @@ import KafkaProtocol
 import KafkaWire
 
 extension Controller {
-    /// Why the partitions of a cluster are looked at: what happened to a broker.
+    /// A change in a broker's state that may affect partitions.
     enum BrokerEvent {
-        /// It leaves the ISR and leads no more, but keeps its log.
+        /// The broker leaves the ISR and stops leading, but keeps its log.
         case left(Int32)
-        /// It may lead again.
+        /// The broker may lead again.
         case returned(Int32)
-        /// It came back without what it had not flushed (KIP-966).
+        /// The broker restarted and lost its unflushed data (KIP-966).
         case lostUnflushedData(Int32)
     }
 
-    /// The changes of leader, ISR and eligible leaders that follow from `event`.
+    /// Returns the leader, ISR and ELR changes that result from `event`.
     ///
-    /// Looks at every partition: linear in their number.
+    /// Scans every partition, so the cost is linear in their number.
     func partitionChanges(after event: BrokerEvent) -> [MetadataRecord] {
         let rules = ElectionRules(self, mayLead: mayLead(after: event))
         var records: [MetadataRecord] = []
@@ -36,8 +36,8 @@ extension Controller {
         return records
     }
 
-    /// The changes that follow when `broker` loses log directories: it leaves the ISRs of what they
-    /// hold.
+    /// Returns the changes that remove `broker` from the ISR of each partition in its failed log
+    /// directories.
     func partitionChanges(
         afterLossOf directories: Set<KafkaUUID>, on broker: Int32
     ) -> [MetadataRecord] {
@@ -81,10 +81,10 @@ extension Controller {
 }
 
 extension Controller {
-    /// Checks a list of replicas that a client chose itself.
+    /// Validates a manual replica assignment.
     ///
-    /// - Parameter replicationFactor: what earlier partitions of the topic have; `nil` for the
-    ///   first.
+    /// - Parameter replicationFactor: The replica count of the topic's earlier partitions, or `nil`
+    ///   for the first.
     /// - Throws: INVALID_REPLICA_ASSIGNMENT.
     func validateAssignment(
         _ replicas: [Int32], replicationFactor: Int?
@@ -116,7 +116,8 @@ extension Controller {
         }
     }
 
-    /// A new partition on `replicas`, led by the first active one; `nil` when none is active.
+    /// Returns a new partition on `replicas`, led by the first active one, or `nil` if none is
+    /// active.
     func newPartition(_ id: Int32, on replicas: [Int32]) -> PartitionImage? {
         let isr = replicas.filter(image.isActive)
         if isr.isEmpty { return nil }

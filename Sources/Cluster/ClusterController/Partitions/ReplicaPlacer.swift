@@ -5,9 +5,9 @@ import KafkaWire
 /// A broker that new replicas may be placed on.
 public struct UsableBroker: Equatable, Sendable {
     public var id: Int32
-    /// Where it is; replicas of a partition are spread over racks.
+    /// The broker's rack. A partition's replicas are spread across racks.
     public var rack: String?
-    /// Whether it may not lead now.
+    /// Whether the broker is fenced and so cannot lead.
     public var isFenced: Bool
 
     public init(id: Int32, rack: String?, isFenced: Bool) {
@@ -17,14 +17,14 @@ public struct UsableBroker: Equatable, Sendable {
     }
 }
 
-/// Places replicas of new partitions as Kafka does: striped over racks, then over the brokers of a
-/// rack, unfenced brokers first, the leader never on a fenced one.
+/// Places the replicas of new partitions as Kafka does: striped across racks, then across the
+/// brokers of a rack, unfenced brokers first, and the leader never on a fenced one.
 ///
-/// Each partition starts one rack and, within a rack, one broker further than the one before. Once
-/// every unfenced broker has had its turn at the start, racks and brokers are shuffled, so that
-/// large topics do not repeat the same few sets of replicas.
+/// Each partition starts at the next rack and, within a rack, at the next broker. Once every
+/// unfenced broker has been first, racks and brokers are shuffled, so that large topics do not
+/// repeat the same few replica sets.
 public struct ReplicaPlacer {
-    /// Brokers in a ring that is entered one further in each round.
+    /// A circular list of brokers whose starting position advances by one each round.
     private struct Ring {
         var brokers: [Int32] = []
         private var taken = 0
@@ -38,7 +38,7 @@ public struct ReplicaPlacer {
             }
         }
 
-        /// The next broker of this round, `nil` once all were taken.
+        /// Returns the next broker of this round, or `nil` once all are used.
         mutating func next(round: Int) -> Int32? {
             guard !brokers.isEmpty else { return nil }
             if self.round != round {
@@ -65,7 +65,7 @@ public struct ReplicaPlacer {
     private var racks: [Rack] = []
     private let brokerCount: Int
     private let unfencedCount: Int
-    /// Counts partitions, so that each ring is entered anew for each of them.
+    /// The number of partitions placed. Each ring restarts its iteration when this changes.
     private var round = 0
     private var placedSinceShuffle = 0
     private var firstRack = 0
@@ -132,7 +132,7 @@ public struct ReplicaPlacer {
         }
         if firstRack == racks.count { firstRack = 0 }
         let (leader, leaderRack) = nextLeader()
-        // The leader's rack has had its turn in the first pass over the racks.
+        // Skip the leader's rack in the first pass over the racks.
         var skip: Int? = leaderRack
         var chosen = [leader]
         var rack = firstRack
@@ -150,7 +150,7 @@ public struct ReplicaPlacer {
         return chosen
     }
 
-    /// The next unfenced broker, from the first rack on that has one, with that rack.
+    /// Returns the next unfenced broker and its rack, searching from `firstRack`.
     private mutating func nextLeader() -> (broker: Int32, rack: Int) {
         var rack = firstRack
         while true {
@@ -169,15 +169,15 @@ public struct ReplicaPlacer {
 }
 
 extension MetadataImage {
-    /// The brokers that new replicas may go to, sorted by id: not shutting down, with a directory
-    /// that is not cordoned.
+    /// The brokers that can receive new replicas, sorted by id. They are not shutting down and have
+    /// an uncordoned directory.
     var usableBrokers: [UsableBroker] {
         sortedBrokers.filter { !$0.inControlledShutdown && $0.hasUncordonedDirs }.map {
             UsableBroker(id: $0.id, rack: $0.rack, isFenced: $0.isFenced)
         }
     }
 
-    /// The directory that a new replica on `broker` is recorded with.
+    /// Returns the directory to record for a new replica on `broker`.
     func defaultDirectory(of broker: Int32) -> KafkaUUID {
         brokers[broker]?.defaultDirectory ?? DirectoryID.unassigned
     }

@@ -1,13 +1,13 @@
 import KafkaProtocol
 import KafkaWire
 
-/// The cluster as clients of one listener see it.
+/// The cluster as seen by the clients of one listener.
 ///
-/// Made for one request: it works out once which brokers are there, and then looks at as many
-/// partitions as the answer needs.
+/// A view is created per request. It computes the available brokers once, then visits only the
+/// partitions that the response needs.
 public struct ClusterView: Sendable {
     public let image: MetadataImage
-    /// The listener that the request came in on: endpoints of the same name are given out.
+    /// The listener that received the request. Responses use the endpoints of the same name.
     public let listener: String
     public let clusterID: String
     /// The broker to send administrative requests to; -1 when there is none.
@@ -15,10 +15,11 @@ public struct ClusterView: Sendable {
     /// Brokers that are not fenced and have the listener.
     private let available: Set<Int32>
 
-    /// What clients of `listener` see of `image`.
+    /// Creates the view of `image` for clients of `listener`.
     ///
-    /// - Parameter controllerID: given out as it is when that broker is there; else the first
-    ///   broker is, as any broker forwards what it cannot decide itself.
+    /// - Parameter controllerID: The controller id to report if that broker is available. Otherwise
+    ///   the lowest available id is reported, since every broker forwards requests to the
+    ///   controller.
     public init(
         image: MetadataImage, listener: String, clusterID: String, controllerID: Int32? = nil
     ) {
@@ -40,7 +41,7 @@ public struct ClusterView: Sendable {
         endpoints(lingering: [])
     }
 
-    /// The same with some that are fenced.
+    /// Returns the endpoints of the available brokers and of the fenced brokers in `lingering`.
     func endpoints(
         lingering: Set<Int32>
     ) -> [(broker: BrokerRegistration, endpoint: Endpoint)] {
@@ -58,7 +59,7 @@ public struct ClusterView: Sendable {
         available.contains(broker) || image.brokers[broker]?.endpoint(of: listener) != nil
     }
 
-    /// The replicas that nobody can reach: the broker is away, or the directory failed.
+    /// Returns the replicas whose broker is unavailable or whose directory has failed.
     func offlineReplicas(of partition: PartitionImage) -> [Int32] {
         var offline: [Int32] = []
         for (index, broker) in partition.replicas.enumerated() {

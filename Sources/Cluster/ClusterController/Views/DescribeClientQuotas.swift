@@ -1,7 +1,7 @@
 import KafkaProtocol
 import KafkaText
 
-/// How a filter component matches names; the numbers are the protocol's.
+/// The match types of a filter component, with the protocol's codes.
 private enum MatchType {
     static let exact: Int8 = 0
     static let defaultName: Int8 = 1
@@ -9,9 +9,10 @@ private enum MatchType {
 }
 
 extension MetadataImage {
-    /// The quotas of the entities that fit a filter, sorted (KIP-546).
+    /// Returns the quotas of the entities that match a filter, sorted (KIP-546).
     ///
-    /// - Returns: an answer with INVALID_REQUEST or UNSUPPORTED_VERSION for a malformed filter.
+    /// - Returns: The response. Its error is INVALID_REQUEST or UNSUPPORTED_VERSION for a malformed
+    ///   filter.
     public func describeClientQuotas(
         _ request: DescribeClientQuotasRequest
     ) -> DescribeClientQuotasResponse {

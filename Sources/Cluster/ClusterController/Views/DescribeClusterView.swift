@@ -1,10 +1,10 @@
 import KafkaProtocol
 
 extension ClusterView {
-    /// Answers a DescribeCluster request that came to a broker (KIP-700, KIP-1073).
+    /// Handles a DescribeCluster request sent to a broker (KIP-700, KIP-1073).
     ///
-    /// - Returns: an answer with UNSUPPORTED_ENDPOINT_TYPE or MISMATCHED_ENDPOINT_TYPE (version 0:
-    ///   INVALID_REQUEST) unless brokers are asked for.
+    /// - Returns: The response. Unless the broker endpoint type is requested, its error is
+    ///   UNSUPPORTED_ENDPOINT_TYPE or MISMATCHED_ENDPOINT_TYPE (INVALID_REQUEST in version 0).
     public func describeCluster(
         _ request: DescribeClusterRequest, version: Int16
     ) -> DescribeClusterResponse {
@@ -24,8 +24,8 @@ extension ClusterView {
         response.controllerID = controllerID
         return response
     }
-    /// Answers a DescribeCluster request that came to a controller (KIP-919): the registered
-    /// controllers that have the listener, and the active one of them (-1 without one).
+    /// Handles a DescribeCluster request sent to a controller (KIP-919). The response lists the
+    /// registered controllers that have the listener, and the active one (-1 if there is none).
     public func describeControllers(
         _ request: DescribeClusterRequest, version: Int16, active: Int32
     ) -> DescribeClusterResponse {

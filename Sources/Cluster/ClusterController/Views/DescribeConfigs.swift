@@ -6,10 +6,10 @@ extension Controller {
     private typealias Entry = DescribeConfigsResponse.DescribeConfigsResourceResult
     private typealias Synonym = DescribeConfigsResponse.DescribeConfigsSynonym
 
-    /// Answers a DescribeConfigs request: each config with its value, its source, and, when asked
-    /// for, every layer that sets it and its documentation (KIP-226, KIP-569).
+    /// Handles DescribeConfigs. Each config has its value and source and, if requested, its
+    /// synonyms and documentation (KIP-226, KIP-569).
     ///
-    /// Refusals per resource: UNKNOWN_TOPIC_OR_PARTITION, INVALID_TOPIC_EXCEPTION, INVALID_REQUEST
+    /// Errors per resource: UNKNOWN_TOPIC_OR_PARTITION, INVALID_TOPIC_EXCEPTION, INVALID_REQUEST
     /// (another broker's configs, an empty name, log levels, an unknown type).
     public func describeConfigs(_ request: DescribeConfigsRequest) -> DescribeConfigsResponse {
         var response = DescribeConfigsResponse()
@@ -23,7 +23,7 @@ extension Controller {
                     of: ConfigResource(
                         ConfigResourceType(rawValue: resource.resourceType),
                         resource.resourceName))
-                // Clients ask for all with an empty list, too.
+                // An empty list also means all keys.
                 if let keys = resource.configurationKeys, !keys.isEmpty {
                     entries.removeAll { !keys.contains($0.name) }
                 }
@@ -85,7 +85,7 @@ extension Controller {
     }
 }
 
-/// The configs of a group: its own, or else what brokers give it.
+/// The effective configs of a group: its overrides, or else the broker's values.
 private struct GroupConfigsInForce: ConfigValues {
     let own: ConfigSet
     let broker: BrokerConfigsInForce
@@ -96,7 +96,8 @@ private struct GroupConfigsInForce: ConfigValues {
 }
 
 extension Controller {
-    /// Entries of a topic, group or subscription: what is set for it, then what brokers give it.
+    /// Returns the entries of a topic, group or subscription, with overrides taking precedence over
+    /// broker values.
     private func entries(
         _ definitions: [ConfigDefinition], of resource: ConfigResource, source: ConfigSource,
         brokerKey: (String) -> String?, values: some ConfigValues
@@ -124,9 +125,8 @@ extension Controller {
         }
     }
 
-    /// The layers that set a broker key, the strongest first, with the texts as they were given. As
-    /// Kafka has it, layers that set it only under another name come after one that sets it under
-    /// its own, or not at all.
+    /// Returns the synonyms of a broker key, highest precedence first, with their raw values. As in
+    /// Kafka, a synonym under another name is listed only after one under the key's own name.
     private func brokerSynonyms(of key: String) -> [Synonym] {
         let names = BrokerConfigs.synonyms(key)
         let configs = brokerConfigs
@@ -148,8 +148,8 @@ extension Controller {
         return Array(synonyms.drop { $0.name != key })
     }
 
-    /// - Parameter definition: `nil` for a key that nobody knows: it might be a secret, and is not
-    ///   shown.
+    /// - Parameter definition: `nil` for an unknown key, whose value is hidden because it might be
+    ///   a secret.
     private func entry(
         _ name: String, _ definition: ConfigDefinition?, value: String?, synonyms: [Synonym],
         readOnly: Bool = false
@@ -169,7 +169,7 @@ extension Controller {
         return entry
     }
 
-    /// A broker's configs: all of this one's, or, for the empty name, those set for all brokers.
+    /// Returns all configs of this broker or, for the empty name, the cluster-wide dynamic configs.
     private func brokerEntries(_ name: String) throws(DecisionFailure) -> [Entry] {
         if name.isEmpty {
             let configs = image.configs[.allBrokers]

@@ -2,9 +2,9 @@ import KafkaProtocol
 import KafkaText
 
 extension MetadataImage {
-    /// Which SCRAM mechanisms users have, and with how many iterations: no secrets (KIP-554).
+    /// Returns each user's SCRAM mechanisms and iteration counts, without secrets (KIP-554).
     ///
-    /// Refusals per user: DUPLICATE_RESOURCE, RESOURCE_NOT_FOUND.
+    /// Errors per user: DUPLICATE_RESOURCE, RESOURCE_NOT_FOUND.
     public func describeUserScramCredentials(
         _ request: DescribeUserScramCredentialsRequest
     ) -> DescribeUserScramCredentialsResponse {

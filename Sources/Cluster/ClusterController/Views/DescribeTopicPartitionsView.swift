@@ -3,12 +3,14 @@ import KafkaText
 import KafkaWire
 
 extension ClusterView {
-    /// Answers a DescribeTopicPartitions request: topics in order of their names, from the cursor
-    /// on, up to a limit of partitions, with a cursor to go on from when there is more (KIP-966).
+    /// Handles DescribeTopicPartitions. Topics are listed in name order from the cursor, up to a
+    /// partition limit, with a cursor for the next page if more remain (KIP-966).
     ///
-    /// - Parameters: - limit: `max.request.partition.size.limit` of the broker. - mayDescribe:
-    ///   topics it refuses are left out, or answered with TOPIC_AUTHORIZATION_FAILED.
-    /// - Returns: INVALID_REQUEST for every topic when the cursor is malformed.
+    /// - Parameters:
+    ///   - limit: The broker's `max.request.partition.size.limit`.
+    ///   - mayDescribe: The authorization check. Denied topics are omitted, or get
+    ///     TOPIC_AUTHORIZATION_FAILED if requested by name.
+    /// - Returns: The response, with INVALID_REQUEST for every topic if the cursor is malformed.
     public func describeTopicPartitions(
         _ request: DescribeTopicPartitionsRequest, limit: Int32 = 2000,
         mayDescribe: (_ topic: String) -> Bool = { _ in true }

@@ -1,12 +1,14 @@
 import KafkaProtocol
 
 extension ClusterView {
-    /// Answers a ListConfigResources request: what has configs, or could have them (KIP-1142).
+    /// Handles ListConfigResources, which lists the resources that have or can have configs
+    /// (KIP-1142).
     ///
-    /// Groups and client-metrics subscriptions are those that have configs; topics and brokers are
-    /// all there are. Version 0 knows client metrics alone.
+    /// Groups and client metrics subscriptions are listed only if they have configs; all topics and
+    /// brokers are listed. Version 0 supports only client metrics.
     ///
-    /// - Returns: an answer with UNSUPPORTED_VERSION for a type that the version does not have.
+    /// - Returns: The response. Its error is UNSUPPORTED_VERSION for a type that the version does
+    ///   not support.
     public func listConfigResources(
         _ request: ListConfigResourcesRequest, version: Int16
     ) -> ListConfigResourcesResponse {

@@ -3,15 +3,16 @@ import KafkaText
 import KafkaWire
 
 extension ClusterView {
-    /// Answers a Metadata request of any version.
+    /// Handles a Metadata request of any version.
     ///
-    /// Topics that do not exist are answered with UNKNOWN_TOPIC_OR_PARTITION, UNKNOWN_TOPIC_ID or
-    /// INVALID_TOPIC_EXCEPTION; creating them first is up to the caller (`topicsToCreate`), as are
-    /// authorized operations, which stay at "not asked for".
+    /// Missing topics get UNKNOWN_TOPIC_OR_PARTITION, UNKNOWN_TOPIC_ID or INVALID_TOPIC_EXCEPTION.
+    /// The caller is responsible for creating them first (`topicsToCreate`) and for authorized
+    /// operations, which are left unset.
     ///
-    /// - Parameter mayDescribe: topics it refuses are left out of "all", and answered with
-    ///   TOPIC_AUTHORIZATION_FAILED when asked for, without saying whether they exist.
-    /// - Parameter lingering: brokers that are named although they are fenced.
+    /// - Parameter mayDescribe: The authorization check. Denied topics are omitted from a request
+    ///   for all topics. If requested explicitly, they get TOPIC_AUTHORIZATION_FAILED, which for a
+    ///   name does not reveal whether the topic exists.
+    /// - Parameter lingering: Brokers to list even though they are fenced.
     public func metadata(
         _ request: MetadataRequest, version: Int16, lingering: Set<Int32> = [],
         mayDescribe: (_ topic: String) -> Bool = { _ in true }
@@ -32,7 +33,8 @@ extension ClusterView {
         }
         let usesIDs = asked.contains { $0.topicID != .zero }
         if version < 12, usesIDs || asked.contains(where: { $0.name == nil }) {
-            // Ids came with version 12; 10 and 11 could carry them but no server looked at them.
+            // Topic ids require version 12. Versions 10 and 11 have the field, but no server
+            // supported it.
             response.topics = asked.map {
                 .init(errorCode: KafkaError.invalidRequest.rawValue, name: $0.name ?? "")
             }
@@ -46,7 +48,8 @@ extension ClusterView {
         return response
     }
 
-    /// The topics asked for; `nil` for all of them, which version 0 writes as none.
+    /// Returns the requested topics, or `nil` for all topics, which version 0 encodes as an empty
+    /// list.
     private static func askedTopics(
         _ request: MetadataRequest, version: Int16
     ) -> [MetadataRequest.MetadataRequestTopic]? {
@@ -54,7 +57,8 @@ extension ClusterView {
         return version == 0 && topics.isEmpty ? nil : topics
     }
 
-    /// The topics that the request names, may create, and that do not exist: sorted, legal names.
+    /// Returns the sorted, valid names of the requested topics that do not exist, if the request
+    /// allows auto-creation.
     public func topicsToCreate(for request: MetadataRequest) -> [String] {
         guard request.allowAutoTopicCreation, let topics = request.topics else { return [] }
         let names = UTF8Set(topics.filter { $0.topicID == .zero }.compactMap(\.name))
@@ -117,7 +121,7 @@ extension ClusterView {
         var result = MetadataResponse.MetadataResponsePartition()
         result.partitionIndex = partition.id
         result.leaderEpoch = partition.leaderEpoch
-        // Version 0 leaves brokers that are away out, and says so with an error.
+        // Version 0 omits unavailable brokers and reports that with an error.
         result.replicaNodes =
             version == 0 ? partition.replicas.filter(isAvailable) : partition.replicas
         result.isrNodes = version == 0 ? partition.isr.filter(isAvailable) : partition.isr
