@@ -1,8 +1,9 @@
 extension BrokerConfig {
-    /// `martlet.admin.listener`: where the node answers HTTP; nil for nowhere.
+    /// `martlet.admin.listener`: the address of the node's HTTP endpoint, or `nil` if it is
+    /// disabled.
     public var adminListener: HostPort? { text("martlet.admin.listener").flatMap { HostPort($0) } }
 
-    /// - Throws: `ConfigError.invalidValue` for what is neither empty nor host:port.
+    /// - Throws: `ConfigError.invalidValue` if the value is neither empty nor `host:port`.
     func checkAdminListener() throws(ConfigError) {
         let name = "martlet.admin.listener"
         guard let text = text(name), !text.isEmpty, HostPort(text) == nil else { return }

@@ -1,14 +1,14 @@
 import KafkaText
 
-/// The static configuration of a node: what `server.properties`, the environment and the command
-/// line give, read and checked once at start.
+/// The static configuration of a node, from `server.properties`, the environment and the command
+/// line. It is parsed and validated once at startup.
 public struct BrokerConfig: Sendable, ConfigValues {
     /// Roles of `process.roles`.
     public enum Role: String, Sendable {
         case broker, controller
     }
 
-    /// When a replica counts as holding a batch: `martlet.durability`.
+    /// The point at which a replica counts a batch as durable (`martlet.durability`).
     public enum Durability: String, Sendable {
         /// Once it is synced to disk.
         case flushed
@@ -18,44 +18,44 @@ public struct BrokerConfig: Sendable, ConfigValues {
 
     /// Every key that is set: the static layer of DescribeConfigs.
     public let staticConfigs: ConfigSet
-    /// What an operator should see in the log at start, a sentence each.
+    /// The warnings to log at startup, one sentence each.
     public let warnings: [String]
 
     public let roles: [Role]
     public let nodeID: Int32
     /// All listeners.
     public let listeners: [ListenerEndpoint]
-    /// Names of `controller.listener.names`, in capitals.
+    /// The names in `controller.listener.names`, in uppercase.
     public let controllerListenerNames: [String]
-    /// Addresses that clients are told; host nil stands for this machine's name.
+    /// The addresses advertised to clients. A `nil` host means this machine's host name.
     public let advertisedListeners: [ListenerEndpoint]
-    /// Addresses that controllers and brokers are told.
+    /// The controller addresses advertised to other controllers and brokers.
     public let advertisedControllerListeners: [ListenerEndpoint]
-    /// Listener between brokers, in capitals.
+    /// The name of the inter-broker listener, in uppercase.
     public let interBrokerListenerName: String
     public let interBrokerSecurityProtocol: SecurityProtocol
     /// Security protocol of each listener name.
     public let securityProtocols: [String: SecurityProtocol]
     /// Data directories.
     public let logDirs: [String]
-    /// Fixed voters; empty in a dynamic quorum.
+    /// The static voters; empty in a dynamic quorum.
     public let quorumVoters: [QuorumVoter]
-    /// Controllers to ask first.
+    /// The controllers to contact for discovering the quorum.
     public let quorumBootstrapServers: [HostPort]
-    /// Where config providers read; dynamic configs may refer to them too.
+    /// The sources that config providers read. Dynamic configs may refer to them too.
     private var providerSources: (files: any ConfigFiles, environment: [String: String])?
 
-    /// Reads a node's configuration.
+    /// Parses a node's configuration.
     ///
     /// - Parameters:
-    ///   - file: entries of the config file; nil when none was given, then the node is broker and
-    ///     controller in one on localhost:9092 over `./data`.
-    ///   - environment: all environment variables; those that begin with `MARTLET_` count.
-    ///   - overrides: `key=value` of the command line.
-    ///   - implemented: keys that have an effect; the others that are set are named in one warning.
-    ///     Nil leaves that warning out.
-    ///   - files: where config providers read; without it variables stay as they are.
-    /// - Throws: `ConfigError` for a value that is out of range or contradicts another.
+    ///   - file: The entries of the config file. If `nil`, the node is a combined broker and
+    ///     controller on localhost:9092 with its data in `./data`.
+    ///   - environment: All environment variables. Those that begin with `MARTLET_` set configs.
+    ///   - overrides: The `key=value` arguments of the command line.
+    ///   - implemented: The keys that have an effect. Other keys that are set are listed in one
+    ///     warning, which `nil` suppresses.
+    ///   - files: The files that config providers read. If `nil`, variables are not resolved.
+    /// - Throws: `ConfigError` for a value that is out of range or conflicts with another.
     public init(
         file: [PropertiesFile.Entry]?, environment: [String: String] = [:],
         overrides: [PropertiesFile.Entry] = [], implemented: Set<String>? = nil,
@@ -73,8 +73,8 @@ public struct BrokerConfig: Sendable, ConfigValues {
             unresolved = providers.warnings
         }
         if file == nil { layers.completeWithoutFile() }
-        // What a node without a file begins with nobody has asked for, so nobody is warned of it;
-        // and each of a node's two ids is made from the other.
+        // Do not warn about keys that the user did not set: the defaults of a node without a file,
+        // and `node.id` and `broker.id`, each of which is derived from the other.
         let ours = file == nil ? ConfigLayers.withoutFile.map(\.key) : ["node.id", "broker.id"]
         try self.init(
             set: layers.values, implemented: implemented?.union(ours), warnings: unresolved)
@@ -100,7 +100,7 @@ public struct BrokerConfig: Sendable, ConfigValues {
         set: [String: String], implemented: Set<String>?, warnings unresolved: [String]
     ) throws(ConfigError) {
         var set = set
-        // Two names of one number: whichever is asked for tells it.
+        // The two keys are synonyms, so each defaults to the other.
         if set["node.id"] == nil { set["node.id"] = set["broker.id"] }
         if set["broker.id"] == nil { set["broker.id"] = set["node.id"] }
         let reader = try ConfigReader(set)
@@ -144,10 +144,10 @@ public struct BrokerConfig: Sendable, ConfigValues {
         Durability(rawValue: text("martlet.durability") ?? "") ?? .flushed
     }
 
-    /// `martlet.memory.max` in bytes; nil for a quarter of RAM.
+    /// `martlet.memory.max` in bytes, or `nil` for a quarter of RAM.
     public var memoryMax: Int? { numberIfSet("martlet.memory.max").map(Int.init) }
 
-    /// `num.network.threads`; nil for one a core.
+    /// `num.network.threads`, or `nil` for one per core.
     public var networkThreads: Int? { numberIfSet("num.network.threads").map(Int.init) }
 
     /// Directory of the metadata log: `metadata.log.dir`, or the first data directory.
@@ -157,12 +157,12 @@ public struct BrokerConfig: Sendable, ConfigValues {
         staticConfigs.value(name) ?? BrokerConfigs.defaultValues[name]
     }
 
-    /// The values that hold for one listener.
+    /// Returns the effective values for one listener.
     public func values(ofListener name: String) -> ListenerValues {
         ListenerValues(config: self, prefix: "listener.name.\(name.lowercased()).")
     }
 
-    /// Values that the node gives all topics, by topic key: only keys whose broker key is set.
+    /// The values that topics inherit from explicitly set broker keys, by topic key.
     public var topicDefaults: [String: ConfigValue] {
         TopicConfigs.defaults { self.staticConfigs.value($0) }
     }
@@ -171,12 +171,12 @@ public struct BrokerConfig: Sendable, ConfigValues {
 /// Values of one listener: `listener.name.NAME.KEY` where that is set, else `KEY`.
 public struct ListenerValues: ConfigValues {
     let config: BrokerConfig
-    /// What comes before a key that is for this listener alone.
+    /// The prefix of keys that apply only to this listener.
     public let prefix: String
 
     public func value(_ name: String) -> ConfigValue? { ownValue(name) ?? config.value(name) }
 
-    /// The value that is set for this listener alone.
+    /// Returns the value that is set with this listener's prefix.
     public func ownValue(_ name: String) -> ConfigValue? {
         config.staticConfigs.value(prefix + name)
     }

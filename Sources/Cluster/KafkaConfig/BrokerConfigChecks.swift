@@ -1,7 +1,7 @@
 extension BrokerConfig {
-    /// Checks values against each other, as Apache Kafka does at start.
+    /// Validates the constraints between values, as Apache Kafka does at startup.
     ///
-    /// - Throws: `ConfigError.conflict` with a sentence that names the keys.
+    /// - Throws: `ConfigError.conflict` with a message that names the keys.
     func check() throws(ConfigError) {
         try checkIdentity()
         try checkCordonedDirectories()
@@ -128,7 +128,7 @@ extension BrokerConfig {
     }
 }
 
-/// Refuses values that do not go together, with the sentence that says why.
+/// Throws `ConfigError.conflict` with `sentence` unless `condition` holds.
 func require(_ condition: Bool, _ sentence: @autoclosure () -> String) throws(ConfigError) {
     if !condition { throw .conflict(sentence()) }
 }

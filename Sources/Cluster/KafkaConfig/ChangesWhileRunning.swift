@@ -1,16 +1,16 @@
-/// What a node does with a broker key that is set while it runs (KIP-226).
+/// The effect of changing a broker config on a running node (KIP-226).
 public enum ConfigChangeEffect: Sendable, Equatable {
-    /// The new value holds from then on.
+    /// The new value takes effect immediately.
     case atOnce
-    /// The node reads the key in its own configuration, at the start.
+    /// The node reads the key only from its static configuration, at startup.
     case afterRestart
     /// The node does not act on the key.
     case none
 }
 
 extension BrokerConfigs {
-    /// What this node does with a key, a listener's name in front of it or not, that is set while
-    /// it runs. Of keys that nobody knows nothing is said: they are kept.
+    /// Returns the effect of setting a key, with or without a listener prefix, on a running node.
+    /// Unknown keys count as `atOnce`, so that they are accepted and stored.
     public static func changeEffect(_ name: String) -> ConfigChangeEffect {
         guard scope(name) != nil else { return .atOnce }
         let key = listenerBaseName(name) ?? name
@@ -18,7 +18,7 @@ extension BrokerConfigs {
         return readAtStart.contains(key) || scope(name) == .readOnly ? .afterRestart : .none
     }
 
-    /// Of the keys that Apache Kafka changes in a running broker, those that take effect here.
+    /// The dynamic broker configs of Apache Kafka that Martlet applies immediately.
     static let changedAtOnce: Set<String> = [
         "compression.gzip.level", "compression.lz4.level", "compression.type",
         "compression.zstd.level", "cordoned.log.dirs", "follower.replication.throttled.rate",
@@ -39,7 +39,7 @@ extension BrokerConfigs {
         "transaction.partition.verification.enable", "unclean.leader.election.enable",
     ]
 
-    /// Those that this node reads at its start only.
+    /// The dynamic broker configs of Apache Kafka that Martlet reads only at startup.
     static let readAtStart: Set<String> = [
         "config.providers", "listener.security.protocol.map", "listeners", "num.network.threads",
         "num.replica.fetchers", "sasl.enabled.mechanisms", "sasl.jaas.config",
@@ -53,10 +53,10 @@ extension BrokerConfigs {
 }
 
 extension BrokerConfigs {
-    /// Checks whether a running node may pass from some values to others: they have to go together,
-    /// and thread pools grow and shrink by no more than a factor of two at a time.
+    /// Validates a config change on a running node. The new values must be consistent, and a thread
+    /// pool may grow or shrink by at most a factor of two at a time.
     ///
-    /// - Throws: `ConfigError` with what is allowed.
+    /// - Throws: `ConfigError` describing the allowed values.
     public static func checkChange(
         from old: some ConfigValues, to new: some ConfigValues
     ) throws(ConfigError) {
@@ -95,7 +95,7 @@ extension BrokerConfigs {
     }
 
     private static func checkCordoned(_ values: some ConfigValues) throws(ConfigError) {
-        // Without either key the directories are those that the program was given.
+        // Without `log.dirs`, the directories are configured elsewhere and are not checked.
         guard let directories = values.listIfSet("log.dirs") else { return }
         let cordoned = values.list("cordoned.log.dirs")
         for path in cordoned where path != "*" && !directories.contains(path) {

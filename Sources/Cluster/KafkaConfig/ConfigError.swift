@@ -1,18 +1,18 @@
-/// A config that cannot be used. `description` names key, value and what is allowed, and is what
-/// clients get as the text of INVALID_CONFIG.
+/// An invalid config. `description` names the key, the value and the allowed values, and is sent to
+/// clients as the message of INVALID_CONFIG.
 public enum ConfigError: Error, Sendable, Equatable, CustomStringConvertible {
-    /// The value does not fit the key; `reason` says what is allowed.
+    /// The value is invalid for the key. `reason` describes the allowed values.
     case invalidValue(name: String, value: String, reason: String)
-    /// A list breaks a rule that has no single value to blame (KIP-1161).
+    /// A list as a whole violates a rule (KIP-1161).
     case invalidList(name: String, reason: String)
-    /// No value, no default.
+    /// A required key has no value and no default.
     case missing(name: String)
     /// A key that the resource does not have; `resource` is `topic`, `group`, `client metrics` or
     /// `broker`.
     case unknownKey(name: String, resource: String)
-    /// The key cannot be changed in this way; `reason` is the whole sentence.
+    /// The key cannot be changed in this way. `reason` is the complete message.
     case notAllowed(name: String, reason: String)
-    /// Values that are fine alone contradict each other.
+    /// Individually valid values conflict with each other.
     case conflict(String)
 
     public var description: String {

@@ -1,13 +1,13 @@
-/// What the keys are that a node's static configuration sets.
+/// A classification of the keys in a node's static configuration.
 public struct ConfigKeyKinds: Sendable {
-    /// Keys that nobody knows, sorted.
+    /// The unknown keys, sorted.
     public private(set) var unknown: [String] = []
-    /// Keys that a broker reads at its start, sorted.
+    /// The keys that a broker reads at startup, sorted.
     private(set) var known: [String] = []
-    /// Keys that can only be set while brokers run, sorted.
+    /// The keys that can only be set dynamically, sorted.
     private(set) var dynamicOnly: [String] = []
 
-    /// Sorts the keys of `texts`, the values by key.
+    /// Classifies the keys of `texts`, which maps keys to raw values.
     public init(_ texts: [String: String]) {
         let prefixes = Self.plugInPrefixes(texts)
         for name in texts.keys.sorted() {
@@ -23,7 +23,7 @@ public struct ConfigKeyKinds: Sendable {
         }
     }
 
-    /// The known keys that are not among those that have an effect.
+    /// Returns the known keys that are not in `implemented`.
     public func withoutEffect(implemented: Set<String>) -> [String] {
         known.filter { !implemented.contains(BrokerConfigs.listenerBaseName($0) ?? $0) }
     }
@@ -31,7 +31,7 @@ public struct ConfigKeyKinds: Sendable {
     /// Keys that Apache Kafka's own authorizer reads.
     private static let authorizerKeys = ["super.users", "allow.everyone.if.no.acl.found"]
 
-    /// Prefixes of keys that plug-ins read, so that they are nobody's mistake.
+    /// Returns the prefixes of keys that plug-ins read, which are not reported as unknown.
     private static func plugInPrefixes(_ set: [String: String]) -> [String] {
         [
             set["remote.log.storage.manager.impl.prefix"] ?? "rsm.config.",

@@ -1,17 +1,17 @@
 public import KafkaText
 
-/// Puts a node's configs together from where they are given: command line over environment over
-/// file over what a node without a file begins with.
+/// Merges a node's config sources. In order of precedence: the command line, the environment, the
+/// file, and the defaults for a node without a file.
 struct ConfigLayers {
-    /// The value that counts of each key that is set.
+    /// The effective value of each key that is set.
     private(set) var values: [String: String] = [:]
 
     init(values: [String: String] = [:]) { self.values = values }
 
-    /// Sets a key. What a weaker layer gave under another name of the same thing goes: an override
-    /// `log.retention.hours` beats a `log.retention.ms` of the file.
+    /// Sets a key and removes its synonyms from lower layers, so that an override of
+    /// `log.retention.hours` wins over `log.retention.ms` in the file.
     ///
-    /// - Parameter fresh: keys that this layer has set so far; they stay.
+    /// - Parameter fresh: The keys that this layer has set so far, which are kept.
     private mutating func set(_ key: String, _ value: String, fresh: Set<String>) {
         for name in Self.relatives(key) where name != key && !fresh.contains(name) {
             values[name] = nil
@@ -19,7 +19,7 @@ struct ConfigLayers {
         values[key] = value
     }
 
-    /// Lays entries over what is there.
+    /// Adds a layer that overrides the existing values.
     mutating func add(_ entries: [PropertiesFile.Entry]) {
         var fresh: Set<String> = []
         for entry in entries {
@@ -28,7 +28,7 @@ struct ConfigLayers {
         }
     }
 
-    /// The names of one thing.
+    /// Returns the keys that configure the same setting as `key`.
     private static func relatives(_ key: String) -> [String] {
         switch key {
         case "log.dir", "log.dirs": ["log.dir", "log.dirs"]
@@ -52,7 +52,7 @@ struct ConfigLayers {
         return key
     }
 
-    /// What the environment sets, in the order of the variables' names.
+    /// Returns the configs that the environment sets, sorted by variable name.
     static func entries(of environment: [String: String]) -> [PropertiesFile.Entry] {
         environment.sorted { $0.key < $1.key }.compactMap { variable, value in
             key(ofVariable: variable).map { .init(key: $0, value: value) }
@@ -69,7 +69,8 @@ struct ConfigLayers {
         }
     }
 
-    /// What a node begins with that was given no file: controller and broker in one, on localhost.
+    /// The defaults for a node without a config file: a combined broker and controller on
+    /// localhost.
     static let withoutFile: [PropertiesFile.Entry] = [
         .init(key: "process.roles", value: "broker,controller"),
         .init(key: "node.id", value: "1"),
@@ -80,9 +81,9 @@ struct ConfigLayers {
 
     private static let controllerListener = "CONTROLLER://localhost:9093"
 
-    /// Completes a node without a file: own listeners still get a controller listener beside them,
-    /// on a free port, so that several such nodes run on one machine; and the node is the one voter
-    /// unless a quorum is named.
+    /// Completes the configs of a node without a file. Custom listeners get an added controller
+    /// listener on a free port, so that several such nodes can run on one machine. The node is the
+    /// sole voter unless a quorum is configured.
     mutating func completeWithoutFile() {
         let listeners = values["listeners"]?.commaSeparated ?? []
         let names = values["controller.listener.names"]?.commaSeparated ?? []
@@ -99,8 +100,8 @@ struct ConfigLayers {
         }
     }
 
-    /// Where listeners are protected, that of the controller has no protocol by itself; this one is
-    /// for the node alone.
+    /// Maps the added controller listener to PLAINTEXT if it would have no default protocol, as
+    /// when other listeners use TLS or SASL. Only this node uses that listener.
     private mutating func nameControllerProtocol() {
         let key = "listener.security.protocol.map"
         let map = values[key] ?? BrokerConfigs.definition(key)?.defaultValue ?? ""
@@ -113,8 +114,8 @@ struct ConfigLayers {
 }
 
 extension BrokerConfig {
-    /// The text of each key that a config file and the environment set for a node, the
-    /// environment's where both do. Nothing is checked.
+    /// Returns the raw, unvalidated values from a config file and the environment. The environment
+    /// takes precedence.
     public static func properties(
         file: [PropertiesFile.Entry], environment: [String: String]
     ) -> [String: String] {

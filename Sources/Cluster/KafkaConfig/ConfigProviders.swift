@@ -1,22 +1,22 @@
 import KafkaText
 
-/// The files of this machine, as config providers read them.
+/// The file system access that config providers need.
 public protocol ConfigFiles: Sendable {
-    /// The text of a file.
+    /// Returns the contents of a file.
     ///
-    /// - Throws: `ConfigError` that names the path and says why it cannot be read.
+    /// - Throws: `ConfigError` with the path and the reason that it cannot be read.
     func text(of path: String) throws(ConfigError) -> String
-    /// The absolute path without links; nil when nothing is there.
+    /// Returns the absolute path with symbolic links resolved, or `nil` if it does not exist.
     func realPath(_ path: String) -> String?
-    /// Whether a file, and no directory, is there.
+    /// Returns whether `path` exists and is a file rather than a directory.
     func isFile(_ path: String) -> Bool
 }
 
 extension BrokerConfig {
-    /// A node's configs with what config providers have in place of variables, for tools that read
-    /// no more of a `server.properties` than a few keys.
+    /// Returns the configs with their provider variables resolved, for tools that read only a few
+    /// keys of a `server.properties`.
     ///
-    /// - Throws: `ConfigError` for a provider that there is not, and a file that cannot be read.
+    /// - Throws: `ConfigError` for an unknown provider class or an unreadable file.
     public static func resolve(
         _ configs: [String: String], files: any ConfigFiles, environment: [String: String]
     ) throws(ConfigError) -> [String: String] {
@@ -25,9 +25,8 @@ extension BrokerConfig {
     }
 }
 
-/// Puts values from elsewhere in place of `${provider:path:key}` and `${provider:key}` (KIP-297,
-/// KIP-421): from properties files, from directories with a file for each value, from the
-/// environment.
+/// Resolves `${provider:path:key}` and `${provider:key}` variables (KIP-297, KIP-421) from
+/// properties files, from directories with one file per value, and from the environment.
 struct ConfigProviders {
     private enum Provider {
         case file(AllowedPaths)
@@ -38,15 +37,16 @@ struct ConfigProviders {
     private var providers: [String: Provider] = [:]
     private let files: any ConfigFiles
     private let environment: [String: String]
-    /// Variables that stayed as they are, a sentence each.
+    /// Warnings about variables that could not be resolved, one sentence each.
     private(set) var warnings: [String] = []
 
     private static let key = "config.providers"
     private static let package = "org.apache.kafka.common.config.provider."
 
-    /// Makes the providers that `config.providers` names.
+    /// Creates the providers listed in `config.providers`.
     ///
-    /// - Throws: `ConfigError` for a class that is none of the three, and for wrong parameters.
+    /// - Throws: `ConfigError` for a class other than the three built-in ones, or for invalid
+    ///   parameters.
     init(
         _ configs: [String: String], files: any ConfigFiles, environment: [String: String]
     ) throws(ConfigError) {
@@ -77,9 +77,9 @@ struct ConfigProviders {
         }
     }
 
-    /// The configs with all variables replaced that a provider knows.
+    /// Returns the configs with every resolvable variable replaced.
     ///
-    /// - Throws: `ConfigError` for a file that cannot be read, and a path for the environment.
+    /// - Throws: `ConfigError` for an unreadable file, or for an environment variable with a path.
     mutating func resolve(_ configs: [String: String]) throws(ConfigError) -> [String: String] {
         guard !providers.isEmpty else { return configs }
         var resolved = configs
@@ -153,13 +153,13 @@ struct ConfigProviders {
     }
 }
 
-/// `${provider:path:key}` or `${provider:key}` at the front of a text.
+/// A `${provider:path:key}` or `${provider:key}` variable at the start of a string.
 private struct Variable {
     let provider: String
-    /// Empty when there is none.
+    /// The path, or empty if there is none.
     let path: String
     let key: String
-    /// Behind the closing brace.
+    /// The index after the closing brace.
     let end: Substring.Index
 
     init?(_ text: Substring) {
@@ -174,12 +174,13 @@ private struct Variable {
     }
 }
 
-/// `allowed.paths`: where a provider may read; everywhere when it is not set.
+/// `allowed.paths`: the paths under which a provider may read. If it is unset, all paths are
+/// allowed.
 private struct AllowedPaths {
     static let parameter = "allowed.paths"
     private var roots: [String]?
 
-    /// - Throws: `ConfigError` for a path that is not absolute or not there.
+    /// - Throws: `ConfigError` for a path that is relative or does not exist.
     init(_ text: String?, _ name: String, _ files: any ConfigFiles) throws(ConfigError) {
         guard let text, !text.javaTrimmed.isEmpty else { return }
         var roots: [String] = []
@@ -193,7 +194,7 @@ private struct AllowedPaths {
         self.roots = roots
     }
 
-    /// The path to read; nil for one that lies elsewhere.
+    /// Returns the path to read, or `nil` if it is outside the allowed paths.
     func admit(_ path: String, _ files: any ConfigFiles) -> String? {
         guard let roots else { return path }
         guard let real = files.realPath(path) else { return nil }
@@ -202,12 +203,12 @@ private struct AllowedPaths {
     }
 }
 
-/// `allowlist.pattern`: a regular expression for the whole name of a variable of the environment.
+/// `allowlist.pattern`: a regular expression that an environment variable's whole name must match.
 private struct AllowedVariables {
     static let parameter = "allowlist.pattern"
     private var pattern: Regex<AnyRegexOutput>?
 
-    /// - Throws: `ConfigError` for what is no regular expression.
+    /// - Throws: `ConfigError` for an invalid regular expression.
     init(_ text: String?, _ name: String) throws(ConfigError) {
         guard let text else { return }
         do {

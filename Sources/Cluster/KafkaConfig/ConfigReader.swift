@@ -1,12 +1,12 @@
-/// Broker values once read, defaults included.
+/// Parsed broker configs, including defaults.
 struct ConfigReader: ConfigValues {
-    /// What is set, each key read.
+    /// The keys that are set, with their parsed values.
     let set: ConfigSet
     private let keys: ConfigKeyKinds
 
-    /// Reads all keys that are set.
+    /// Parses all keys that are set.
     ///
-    /// - Throws: `ConfigError` for the first key, by name, that is out of range; `missing` for a
+    /// - Throws: `ConfigError` for the first invalid key in name order, or `missing` for an unset
     ///   required key.
     init(_ texts: [String: String]) throws(ConfigError) {
         set = try ConfigSet(checking: texts)
@@ -20,7 +20,8 @@ struct ConfigReader: ConfigValues {
         set.value(name) ?? BrokerConfigs.defaultValues[name]
     }
 
-    /// One sentence on unknown keys, one on keys without effect yet, and those on odd combinations.
+    /// Returns one warning for unknown keys, one for unimplemented keys, one for dynamic-only keys,
+    /// and one per suspicious combination.
     func warnings(implemented: Set<String>?) -> [String] {
         var warnings: [String] = []
         func add(_ sentence: String, _ names: [String]) {

@@ -1,26 +1,27 @@
 import KafkaText
 
-/// What is set for one thing (a node's file, a broker, a topic, a group), by key: each text with
-/// the value that was read from it when it came in. Whoever uses a config takes the value.
+/// The configs set for one source or resource (a node's file, a broker, a topic, a group). Each key
+/// has its raw string and the value parsed when it was set. Code that uses a config reads the
+/// parsed value.
 public struct ConfigSet: Sendable, Equatable, ConfigValues {
     private struct Entry: Sendable, Equatable {
         @ComparedByBytes private(set) var text: String
-        /// Nil for a text that its key does not allow: an older version has stored it.
+        /// The parsed value, or `nil` for an invalid string that an older version stored.
         let value: ConfigValue?
     }
     private var entries: [String: Entry] = [:]
 
-    /// Nothing is set.
+    /// Creates an empty set.
     public init() {}
 
-    /// Reads the texts; one that its key does not allow stays and has no value.
+    /// Parses raw values. An invalid one is kept but has no parsed value.
     public init(_ texts: [String: String]) {
         for (name, text) in texts { self[name] = text }
     }
 
-    /// Reads and checks the texts of broker keys; those that nobody knows are kept as they are.
+    /// Parses and validates raw broker configs. Unknown keys are kept as strings.
     ///
-    /// - Throws: `ConfigError` for the first key, by name, that is out of range.
+    /// - Throws: `ConfigError` for the first invalid key in name order.
     init(checking texts: [String: String]) throws(ConfigError) {
         for name in texts.keys.sorted() {
             guard let text = texts[name] else { continue }
@@ -29,7 +30,7 @@ public struct ConfigSet: Sendable, Equatable, ConfigValues {
         }
     }
 
-    /// The text that a key was set to, as it was given; setting one reads it.
+    /// The raw value of a key. Setting it also parses it.
     public subscript(name: String) -> String? {
         get { entries[name]?.text }
         set { entries[name] = newValue.map { Entry(text: $0, value: Self.read($0, name)) } }
@@ -37,11 +38,11 @@ public struct ConfigSet: Sendable, Equatable, ConfigValues {
 
     public func value(_ name: String) -> ConfigValue? { entries[name]?.value }
 
-    /// All texts, as they were given.
+    /// All raw values, by key.
     public var texts: [String: String] { entries.mapValues(\.text) }
-    /// The keys that are set, in no order.
+    /// The keys that are set, in no particular order.
     public var names: some Collection<String> { entries.keys }
-    /// How many keys are set.
+    /// The number of keys that are set.
     public var count: Int { entries.count }
 
     private static func read(_ text: String, _ name: String) -> ConfigValue? {
@@ -49,8 +50,8 @@ public struct ConfigSet: Sendable, Equatable, ConfigValues {
         return try? definition.parse(text, as: name)
     }
 
-    /// What a key means. That does not hang on what it is set for: keys that topics and brokers
-    /// share are read in the same way.
+    /// Returns the definition of a key, regardless of resource type. Keys that topics and brokers
+    /// share are parsed identically.
     static func definition(_ name: String) -> ConfigDefinition? {
         TopicConfigs.definition(name) ?? BrokerConfigs.definition(name)
             ?? GroupConfigs.definition(name) ?? ClientMetricsConfigs.definition(name)
@@ -58,7 +59,7 @@ public struct ConfigSet: Sendable, Equatable, ConfigValues {
 }
 
 extension ConfigSet: ExpressibleByDictionaryLiteral {
-    /// As `init(_:)`; of a key given twice the last one counts.
+    /// Parses raw values as `init(_:)` does. For a duplicate key, the last value wins.
     public init(dictionaryLiteral elements: (String, String)...) {
         for (name, text) in elements { self[name] = text }
     }

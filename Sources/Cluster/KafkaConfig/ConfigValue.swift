@@ -1,6 +1,6 @@
 import KafkaText
 
-/// A config value once read.
+/// A parsed config value.
 public enum ConfigValue: Sendable, Equatable {
     case boolean(Bool)
     /// Of type int, short or long.
@@ -11,8 +11,8 @@ public enum ConfigValue: Sendable, Equatable {
     case text(String)
     case list([String])
 
-    /// The value as DescribeConfigs shows it: lists with bare commas, numbers without blanks or
-    /// sign.
+    /// The value as DescribeConfigs shows it: lists joined by commas without spaces, and numbers
+    /// without whitespace or a plus sign.
     public var description: String {
         switch self {
         case .boolean(let value): value ? "true" : "false"
@@ -25,16 +25,17 @@ public enum ConfigValue: Sendable, Equatable {
 }
 
 extension ConfigDefinition {
-    /// Reads a value and checks it: Apache Kafka's rules, KIP-1161 included (repeated list entries
-    /// are dropped, empty ones refused).
+    /// Parses and validates a value by Apache Kafka's rules, including KIP-1161: duplicate list
+    /// entries are dropped and empty ones are rejected.
     ///
-    /// - Throws: `ConfigError` naming the key, the value and what is allowed. The value of a
-    ///   sensitive key is not named.
+    /// - Throws: `ConfigError` naming the key, the value and the allowed values. The value of a
+    ///   sensitive key is omitted.
     public func parse(_ text: String) throws(ConfigError) -> ConfigValue {
         try parse(text, as: name)
     }
 
-    /// As `parse(_:)`, with the name that was given where it differs: a listener prefix.
+    /// Parses a value as `parse(_:)` does, reporting errors under `given`, which may have a
+    /// listener prefix.
     func parse(_ text: String, as given: String) throws(ConfigError) -> ConfigValue {
         let value = try read(text, as: given)
         try validValues.check(value, of: given)
@@ -79,7 +80,7 @@ extension ConfigDefinition {
     }
 }
 
-/// Reads a number as Java does: no blanks, a closing `d` or `f` allowed.
+/// Parses a number as Java does, allowing a trailing `d` or `f` but no whitespace.
 private func javaDouble(_ text: String) -> Double? {
     switch text {
     case "NaN": return .nan
@@ -88,7 +89,7 @@ private func javaDouble(_ text: String) -> Double? {
     default: break
     }
     guard let first = text.utf8.first, let last = text.utf8.last else { return nil }
-    // Swift also takes `nan`, `inf` and the like; Java does not.
+    // Swift also accepts `nan`, `inf` and similar spellings, which Java does not.
     guard first < UInt8(ascii: "A") else { return nil }
     let digits = "dDfF".utf8.contains(last) ? String(text.dropLast()) : text
     guard digits.utf8.allSatisfy({ "0123456789+-.eE".utf8.contains($0) }) else { return nil }

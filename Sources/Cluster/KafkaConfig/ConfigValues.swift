@@ -1,9 +1,9 @@
-/// Values by key, each of its key's type.
+/// Typed config values by key.
 ///
-/// Asking for a key with another type than its own, or for one that has no value, is a mistake in
-/// the program.
+/// Reading a key as the wrong type, or reading a required value that is missing, is a programming
+/// error.
 public protocol ConfigValues {
-    /// The value of a key; nil when it has none.
+    /// Returns the value of a key, or `nil` if it has none.
     func value(_ name: String) -> ConfigValue?
 }
 
@@ -16,7 +16,7 @@ extension ConfigValues {
         return number
     }
 
-    /// The value of such a key that may have none.
+    /// The value of an int, short or long key, or `nil` if it has none.
     public func numberIfSet(_ name: String) -> Int64? { value(name)?.number }
 
     /// The value of a key of type double.
@@ -46,7 +46,7 @@ extension ConfigValues {
         return list
     }
 
-    /// The value of a list key that may have none.
+    /// The value of a list key, or `nil` if it has none.
     public func listIfSet(_ name: String) -> [String]? { value(name)?.list }
 }
 
@@ -59,7 +59,7 @@ extension ConfigValue {
     public var list: [String]? { if case .list(let value) = self { value } else { nil } }
 }
 
-/// Values that are all known.
+/// Config values backed by a complete dictionary.
 struct KnownValues: ConfigValues {
     let values: [String: ConfigValue]
 

@@ -1,17 +1,17 @@
 /// A host and a port.
 public struct HostPort: Sendable, Equatable {
-    /// Name or address; an IPv6 address without brackets.
+    /// The host name or address. An IPv6 address has no brackets.
     public let host: String
-    /// 0...65535.
+    /// The port, in 0...65535.
     public let port: Int
 
-    /// Makes it of its parts.
+    /// Creates an address from a host and a port.
     public init(host: String, port: Int) {
         self.host = host
         self.port = port
     }
 
-    /// Reads `host:port` or `[address]:port`; nil for another form.
+    /// Parses `host:port` or `[address]:port`. Returns `nil` for any other format.
     public init?(_ text: String) {
         guard let colon = text.lastIndex(of: ":"),
             let port = UInt16(text[text.index(after: colon)...])
@@ -22,9 +22,9 @@ public struct HostPort: Sendable, Equatable {
         self.init(host: String(host), port: Int(port))
     }
 
-    /// Reads an entry of `controller.quorum.bootstrap.servers`.
+    /// Parses an entry of `controller.quorum.bootstrap.servers`.
     ///
-    /// - Throws: `ConfigError.invalidValue` for another form than host:port.
+    /// - Throws: `ConfigError.invalidValue` if the entry is not `host:port`.
     init(bootstrapServer text: String) throws(ConfigError) {
         guard let address = HostPort(text) else {
             throw .invalidValue(
@@ -35,16 +35,16 @@ public struct HostPort: Sendable, Equatable {
     }
 }
 
-/// A fixed voter of the metadata quorum: an entry of `controller.quorum.voters`.
+/// A static voter of the metadata quorum: an entry of `controller.quorum.voters`.
 public struct QuorumVoter: Sendable, Equatable {
     /// Node id of the voter.
     public let id: Int32
-    /// Where it listens.
+    /// The voter's address.
     public let address: HostPort
 
-    /// Reads `id@host:port` entries.
+    /// Parses `id@host:port` entries.
     ///
-    /// - Throws: `ConfigError.invalidValue` for another form, a negative id or an id given twice.
+    /// - Throws: `ConfigError.invalidValue` for a malformed entry, a negative id or a duplicate id.
     static func parse(_ entries: [String]) throws(ConfigError) -> [QuorumVoter] {
         var voters: [QuorumVoter] = []
         for entry in entries {
@@ -63,12 +63,13 @@ public struct QuorumVoter: Sendable, Equatable {
     }
 }
 
-/// Letters, digits and `-._:%`, at least one: what Apache Kafka takes for a host name or address.
+/// Returns whether Apache Kafka accepts `text` as a host name or address: one or more letters,
+/// digits or `-._:%`.
 func isHostName(_ text: Substring) -> Bool {
     !text.isEmpty && text.utf8.allSatisfy(isHostByte)
 }
 
-/// A byte that may stand in a host name or address.
+/// Returns whether `byte` is allowed in a host name or address.
 func isHostByte(_ byte: UInt8) -> Bool {
     switch byte {
     case UInt8(ascii: "0")...UInt8(ascii: "9"), UInt8(ascii: "a")...UInt8(ascii: "z"),
@@ -78,7 +79,7 @@ func isHostByte(_ byte: UInt8) -> Bool {
     }
 }
 
-/// How a listener's traffic is protected.
+/// The security protocol of a listener.
 public enum SecurityProtocol: String, Sendable, Equatable, CaseIterable {
     case plaintext = "PLAINTEXT"
     case ssl = "SSL"
@@ -88,7 +89,7 @@ public enum SecurityProtocol: String, Sendable, Equatable, CaseIterable {
     /// All names, in Apache Kafka's order.
     static let names = allCases.map(\.rawValue)
 
-    /// Code in broker registrations and Metadata (KIP-103).
+    /// The protocol's id in broker registrations and Metadata (KIP-103).
     public var code: Int16 {
         switch self {
         case .plaintext: 0
@@ -98,12 +99,12 @@ public enum SecurityProtocol: String, Sendable, Equatable, CaseIterable {
         }
     }
 
-    /// Whether a listener is named after a protocol with TLS or SASL. Listeners of controllers are
-    /// PLAINTEXT by themselves only where none is.
+    /// Returns whether any listener is named after a TLS or SASL protocol. Controller listeners
+    /// default to PLAINTEXT only if none is.
     static func protects(_ listenerNames: [String]) -> Bool {
         listenerNames.contains { SecurityProtocol(rawValue: $0) ?? .plaintext != .plaintext }
     }
 
-    /// Clients have to authenticate with SASL.
+    /// Whether clients must authenticate with SASL.
     public var usesSASL: Bool { self == .saslPlaintext || self == .saslSSL }
 }

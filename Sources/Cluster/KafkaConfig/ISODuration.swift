@@ -1,5 +1,5 @@
-/// Milliseconds of an ISO 8601 duration of days and less (`P2DT3H4M5.5S`), in any case. Nil for
-/// text of another form, a negative amount, or one beyond 64 bits.
+/// Parses a case-insensitive ISO 8601 duration in days and smaller units (`P2DT3H4M5.5S`) into
+/// milliseconds. Returns `nil` if it is malformed or negative, or overflows 64 bits.
 func isoDurationMilliseconds(_ text: String) -> Int64? {
     var rest = Array(text.uppercased().utf8)[...]
     guard rest.popFirst() == UInt8(ascii: "P") else { return nil }
@@ -34,7 +34,8 @@ func isoDurationMilliseconds(_ text: String) -> Int64? {
     return parts > 0 ? total : nil
 }
 
-/// Takes `12` or `12.5` off the front; further digits than thousandths are dropped.
+/// Consumes a number such as `12` or `12.5` from the front of `rest`, dropping digits beyond
+/// thousandths.
 private func takeAmount(_ rest: inout ArraySlice<UInt8>) -> (whole: Int64, thousandths: Int64)? {
     let digits = UInt8(ascii: "0")...UInt8(ascii: "9")
     let whole = rest.prefix { digits.contains($0) }

@@ -1,4 +1,4 @@
-/// As Java writes a number: an exponent from ten million on and below a thousandth.
+/// Formats a number as Java does, with an exponent for magnitudes of at least 10^7 or below 10^-3.
 public func javaText<Number: BinaryFloatingPoint & CustomStringConvertible>(
     _ value: Number
 ) -> String {
@@ -12,7 +12,7 @@ public func javaText<Number: BinaryFloatingPoint & CustomStringConvertible>(
     let parts = halves[0].split(separator: ".")
     var whole = String(parts[0])
     var fraction = parts.count > 1 ? String(parts[1]) : ""
-    // Move the point behind the first digit that is not zero.
+    // Move the decimal point to just after the first nonzero digit.
     if whole == "0" {
         let zeros = fraction.prefix { $0 == "0" }.count
         exponent -= zeros + 1

@@ -1,22 +1,23 @@
 /// An address of `listeners` or `advertised.listeners`: `NAME://host:port`.
 public struct ListenerEndpoint: Sendable, Equatable {
-    /// Name in capitals.
+    /// The listener name, in uppercase.
     public let name: String
-    /// How its traffic is protected.
+    /// The listener's security protocol.
     public let securityProtocol: SecurityProtocol
-    /// Host name or address; nil for every interface (advertised: this machine's own name).
+    /// The host name or address. `nil` means all interfaces or, if advertised, this machine's host
+    /// name.
     public let host: String?
-    /// 0...65535; 0 takes a free port.
+    /// The port, in 0...65535. Port 0 selects a free port.
     public let port: Int
 
-    /// Reads the entries of a list key.
+    /// Parses the entries of a listener config.
     ///
     /// - Parameters:
-    ///   - key: the key they come from, for messages.
-    ///   - needsDistinctPorts: refuses two listeners on one port, unless it is 0 or one has an IPv4
-    ///     and the other an IPv6 address.
-    /// - Throws: `ConfigError` for another form, a name without protocol, a name or port taken
-    ///   twice.
+    ///   - key: The config key, for error messages.
+    ///   - needsDistinctPorts: Whether to reject two listeners on one port, unless the port is 0 or
+    ///     one listener is IPv4 and the other IPv6.
+    /// - Throws: `ConfigError` for a malformed entry, a name without a security protocol, or a
+    ///   duplicate name or port.
     static func parse(
         _ entries: [String], key: String, protocols: [String: SecurityProtocol],
         needsDistinctPorts: Bool
@@ -42,7 +43,7 @@ public struct ListenerEndpoint: Sendable, Equatable {
         return endpoints
     }
 
-    /// The name in front of `://`, in capitals; nil when there is none.
+    /// Returns the uppercased name before `://`, or `nil` if there is none.
     static func name(of entry: String) -> String? {
         guard let colon = entry.firstIndex(of: ":"), entry[colon...].hasPrefix("://") else {
             return nil

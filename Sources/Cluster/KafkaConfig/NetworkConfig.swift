@@ -1,6 +1,6 @@
 import KafkaText
 
-/// Listeners of a node and how they hang together.
+/// A node's listeners, with their protocols, advertised addresses and roles.
 struct NetworkConfig {
     let protocols: [String: SecurityProtocol]
     let controllerNames: [String]
@@ -10,10 +10,11 @@ struct NetworkConfig {
     let interBrokerName: String
     let interBrokerProtocol: SecurityProtocol
 
-    /// Reads them.
+    /// Parses the listener configs.
     ///
-    /// - Throws: `ConfigError` for an entry of another form, a listener without protocol, a name or
-    ///   port taken twice, or both ways to name the listener between brokers at once.
+    /// - Throws: `ConfigError` for a malformed entry, a listener without a security protocol, a
+    ///   duplicate name or port, or if the inter-broker listener is set both by name and by
+    ///   protocol.
     init(_ reader: ConfigReader) throws(ConfigError) {
         let names = reader.list("controller.listener.names").map { $0.uppercased() }
         let protocols = try Self.protocols(reader, controllerNames: names)
@@ -36,8 +37,8 @@ struct NetworkConfig {
             names, advertised, listeners, voter: voter)
     }
 
-    /// `listener.security.protocol.map`; when it is not set and nothing is protected, controller
-    /// listeners are PLAINTEXT by themselves.
+    /// Parses `listener.security.protocol.map`. If it has its default value and no listener uses
+    /// TLS or SASL, controller listeners default to PLAINTEXT.
     private static func protocols(
         _ reader: ConfigReader, controllerNames: [String]
     ) throws(ConfigError) -> [String: SecurityProtocol] {
@@ -88,8 +89,9 @@ struct NetworkConfig {
         return (name, known)
     }
 
-    /// For each controller listener name its advertised address, else its listener. The address of
-    /// this node among the voters stands in for the first when that listens everywhere.
+    /// Returns the advertised address of each controller listener, or else its bind address. If the
+    /// first listener binds all interfaces, this node's address in the static voters is used
+    /// instead.
     private static func advertisedControllers(
         _ names: [String], _ advertised: [ListenerEndpoint], _ listeners: [ListenerEndpoint],
         voter: QuorumVoter?

@@ -1,4 +1,4 @@
 public import KafkaText
 
-/// Text of `server.properties`, parsed by the one reader of such files.
+/// A parsed properties file, such as `server.properties`.
 public typealias PropertiesFile = KafkaText.PropertiesFile

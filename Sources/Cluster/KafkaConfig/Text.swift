@@ -1,7 +1,8 @@
 import KafkaText
 
 extension String {
-    /// Entries of a comma-separated list, trimmed. An empty text has none; an empty entry is kept.
+    /// The trimmed entries of a comma-separated list. An empty string has none, but empty entries
+    /// are kept.
     package var commaSeparated: [String] {
         let trimmed = javaTrimmed
         if trimmed.isEmpty { return [] }
@@ -11,7 +12,7 @@ extension String {
 }
 
 extension [String] {
-    /// The elements without repetition, the first of equals staying.
+    /// The elements without duplicates, keeping each first occurrence.
     var withoutDuplicates: [String] {
         var seen: UTF8Set = []
         return filter { seen.insert($0).inserted }

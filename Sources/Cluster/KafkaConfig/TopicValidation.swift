@@ -1,13 +1,13 @@
 extension TopicConfigs {
-    /// Checks the overrides of a topic: names, values, and values against each other and against
-    /// the defaults.
+    /// Validates a topic's overrides: their names, their values, and their consistency with each
+    /// other and with the defaults.
     ///
     /// - Parameters:
-    ///   - overrides: keys set for the topic.
-    ///   - defaults: values for keys that are not overridden, by topic key; where a key is missing,
-    ///     Apache Kafka's default counts.
-    ///   - existing: overrides before the change; empty for a new topic.
-    /// - Throws: `ConfigError` for the first key, by name, that does not hold.
+    ///   - overrides: The keys set for the topic.
+    ///   - defaults: The values for keys that are not overridden, by topic key. A missing key gets
+    ///     Apache Kafka's default.
+    ///   - existing: The overrides before the change; empty for a new topic.
+    /// - Throws: `ConfigError` for the first invalid key in name order.
     public static func validate(
         _ overrides: [String: String], defaults: [String: ConfigValue] = [:],
         existing: ConfigSet = [:]

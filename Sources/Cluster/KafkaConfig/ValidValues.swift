@@ -1,21 +1,21 @@
-/// What a key allows beyond its type.
+/// The constraint on a key's values, in addition to its type.
 public enum ValidValues: Sendable, Equatable {
-    /// Everything.
+    /// Any value.
     case any
-    /// Whole numbers not below the bound.
+    /// Integers greater than or equal to the bound.
     case atLeast(Int64)
-    /// Whole numbers within both bounds, inclusive.
+    /// Integers within the inclusive bounds.
     case between(Int64, Int64)
     /// Numbers within both bounds, inclusive.
     case realBetween(Double, Double)
-    /// One of the words.
+    /// One of the given strings.
     case oneOf([String])
-    /// One of the words in any case.
+    /// One of the given strings, ignoring case.
     case oneOfIgnoringCase([String])
-    /// A list without empty entries (repeated ones are dropped, KIP-1161); of the words when any
-    /// are given.
+    /// A list without empty entries, restricted to the given strings if there are any. Duplicates
+    /// are dropped (KIP-1161).
     case list(of: [String], allowsEmpty: Bool)
-    /// Text that is not empty.
+    /// A non-empty string.
     case nonEmptyString
     /// Gzip levels: 1...9, or -1 for the library's default.
     case gzipLevel
@@ -160,13 +160,13 @@ public enum ValidValues: Sendable, Equatable {
     }
 }
 
-/// A whole number without its fraction, others as they are: how Kafka prints the bounds of a range.
+/// Formats a range bound as Kafka does, omitting the fraction of a whole number.
 private func shortest(_ number: Double) -> String {
     if let whole = Int64(exactly: number) { return String(whole) }
     return String(number)
 }
 
-/// `earliest`, `latest`, or `by_duration:` with a duration.
+/// Returns whether `text` is `earliest`, `latest`, or `by_duration:` followed by a duration.
 private func isShareOffsetReset(_ text: String) -> Bool {
     if text == "earliest" || text == "latest" { return true }
     let prefix = "by_duration:"

@@ -1,10 +1,10 @@
 import KafkaText
 
 extension BrokerConfigs {
-    /// Checks values against each other that may change while a node runs, as Apache Kafka does at
-    /// the start and before each change.
+    /// Validates the constraints between values that can change at run time, as Apache Kafka does
+    /// at startup and before each change.
     ///
-    /// - Throws: `ConfigError` with a sentence that names the keys.
+    /// - Throws: `ConfigError` with a message that names the keys.
     public static func checkTogether(_ values: some ConfigValues) throws(ConfigError) {
         try checkRolls(values)
         try checkCleaner(values)
@@ -55,9 +55,9 @@ extension BrokerConfigs {
                 + "connections.max.idle.ms (\(idle))")
     }
 
-    /// What `max.connections.per.ip.overrides` allows, by address.
+    /// Returns the connection limits of `max.connections.per.ip.overrides`, by address.
     ///
-    /// - Throws: `ConfigError` for an entry that is not host:count.
+    /// - Throws: `ConfigError` for an entry that is not `host:count`.
     public static func connectionsByAddress(
         _ values: some ConfigValues
     ) throws(ConfigError) -> [String: Int] {

@@ -1,5 +1,5 @@
 extension BrokerConfigs {
-    /// Keys of SASL and its OAuth login.
+    /// Keys of SASL, including OAuth.
     static let sasl: [ConfigDefinition] = [
         define(
             "connections.max.reauth.ms", .long, "0", .any, .medium, .readOnly,

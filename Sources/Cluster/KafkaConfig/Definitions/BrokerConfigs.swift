@@ -1,6 +1,6 @@
 /// Config keys of a node: all of Apache Kafka 4.4 and Martlet's own (`martlet.…`).
 public enum BrokerConfigs {
-    /// Every key, internal ones and those that can only be set dynamically included.
+    /// Every key, including internal and dynamic-only ones.
     public static let all: [ConfigDefinition] =
         node + network + log + replication + groups + shareGroups + transactions + tieredStorage
         + quotas + security + sasl + martlet
@@ -15,13 +15,13 @@ public enum BrokerConfigs {
         return byName[base]
     }
 
-    /// The values of keys that nobody sets, by name.
+    /// The default values, by key.
     public static var defaultValues: [String: ConfigValue] { byName.defaultValues }
 
-    /// Keys without which a config file is refused.
+    /// The keys that a config file must set.
     public static let required = ["process.roles", "node.id", "controller.listener.names"]
 
-    /// Keys that exist only as dynamic configs; a config file that has them is not read for them.
+    /// The keys that can only be set dynamically. They are ignored in a config file.
     public static let dynamicOnly = [
         "leader.replication.throttled.rate", "follower.replication.throttled.rate",
         "martlet.internal.topics", "replica.alter.log.dirs.io.max.bytes.per.second",
@@ -39,8 +39,8 @@ public enum BrokerConfigs {
         "max.connections", "max.connection.creation.rate", "num.network.threads",
     ]
 
-    /// `KEY` of `listener.name.NAME.KEY` (a SASL mechanism in between is dropped); nil for a name
-    /// without that prefix.
+    /// Returns `KEY` from `listener.name.NAME.KEY`, dropping any SASL mechanism before it. Returns
+    /// `nil` for a name without that prefix.
     public static func listenerBaseName(_ name: String) -> String? {
         let prefix = "listener.name."
         guard name.hasPrefix(prefix) else { return nil }
@@ -58,7 +58,7 @@ public enum BrokerConfigs {
         ["log.retention.ms", "log.retention.minutes", "log.retention.hours"],
     ]
 
-    /// Names under which a broker key can be set, the strongest first (KIP-226).
+    /// Returns the names under which a broker key can be set, highest precedence first (KIP-226).
     public static func synonyms(_ name: String) -> [String] {
         if let group = synonymGroups.first(where: { $0.contains(name) }) { return group }
         if name == "log.flush.interval.ms" { return [name, "log.flush.scheduler.interval.ms"] }
@@ -66,8 +66,8 @@ public enum BrokerConfigs {
         return [name]
     }
 
-    /// Where a key may change, taking a listener prefix into account: a prefixed key may change for
-    /// one broker, a few for the cluster. Nil when the key is not known.
+    /// Returns the dynamic update scope of a key, or `nil` if it is unknown. Keys with a listener
+    /// prefix are per-broker, except for a few that are cluster-wide.
     public static func scope(_ name: String) -> ConfigScope? {
         guard let definition = definition(name) else { return nil }
         guard let base = listenerBaseName(name) else { return definition.scope }
@@ -78,10 +78,10 @@ public enum BrokerConfigs {
 /// Definitions by name.
 struct ConfigTable: Sendable {
     private let rows: [String: ConfigDefinition]
-    /// The defaults, read.
+    /// The parsed default values.
     let defaultValues: [String: ConfigValue]
 
-    /// Builds the index; two definitions of one name are a mistake in a table.
+    /// Builds the index. A duplicate name is a programming error.
     init(_ definitions: [ConfigDefinition]) {
         rows = Dictionary(uniqueKeysWithValues: definitions.map { ($0.name, $0) })
         defaultValues = rows.compactMapValues { definition in
@@ -98,7 +98,7 @@ extension TopicConfigs {
     /// The definition of a topic key; nil when it is not known.
     public static func definition(_ name: String) -> ConfigDefinition? { byName[name] }
 
-    /// The values of keys that nobody sets, by name.
+    /// The default values, by key.
     public static var defaultValues: [String: ConfigValue] { byName.defaultValues }
 }
 

@@ -1,9 +1,8 @@
-/// How the text of a config value is read. Raw values are the type codes of DescribeConfigs
-/// (KIP-569).
+/// The type of a config value. The raw values are the type codes of DescribeConfigs (KIP-569).
 public enum ConfigType: Int8, Sendable, Equatable {
     /// `true` or `false`, in any case.
     case boolean = 1
-    /// Text, blanks at both ends cut off.
+    /// A string, with surrounding whitespace trimmed.
     case string = 2
     /// 32-bit signed number.
     case int = 3
@@ -13,11 +12,11 @@ public enum ConfigType: Int8, Sendable, Equatable {
     case long = 5
     /// 64-bit floating point.
     case double = 6
-    /// Entries separated by commas; blanks around a comma do not count (KIP-1161).
+    /// Comma-separated entries, with whitespace around the commas ignored (KIP-1161).
     case list = 7
     /// Name of a plug-in class.
     case `class` = 8
-    /// Text that is never shown.
+    /// A string that is never displayed.
     case password = 9
 
     /// Name in messages, as Apache Kafka spells it (`INT`).
@@ -41,7 +40,7 @@ public enum ConfigImportance: String, Sendable, Equatable {
     case high, medium, low
 }
 
-/// Where a key may be set while the cluster runs (KIP-226).
+/// The scope in which a key can be updated dynamically (KIP-226).
 public enum ConfigScope: String, Sendable, Equatable {
     /// A broker key that is only read at start.
     case readOnly = "read-only"
@@ -53,23 +52,23 @@ public enum ConfigScope: String, Sendable, Equatable {
     case resource
 }
 
-/// One config key: its name, how it is read, and what it means.
+/// The definition of a config key: its name, type, constraints and documentation.
 public struct ConfigDefinition: Sendable, Equatable {
     /// Name, as Apache Kafka spells it.
     public let name: String
-    /// How the text is read.
+    /// The type of the value.
     public let type: ConfigType
-    /// Value when nobody sets it; nil when there is none.
+    /// The default value, or `nil` if there is none.
     public let defaultValue: String?
-    /// Values allowed beyond what the type says.
+    /// The constraint on values, in addition to the type.
     public let validValues: ValidValues
     /// How much the key matters.
     public let importance: ConfigImportance
-    /// Where it may change.
+    /// The scope in which the key can be updated dynamically.
     public let scope: ConfigScope
-    /// One sentence on what it does, units included.
+    /// A one-sentence description, including units.
     public let documentation: String
-    /// Left out of descriptions unless it is set.
+    /// Whether the key is omitted from descriptions unless it is set.
     public let isInternal: Bool
 
     init(
@@ -86,7 +85,7 @@ public struct ConfigDefinition: Sendable, Equatable {
         self.isInternal = isInternal
     }
 
-    /// A key of a plugin: where it may change is the plugin's matter.
+    /// Creates the definition of a plug-in's key. The plug-in decides when it can change.
     public init(
         _ name: String, _ type: ConfigType, _ defaultValue: String?, _ validValues: ValidValues,
         _ importance: ConfigImportance, _ documentation: String
@@ -97,14 +96,14 @@ public struct ConfigDefinition: Sendable, Equatable {
             isInternal: false)
     }
 
-    /// Can only be given in the file, on the command line or in the environment.
+    /// Whether the key can only be set in the file, on the command line or in the environment.
     public var isReadOnly: Bool { scope == .readOnly }
 
-    /// The value must not be shown.
+    /// Whether the value must not be displayed.
     public var isSensitive: Bool { type == .password }
 }
 
-/// Makes the row of a public key; the tables read better without labels.
+/// Creates the definition of a public key. The arguments are unlabeled to keep the tables readable.
 func define(
     _ name: String, _ type: ConfigType, _ defaultValue: String?, _ validValues: ValidValues,
     _ importance: ConfigImportance, _ scope: ConfigScope, _ documentation: String
@@ -114,7 +113,7 @@ func define(
         importance: importance, scope: scope, documentation: documentation, isInternal: false)
 }
 
-/// Makes the row of an internal key.
+/// Creates the definition of an internal key.
 func hidden(
     _ name: String, _ type: ConfigType, _ defaultValue: String?, _ validValues: ValidValues,
     _ importance: ConfigImportance, _ scope: ConfigScope, _ documentation: String

@@ -1,6 +1,6 @@
 /// A broker key whose value serves as the default of a topic key.
 public struct ConfigSynonym: Sendable, Equatable {
-    /// Unit of the broker key, where the topic key counts milliseconds.
+    /// The unit of a broker key whose topic key is in milliseconds.
     public enum Unit: Int64, Sendable {
         case same = 1
         case minutes = 60_000
@@ -12,11 +12,12 @@ public struct ConfigSynonym: Sendable, Equatable {
     /// Unit of its value.
     public let unit: Unit
 
-    /// The broker value in the unit of the topic key; a retention below zero is -1, no limit.
+    /// Converts a broker value to the unit of the topic key. A negative retention becomes -1,
+    /// meaning unlimited.
     public func convert(_ value: ConfigValue) -> ConfigValue {
         guard let number = value.number else { return value }
         if number < 0, Self.retentionTimes.contains(name) { return .number(-1) }
-        // Keys that count minutes and hours have 32 bits.
+        // This cannot overflow, because keys in minutes and hours are 32-bit.
         return .number(number * unit.rawValue)
     }
 
@@ -26,11 +27,11 @@ public struct ConfigSynonym: Sendable, Equatable {
 }
 
 extension TopicConfigs {
-    /// Broker keys that give a topic key its default, the strongest first; empty when there is
-    /// none.
+    /// Returns the broker keys that provide a topic key's default, highest precedence first; empty
+    /// if there are none.
     public static func synonyms(_ name: String) -> [ConfigSynonym] { synonymTable[name] ?? [] }
 
-    /// What broker keys give all topics, by topic key: only those that `value` has.
+    /// Returns the topic defaults, by topic key, for the broker keys that `value` provides.
     static func defaults(_ value: (String) -> ConfigValue?) -> [String: ConfigValue] {
         var defaults: [String: ConfigValue] = [:]
         for (name, synonyms) in synonymTable {
