@@ -1,4 +1,4 @@
-// Who writes a connector has the types that its functions take and give.
+// Re-exports the types in the connector protocols, so connector authors need only one import.
 @_exported public import ConnectCore
 @_exported public import struct ConnectWorker.HiddenText
 @_exported public import protocol ConnectWorker.ConnectorSettings

@@ -1,6 +1,6 @@
 import Synchronization
 
-/// Lets tasks wait for a condition that only something's changes can make true.
+/// An async condition variable: waiters recheck their condition after each announced change.
 final class Changes: Sendable {
     private struct State {
         var last = 0
@@ -8,10 +8,10 @@ final class Changes: Sendable {
     }
     private let state = Mutex(State())
 
-    /// There has been a change.
+    /// Wakes all waiters so that they recheck their conditions.
     func announce() { for waiter in state.withLock({ $0.waiters.values }) { waiter.yield() } }
 
-    /// Returns once `holds` says so, the time is over, or the task is cancelled.
+    /// Waits until `holds` returns true, `limit` elapses, or the task is cancelled.
     func wait(_ limit: Duration, until holds: () -> Bool) async {
         let (changes, waiter) = AsyncStream<Void>.makeStream(bufferingPolicy: .bufferingNewest(1))
         let number = state.withLock { state in

@@ -4,8 +4,8 @@ import KafkaConfig
 public import Logging
 import MartletClient
 
-/// One of several workers that share connectors, as Kafka's `connect-distributed.sh`: what is to
-/// run, how far sources were read and how all of it goes is in three topics.
+/// A distributed-mode worker, like Kafka's `connect-distributed.sh`. The workers of a group share
+/// connectors, and store configs, source offsets and statuses in three topics.
 ///
 ///     let worker = try await DistributedWorker.start(
 ///         properties: try StandaloneWorker.properties(of: "worker.properties"))
@@ -15,9 +15,9 @@ public final class DistributedWorker: Sendable {
     private let api: ConnectAPI
     private let listeners: RESTListeners
     private let performer: Task<Void, Never>
-    /// Where the REST API listens, `http://HOST:PORT` or `https://…`.
+    /// The URLs of the REST listeners: `http://HOST:PORT` or `https://…`.
     public let addresses: [String]
-    /// Whether only workers on this machine can reach it.
+    /// Whether the advertised address is a loopback address, unreachable from other hosts.
     var isLocal: Bool { api.workerID.hasPrefix("localhost:") || api.workerID.hasPrefix("127.") }
 
     private init(
@@ -30,16 +30,15 @@ public final class DistributedWorker: Sendable {
         performer = Task { await cluster.worker.run() }
     }
 
-    /// Starts a worker, once it has read all that the others of its group share.
+    /// Starts a worker, and returns once it has read the group's internal topics.
     ///
     /// - Parameters:
-    ///   - properties: as Kafka's `connect-distributed.properties`.
-    ///   - connectors: those that configs can name.
-    ///   - build: program and version, which the REST API tells.
-    ///   - hasAPI: whether there is a REST API at all. A group either has it in all workers or in
-    ///     none.
-    /// - Throws: `ConfigError` for a property that cannot be used, `RunFailure` for a topic or an
-    ///   address that is not fit, `ClientError` when no broker answers.
+    ///   - properties: the worker config, as in Kafka's `connect-distributed.properties`.
+    ///   - connectors: the available connector plugins.
+    ///   - build: the program name and version that the REST API reports.
+    ///   - hasAPI: whether to serve the REST API. Must be the same for all workers of a group.
+    /// - Throws: `ConfigError` for an invalid property, `RunFailure` for an unusable topic or
+    ///   address, `ClientError` if no broker responds.
     public static func start(
         properties: [String: String], connectors: [ConnectorPlugin] = StandaloneWorker.connectors,
         build: String = "martlet", levels: LogLevels = LogLevels(),
@@ -58,7 +57,7 @@ public final class DistributedWorker: Sendable {
                 reason: "Workers without a REST API cannot fence each other's tasks: run the "
                     + "connectors of connect-mirror-maker in connect-distributed")
         }
-        // Both converters are there.
+        // Fails early if the key or value converter is not available.
         _ = try RecordPipeline([:], worker: settings.properties, .builtIn)
         let responder = APIResponder(log)
         let listeners =
@@ -97,7 +96,8 @@ public final class DistributedWorker: Sendable {
         }
     }
 
-    /// Has the group run connectors with these configs, whoever leads it.
+    /// Ensures that the group runs connectors with these configs. Only the current leader writes
+    /// them.
     func keep(_ configs: [[String: String]]) {
         let (api, cluster) = (api, cluster)
         Task {
@@ -119,7 +119,7 @@ public final class DistributedWorker: Sendable {
         }
     }
 
-    /// Ends all tasks, which others take over, and the REST API.
+    /// Stops the REST API and all tasks. Other workers take over the tasks.
     public func stop() async {
         listeners.close()
         await cluster.stop()
@@ -127,11 +127,11 @@ public final class DistributedWorker: Sendable {
         await api.admin.close()
     }
 
-    /// Runs a worker until SIGTERM or SIGINT, and then ends it in order. Sets up the process's
-    /// logging: to standard error, by the levels of the REST API.
+    /// Runs a worker until SIGTERM or SIGINT, then shuts it down gracefully. Bootstraps the
+    /// process's logging to standard error, with levels that the REST API controls.
     ///
     /// - Parameter ready: called with the addresses of the REST API.
-    /// - Throws: as `start`.
+    /// - Throws: the same errors as `start`.
     public static func run(
         properties: [String: String], connectors: [ConnectorPlugin] = StandaloneWorker.connectors,
         build: String = "martlet", whenReady ready: @Sendable ([String]) -> Void = { _ in }

@@ -3,16 +3,16 @@ import ConnectWorker
 import Foundation
 import KafkaSecurity
 
-/// Requests that only another worker can answer: the leader decides what is to run, and only the
-/// worker that runs something can restart it.
+/// Request forwarding. The leader handles config changes, and only the worker that owns a connector
+/// or task can restart it.
 extension WorkerCluster {
     private enum Place {
         case here
-        /// At an address, if it is known.
+        /// Another worker, with its URL if known.
         case leader(String?), owner(String?)
     }
 
-    /// How long a request waits for a leader; Kafka's workers give it as long.
+    /// How long a request waits for a leader. Kafka's workers use the same timeout.
     private static let patience = Duration.seconds(90)
 
     private func place(of route: APIRoute) -> Place {
@@ -33,10 +33,11 @@ extension WorkerCluster {
         }
     }
 
-    /// Where to pass a request on; nil to answer it here. Waits while the worker joins its group.
+    /// Returns the URL to forward a request to, or nil to handle it locally. Waits while the worker
+    /// joins its group.
     ///
-    /// - Parameter hops: how often it may still be passed on.
-    /// - Throws: 409 where nobody can answer it now.
+    /// - Parameter hops: how many more times the request may be forwarded.
+    /// - Throws: 409 if no worker can handle the request now.
     func target(of route: APIRoute, hops: Int) async throws(APIError) -> String? {
         var place = Place.here
         await assignments.wait(Self.patience) {
@@ -60,7 +61,7 @@ extension WorkerCluster {
         }
     }
 
-    /// Passes a request on, as Kafka's workers do.
+    /// Forwards a request to another worker, as Kafka's workers do.
     func forward(
         _ method: String, _ path: String, _ query: [(name: String, value: String)],
         _ body: [UInt8], credentials: [(String, String)], to url: String, hops: Int
@@ -85,9 +86,9 @@ extension WorkerCluster {
             location: answer.location?.removingPercentEncoding)
     }
 
-    /// Checks that another worker of the group sends a request (KIP-507).
+    /// Verifies that a worker of this group signed the request (KIP-507).
     ///
-    /// - Throws: 400, 403 or 503, as Kafka's workers.
+    /// - Throws: 400, 403 or 503, like Kafka's workers.
     func checkSignature(_ signature: String?, _ algorithm: String?, _ body: [UInt8])
         throws(APIError)
     {
@@ -107,7 +108,7 @@ extension WorkerCluster {
                 "This worker is still starting up and has not been able to read a session key from "
                     + "the config topic yet")
         }
-        // Signed once more, how long it takes to compare them tells nothing.
+        // Signing both values again prevents the comparison's timing from leaking the signature.
         guard key.sign(key.sign(body)) == key.sign(given) else {
             throw APIError(403, "Internal request contained invalid signature.")
         }

@@ -6,7 +6,7 @@ import MartletClient
 import NIOPosix
 import Synchronization
 
-/// Runs a `ConnectMember`, and tells what it says.
+/// Runs a `ConnectMember` on an event loop and delivers its assignments.
 final class GroupLink: Sendable {
     private final class Departure: Sendable {
         struct State {
@@ -26,7 +26,7 @@ final class GroupLink: Sendable {
     private let departure = Departure()
     private let loop: ClientLoop<ConnectMember>
 
-    /// - Parameter tell: gets the assignments, in order.
+    /// - Parameter tell: called with each assignment, in order.
     init(
         _ settings: ConnectMember.Settings, _ network: NetworkSettings, _ log: Logger,
         tell: @escaping @Sendable (GroupAssignment) -> Void
@@ -51,7 +51,8 @@ final class GroupLink: Sendable {
         }
     }
 
-    /// Says how far the config topic was read, and what it has. The first call has the worker join.
+    /// Passes the config topic's contents and read offset to the member. The first call joins the
+    /// group.
     func know(_ catalog: ClusterCatalog) {
         loop.enter { member, _ in
             member.know(catalog)
@@ -59,7 +60,7 @@ final class GroupLink: Sendable {
         }
     }
 
-    /// All that an assignment has taken away has stopped.
+    /// Reports that all connectors and tasks revoked by an assignment have stopped.
     func released(_ number: UInt64) {
         loop.enter { member, _ in
             member.released(number)
@@ -67,13 +68,13 @@ final class GroupLink: Sendable {
         }
     }
 
-    /// Leaves the group, once nothing runs any more, and ends the connections.
+    /// Leaves the group and closes the connections. Call it after all tasks have stopped.
     func leave() async {
         loop.enter { member, _ in
             member.leave()
             return ((), true)
         }
-        // A coordinator that cannot be reached learns by the session's end.
+        // An unreachable coordinator detects the departure when the session times out.
         loop.at(ClientLoop<ConnectMember>.now + .seconds(5)) { [departure] in departure.end() }
         await withCheckedContinuation { continuation in
             let isOver = departure.state.withLock { state in

@@ -1,8 +1,8 @@
 import MartletClient
 import Synchronization
 
-/// Writes to the config topic as the leader of a group, in transactions (KIP-618): whoever leads
-/// next fences the one before, which may not know yet that it leads no more.
+/// The group leader's transactional writer for the config topic (KIP-618). Each new leader fences
+/// the previous one, which may still consider itself the leader.
 final class LeaderWriter: Sendable {
     private let settings: ProducerSettings
     private let clients: ClientConfigs
@@ -13,7 +13,7 @@ final class LeaderWriter: Sendable {
         self.clients = clients
         var settings = ProducerSettings(network: NetworkSettings(bootstrap: []))
         try settings.apply(clients.shared(["client.id": "connect-\(groupID)-configs-leader"]))
-        // Workers of the JVM have the same.
+        // Kafka's Java workers use the same transactional id.
         settings.transactionalID = "connect-cluster-\(groupID)"
         self.settings = settings
     }
@@ -39,9 +39,10 @@ final class LeaderWriter: Sendable {
 
     private func drop() async { await producer.withLock { $0.take() }?.abandon() }
 
-    /// Writes all of the records, or none, and returns where they are.
+    /// Writes the records atomically and returns their metadata.
     ///
-    /// - Throws: `ClientError`. Whoever still leads may try again, and claims the topic anew.
+    /// - Throws: `ClientError`. A worker that is still the leader may retry, which claims the topic
+    ///   again.
     func write(_ records: [ProducerRecord]) async throws -> [RecordMetadata] {
         try await turns.take {
             let outcome = await result {

@@ -5,8 +5,8 @@ import Logging
 import MartletClient
 import Synchronization
 
-/// A worker in the process of a node, one of the group of all nodes that have one
-/// (`martlet.connect.enabled`).
+/// A worker embedded in a node's process (`martlet.connect.enabled`). All such workers of a cluster
+/// form one group.
 public final class NodeWorker: Sendable {
     private struct State {
         var worker: DistributedWorker?
@@ -14,7 +14,7 @@ public final class NodeWorker: Sendable {
         var isStopping = false
     }
 
-    /// Before a worker's key in the node's file.
+    /// The prefix of worker keys in the node's config file.
     static let prefix = "martlet.connect."
     private static let json = "org.apache.kafka.connect.json.JsonConverter"
     private static let defaults = [
@@ -22,7 +22,7 @@ public final class NodeWorker: Sendable {
         "config.storage.topic": "connect-configs", "offset.storage.topic": "connect-offsets",
         "status.storage.topic": "connect-status",
     ]
-    /// How long a worker that still starts holds up the node's stop.
+    /// How long node shutdown waits for a worker that is still starting.
     private static let patience = Duration.seconds(10)
 
     private let properties: [String: String]
@@ -32,10 +32,10 @@ public final class NodeWorker: Sendable {
     private let hasStarted = AsyncStream<Void>.makeStream()
 
     /// - Parameters:
-    ///   - node: all properties of the node; those that begin with `martlet.connect.` count.
-    ///   - connectors: those that configs can name.
-    ///   - build: program and version, which the REST API tells.
-    /// - Throws: `ConfigError` for the first key that cannot be used, as the node's file has it.
+    ///   - node: the node's properties. Only those prefixed with `martlet.connect.` are used.
+    ///   - connectors: the available connector plugins.
+    ///   - build: the program name and version that the REST API reports.
+    /// - Throws: `ConfigError` for the first invalid key, named as in the node's config file.
     public init(
         node: [String: String], connectors: [ConnectorPlugin], build: String
     ) throws(ConfigError) {
@@ -68,10 +68,11 @@ public final class NodeWorker: Sendable {
         }
     }
 
-    /// Starts the worker once the cluster answers, however long that takes.
+    /// Starts the worker in the background, retrying indefinitely until the cluster responds.
     ///
     /// - Parameters:
-    ///   - clients: how it reaches the node: `bootstrap.servers` and what logins take.
+    ///   - clients: the client properties for connecting to the node: `bootstrap.servers` and
+    ///     authentication settings.
     ///   - ready: called with the addresses of the REST API.
     public func start(
         clients: [String: String], whenReady ready: @escaping @Sendable ([String]) -> Void
@@ -135,7 +136,7 @@ public final class NodeWorker: Sendable {
         return worker
     }
 
-    /// Ends all tasks, which others take over, and the REST API.
+    /// Stops the REST API and all tasks. Other workers take over the tasks.
     public func stop() async {
         let (worker, starting) = state.withLock { state in
             state.isStopping = true

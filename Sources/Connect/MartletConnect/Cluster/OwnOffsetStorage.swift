@@ -4,8 +4,9 @@ import Logging
 import MartletClient
 import Synchronization
 
-/// Offsets of a connector that has a topic of its own for them (`offsets.storage.topic`). The
-/// workers' topic has a copy, from which the connector goes on where its own has none.
+/// Offset storage for a connector with its own offsets topic (`offsets.storage.topic`). The
+/// workers' global topic holds a copy, which is the fallback for partitions missing from the
+/// connector's topic.
 struct OwnOffsetStorage: TransactionalOffsets {
     let own: TopicOffsetStorage
     let common: TopicOffsetStorage
@@ -30,7 +31,7 @@ struct OwnOffsetStorage: TransactionalOffsets {
     func store(
         _ connector: String, _ offsets: [(partition: ConnectMap, offset: ConnectMap?)]
     ) async throws {
-        // What is deleted must not come back out of the copy.
+        // Delete from the global topic first, so that the fallback cannot restore a deleted offset.
         let deleted = offsets.filter { $0.offset == nil }
         if !deleted.isEmpty { try await common.store(connector, deleted) }
         try await own.store(connector, offsets)
@@ -52,7 +53,7 @@ struct OwnOffsetStorage: TransactionalOffsets {
     }
 }
 
-/// The topics that connectors have for their offsets, each opened when it is first needed.
+/// The per-connector offsets topics, each opened on first use.
 final class OwnOffsetTopics: Sendable {
     private struct Place: Hashable {
         let topic: String
@@ -71,16 +72,16 @@ final class OwnOffsetTopics: Sendable {
         self.log = log
     }
 
-    /// Where the offsets of a connector are.
+    /// Returns the offset storage of a connector.
     ///
-    /// - Parameter config: with what config providers have in the place of variables.
+    /// - Parameter config: the connector config, with its variables resolved.
     func storage(for config: [String: String]) async throws -> any TransactionalOffsets {
         let worker = settings.properties
         let clients = ClientConfigs(worker: worker, connector: config, log: log).ofProducer
         var topic = settings.storageTopic("offset")
         let commonPlace = Place(topic: topic.name, servers: worker["bootstrap.servers"] ?? "")
         let given = config["offsets.storage.topic"] ?? ""
-        // A transaction has one cluster: that of the records.
+        // A transaction cannot span clusters, so offsets go to the same cluster as the records.
         let isElsewhere = settings.exactlyOnceSources == .enabled
         guard !given.isEmpty || isElsewhere else { return common }
         if !given.isEmpty { topic.name = given }

@@ -4,8 +4,8 @@ import Logging
 import MartletClient
 import Synchronization
 
-/// A compacted topic in which the workers of a group keep what they share: read from its beginning
-/// on, and written to.
+/// A compacted topic that holds state shared by a group's workers. Each worker reads it from the
+/// beginning and also writes to it.
 final class SharedTopic: Sendable {
     private struct Wait {
         let ends: [TopicPartition: Offset]
@@ -14,7 +14,7 @@ final class SharedTopic: Sendable {
     private struct State {
         var waits: [UInt64: Wait] = [:]
         var lastWait: UInt64 = 0
-        /// Up to where `read` has had the records.
+        /// The offsets up to which records have been passed to `read`.
         var positions: [TopicPartition: Offset] = [:]
         var reading: Task<Void, Never>?
         var isClosed = false
@@ -28,13 +28,13 @@ final class SharedTopic: Sendable {
     private let log: Logger
     private let producer: Producer
     private let consumer: Consumer
-    /// Knows the ends of partitions, with what is in open transactions.
+    /// Lists end offsets that include records of open transactions.
     private let admin: Admin
     private let read: @Sendable ([ConsumerRecord]) -> Void
     private let state = Mutex(State())
 
     /// - Parameters:
-    ///   - read: gets all records, those of a partition in order.
+    ///   - read: called with all records, in order within each partition.
     init(
         _ topic: StorageTopic, _ clients: ClientConfigs, clientID: String,
         read: @escaping @Sendable ([ConsumerRecord]) -> Void
@@ -58,10 +58,10 @@ final class SharedTopic: Sendable {
         admin = try Admin(asking, logger: log)
     }
 
-    /// Makes the topic where there is none, reads all that it has, and goes on reading. What comes
-    /// after an open transaction is read later: a worker that was killed may have left one.
+    /// Creates the topic if needed, reads it to the end, and keeps reading in the background. Does
+    /// not wait for records after an open transaction, which a killed worker may have left.
     ///
-    /// - Throws: `RunFailure` for a topic that is not fit, `ClientError`.
+    /// - Throws: `RunFailure` for a misconfigured topic, or `ClientError`.
     func start(_ admin: Admin) async throws {
         try await create(admin)
         try await check(admin)
@@ -77,7 +77,7 @@ final class SharedTopic: Sendable {
         await wait(for: try await consumer.endOffsets(partitions))
     }
 
-    /// Makes the topic where there is none.
+    /// Creates the topic if it does not exist.
     func create(_ admin: Admin) async throws {
         do throws(ClientError) {
             try await admin.createTopic(
@@ -92,7 +92,7 @@ final class SharedTopic: Sendable {
                     "the topic \(topic.name) cannot be made: \(error). Set \(topic.copiesKey) to the "
                         + "number of brokers, or less")
             case .topicAuthorizationFailed, .clusterAuthorizationFailed:
-                // It may be there for all that.
+                // The topic may exist anyway.
                 log.warning("the topic \(topic.name) cannot be made: \(error)")
             default: throw error
             }
@@ -120,7 +120,8 @@ final class SharedTopic: Sendable {
                     read(Array(batch.records))
                     state.withLock { $0.positions[batch.partition] = batch.nextOffset }
                 }
-                // There are ends that no record leads to, such as those of transactions.
+                // Records alone do not reach every end offset: the log may end with a transaction
+                // marker.
                 if state.withLock({ !$0.waits.isEmpty }) {
                     let positions = consumer.positions.mapValues(\.offset)
                     state.withLock { $0.positions.merge(positions) { max($0, $1) } }
@@ -153,7 +154,7 @@ final class SharedTopic: Sendable {
         for wait in ended { wait.continuation.resume() }
     }
 
-    /// Returns once all that is in the topic by now was read, and transactions that are open now
+    /// Waits until all records now in the topic have been read and all currently open transactions
     /// have ended.
     func refresh() async throws {
         let latest = consumer.assignment.map { ($0, OffsetSpec.latest) }
@@ -162,7 +163,7 @@ final class SharedTopic: Sendable {
         try Task.checkCancellation()
     }
 
-    /// Returns at once when the task is cancelled.
+    /// Waits until the reader reaches `ends`. Returns immediately if the task is cancelled.
     private func wait(for ends: [TopicPartition: Offset]) async {
         let id = state.withLock { state in
             state.lastWait += 1
@@ -184,9 +185,9 @@ final class SharedTopic: Sendable {
 
     // MARK: Writing
 
-    /// Writes records in order, and returns once they were read again.
+    /// Writes records in order, and waits until they have been read back.
     ///
-    /// - Parameter leader: who writes them, in place of the worker.
+    /// - Parameter leader: the transactional writer to use instead of the worker's producer.
     func write(
         _ records: [(key: [UInt8], value: [UInt8]?)], as leader: LeaderWriter? = nil
     ) async throws {
@@ -207,7 +208,7 @@ final class SharedTopic: Sendable {
         await wait(for: ends)
     }
 
-    /// Writes records in order, and returns once Kafka has them.
+    /// Writes records in order, and waits until they are acknowledged.
     @discardableResult
     func send(_ records: [ProducerRecord]) async throws(ClientError) -> [RecordMetadata] {
         var places: [RecordMetadata] = []
@@ -215,7 +216,7 @@ final class SharedTopic: Sendable {
         return places
     }
 
-    /// Writes a record, and does not wait for the end.
+    /// Writes a record without waiting for its acknowledgement.
     func post(key: [UInt8], value: [UInt8]?) async {
         let (log, name) = (log, topic.name)
         do throws(ClientError) {
@@ -225,7 +226,7 @@ final class SharedTopic: Sendable {
         } catch { log.error("cannot write to \(name): \(error)") }
     }
 
-    /// Ends it, once Kafka has all that was written, or 5 s later.
+    /// Closes the clients after flushing pending writes for at most 5 s.
     func close() async {
         await withTaskGroup(of: Void.self) { group in
             group.addTask { _ = await result { try await self.producer.flush() } }

@@ -1,12 +1,13 @@
 import ConnectWorker
 import MartletClient
 
-/// What goes before the tasks of an exactly-once source (KIP-618): the leader fences the producers
-/// of earlier tasks, wherever those still run.
+/// Zombie fencing (KIP-618). Before the tasks of an exactly-once source start, the leader fences
+/// the producers of earlier tasks, which may still run on any worker.
 extension WorkerCluster {
-    /// What a task of such a source needs of the group; nil where sources are not of that kind.
+    /// Returns the group operations that an exactly-once source task needs, or nil if exactly-once
+    /// support is not enabled.
     ///
-    /// - Parameter config: with what config providers have in the place of variables.
+    /// - Parameter config: the connector config, with its variables resolved.
     func takeover(
         _ id: TaskID, run: UInt64, _ config: [String: String]
     ) async throws -> TaskTakeover? {
@@ -20,7 +21,7 @@ extension WorkerCluster {
             })
     }
 
-    /// Returns once no earlier task can write any more, however long it takes.
+    /// Retries indefinitely until all earlier tasks are fenced.
     private func fenceEarlierTasks(of name: String) async throws {
         var delays = RetryDelays(longest: 10_000)
         var random = SystemRandomNumberGenerator()
@@ -51,12 +52,13 @@ extension WorkerCluster {
         }
     }
 
-    /// Fences earlier tasks of a source, as the leader, unless that was done since its tasks have
-    /// changed.
+    /// Fences a source's earlier tasks, unless they were fenced since its task configs last
+    /// changed. Runs on the leader.
     ///
-    /// - Throws: `APIError` 409 where the tasks have changed again meanwhile, `ClientError`.
+    /// - Throws: `APIError` 409 if the task configs change again during fencing, or `ClientError`.
     func fence(_ name: String) async throws {
-        // Else a second round would fence the task that the first one has let begin.
+        // Rounds are serialized, or a second round would fence a task that the first one allowed to
+        // start.
         try await fencingTurns(of: name).take {
             try await configs.refresh()
             let round = worker.updateCluster { cluster, _ in cluster.fencing(of: name) }
@@ -83,7 +85,7 @@ extension WorkerCluster {
             worker: settings.properties,
             connector: try worker.environment.resolve(config), log: log)
         let ids = (0..<tasks).map { TaskID(name, $0).transactionalID(group: settings.groupID) }
-        // Where the tasks write.
+        // Connect to the cluster that the tasks produce to.
         let admin = try Admin(
             clients.ofProducer.admin(clientID: "connector-worker-adminclient-\(name)"), logger: log)
         let outcome = await result { try await admin.fenceProducers(ids) }

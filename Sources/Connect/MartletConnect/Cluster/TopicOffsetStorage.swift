@@ -3,7 +3,7 @@ import ConnectWorker
 import MartletClient
 import Synchronization
 
-/// Offsets of sources in a topic, where other workers go on with them.
+/// Stores source offsets in a topic, so that other workers can resume from them.
 final class TopicOffsetStorage: TransactionalOffsets {
     private final class Contents: Sendable {
         let stored = Mutex(StoredOffsets([]))
@@ -42,7 +42,7 @@ final class TopicOffsetStorage: TransactionalOffsets {
     func store(
         _ connector: String, _ offsets: [(partition: ConnectMap, offset: ConnectMap?)]
     ) async throws {
-        // Nobody waits until they are read: another source's open transaction may be before them.
+        // Do not wait to read them back: another source's open transaction may precede them.
         try await topic.send(records(connector, offsets))
     }
 

@@ -8,35 +8,35 @@ import Logging
 import MartletClient
 import Synchronization
 
-/// What a worker does with the others of its group: reads and writes the topics that they share, is
-/// a member, and asks others for what only they can do.
+/// A worker's connection to its group. It reads and writes the internal topics, maintains group
+/// membership, and sends requests to other workers.
 final class WorkerCluster: Sendable {
     let worker: Worker
     let levels: LogLevels
-    /// Where sources have their offsets, if they have a topic of their own.
+    /// The offsets topics of sources that have their own.
     let ownTopics: OwnOffsetTopics
     let configs: SharedTopic
     let log: Logger
     let settings: WorkerSettings
-    /// Of requests to other workers.
+    /// The TLS settings for requests to other workers.
     let tls: TLSSettings
     private let offsets: TopicOffsetStorage
     private let statuses: SharedTopic
     private let link: GroupLink
-    /// Of what the worker is to run, and of who leads.
+    /// Signals changes of the worker's assignment and of the leader.
     let assignments = Changes()
-    /// Nil where the leader writes like any other worker.
+    /// Nil if the leader writes without transactions, like any other worker.
     private let leader: LeaderWriter?
-    /// By connectors, whose earlier tasks are fenced once at a time.
+    /// One mutex per connector, which serializes its fencing rounds.
     private let fencings = Mutex(UTF8Dictionary<Turns>())
     private let keyKeeper = Mutex<Task<Void, Never>?>(nil)
     private let allStopped = AsyncStream<Void>.makeStream()
-    /// What workers without a REST API give for its address, as those of Kafka: they write what
-    /// others have the leader write.
+    /// The URL that a worker without a REST API advertises, as in Kafka. Such workers write task
+    /// configs themselves instead of sending them to the leader.
     static let noAddress = "NOTUSED"
     private static let lastNumber = UInt64.max
 
-    /// - Parameter url: where other workers reach this one.
+    /// - Parameter url: the URL advertised to other workers.
     init(
         _ worker: Worker, _ offsets: TopicOffsetStorage, _ clients: ClientConfigs,
         levels: LogLevels, url: String
@@ -85,9 +85,9 @@ final class WorkerCluster: Sendable {
         }
     }
 
-    /// Reads all that the workers share, and joins them.
+    /// Reads the internal topics and joins the group.
     ///
-    /// - Throws: as `SharedTopic.start`; no connection is left then.
+    /// - Throws: the same errors as `SharedTopic.start`, after closing all connections.
     func start(_ admin: Admin) async throws {
         do {
             try await offsets.start(admin)
@@ -103,7 +103,7 @@ final class WorkerCluster: Sendable {
         link.know(worker.updateCluster { cluster, _ in cluster.catalog })
     }
 
-    /// Stops all that runs here, and leaves the others.
+    /// Stops all local connectors and tasks, and leaves the group.
     func stop() async {
         worker.updateCluster { cluster, _ in cluster.stop(number: Self.lastNumber) }
         for await _ in allStopped.stream { break }
@@ -143,7 +143,7 @@ final class WorkerCluster: Sendable {
         }
     }
 
-    /// The record with the version of the connector's class.
+    /// Returns the record with the connector plugin's version filled in.
     private func withVersion(_ record: StatusRecord) -> StatusRecord {
         func version(_ name: String) -> String? {
             let config = worker.update { $0.config(of: name) }
@@ -169,7 +169,7 @@ final class WorkerCluster: Sendable {
         log.info("generation \(assignment.generation): this worker \(role), and has \(has)")
     }
 
-    /// Has the leader write the configs of tasks, however long that takes.
+    /// Publishes task configs through the leader, retrying indefinitely.
     private func publish(_ name: String, _ tasks: [[String: String]], _ number: UInt64) async {
         var delays = RetryDelays(longest: 10_000)
         var random = SystemRandomNumberGenerator()
@@ -201,7 +201,7 @@ final class WorkerCluster: Sendable {
 
     // MARK: What the leader does
 
-    /// Writes changes to the config topic, and returns once they count here.
+    /// Writes changes to the config topic, and waits until this worker has applied them.
     func write(_ changes: ConnectWorker.ConfigChange...) async throws {
         try await write(changes.flatMap(\.records))
     }
@@ -230,8 +230,7 @@ final class WorkerCluster: Sendable {
         }
     }
 
-    /// While this worker leads, it gives the others a new key to sign with before the old one is
-    /// too old.
+    /// Rotates the session key before it expires, for as long as this worker is the leader.
     private func keepKey() {
         keyKeeper.withLock { keeper in
             keeper?.cancel()
@@ -279,12 +278,13 @@ extension ConnectMember.Settings {
 }
 
 extension SessionKey {
-    /// HMAC-SHA256 of a request's body, by which others know that a worker of the group sends it.
+    /// Returns the HMAC-SHA256 of a request body, which authenticates the sender as a worker of the
+    /// group.
     func sign(_ body: [UInt8]) -> [UInt8] { ScramHash.sha256.code(of: body, key: key) }
 }
 
 extension String {
-    /// The text as one part of a URL's path.
+    /// The string, percent-encoded as a URL path segment.
     var inPath: String {
         addingPercentEncoding(
             withAllowedCharacters: .alphanumerics.union(.init(charactersIn: "-_.~")))

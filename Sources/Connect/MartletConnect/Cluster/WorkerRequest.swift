@@ -8,7 +8,7 @@ import NIOHTTP1
 import NIOPosix
 import NIOSSL
 
-/// A request of one worker to another, over a connection of its own.
+/// An HTTP request from one worker to another, sent over a new connection.
 struct WorkerRequest: Sendable {
     static let signatureHeader = "X-Connect-Authorization"
     static let algorithmHeader = "X-Connect-Request-Signature-Algorithm"
@@ -21,7 +21,7 @@ struct WorkerRequest: Sendable {
     /// `http://HOST:PORT/PATH`, or with `https`.
     var url: String
     var body: [UInt8] = []
-    /// By the group's key (KIP-507).
+    /// The body's signature with the group's session key (KIP-507).
     var signature: [UInt8]?
     /// The credential headers of the request that this one forwards.
     var credentials: [(String, String)] = []
@@ -32,15 +32,15 @@ struct WorkerRequest: Sendable {
         var body: [UInt8]
     }
 
-    /// The answer, whatever its status is.
+    /// Sends the request and returns the response, regardless of its status.
     ///
-    /// - Parameter tls: whom to trust, and who to be, where the address has `https`.
-    /// - Throws: why there is none.
+    /// - Parameter tls: the trust store and client identity for `https` URLs.
+    /// - Throws: the error that prevented a response.
     func send(_ tls: TLSSettings) async throws -> Answer {
         let start = url.firstRange(of: "://")?.upperBound ?? url.startIndex
         let path = url[start...].drop { $0 != "/" }
         let address = try RESTAddress(String(url[..<path.startIndex]))
-        // Such requests are few, and files with certificates change.
+        // The context is not cached: these requests are rare, and certificate files can change.
         let encryption = try address.isEncrypted ? tls.makeContext() : nil
         var headers: HTTPHeaders = [
             "Host": "\(address.host):\(address.port)", "Connection": "close",
@@ -96,10 +96,10 @@ struct WorkerRequest: Sendable {
     }
 }
 
-/// Gathers the answer to one request.
+/// Collects the response to one request.
 private final class AnswerReader: ChannelInboundHandler {
     typealias InboundIn = HTTPClientResponsePart
-    /// Bytes of an answer; longer ones are refused.
+    /// Maximum size of a response body in bytes. Larger responses are rejected.
     private static let limit = 16 << 20
     private let answered: EventLoopPromise<WorkerRequest.Answer>
     private var answer = WorkerRequest.Answer(status: 0, body: [])

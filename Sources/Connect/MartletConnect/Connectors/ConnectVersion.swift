@@ -1,6 +1,6 @@
-/// Versions that the REST API tells.
+/// The versions that the REST API reports.
 public enum ConnectVersion {
-    /// The version of Kafka Connect whose API and connectors these are. Tools decide by it what
-    /// they ask for.
+    /// The Kafka Connect version whose API and connectors are implemented here. Tools use it to
+    /// choose their requests.
     public static let kafka = "4.4.0"
 }

@@ -4,35 +4,36 @@ public import KafkaWire
 public import Logging
 public import MartletClient
 
-/// What sources and sinks have in common. An instance is one task of a connector: it reads or
-/// writes its share of the data.
+/// The requirements common to sources and sinks. Each instance is one task of a connector, and
+/// reads or writes its share of the data.
 public protocol Connector: Sendable {
-    /// Made from the connector's config: see `ConnectorSettings`.
+    /// The settings, decoded from the connector's config. See `ConnectorSettings`.
     associatedtype Settings: ConnectorSettings
 
-    /// What `connector.class` names. Configs may leave out the package, and `Connector` at its end:
-    /// `com.example.ThermometerConnector` is `Thermometer`, too.
+    /// The value of `connector.class` that selects this connector. A config may omit the package
+    /// and the `Connector` suffix: `Thermometer` also selects `com.example.ThermometerConnector`.
     static var className: String { get }
-    /// What the REST API shows as the version.
+    /// The version that the REST API reports.
     static var version: String { get }
 
-    /// Finds what is wrong with settings that are fine one by one: the keys to blame, and why. It
-    /// may ask the other system.
+    /// Validates settings that are individually valid, and returns each offending key with its
+    /// error. May contact the external system.
     static func check(_ settings: Settings) -> [(key: String, error: String)]
 
-    /// Divides the work: for each task what differs from the connector's config.
+    /// Divides the work into tasks. Returns each task's overrides of the connector's config.
     ///
     /// - Parameter count: `tasks.max`.
     static func tasks(_ settings: Settings, atMost count: Int) async throws -> [[String: String]]
 
-    /// How often to ask for `tasks` again, where the other system may have more by then; nil for
-    /// never. Tasks that stay the same go on.
+    /// Returns how often to call `tasks` again to discover new work in the external system, or nil
+    /// for never. Unchanged tasks keep running.
     static func refreshInterval(_ settings: Settings) -> Duration?
 
-    /// Begins a task. What it throws ends it with the state FAILED, but for a `RetriableError`.
+    /// Starts a task. A `RetriableError` is retried; any other error puts the task in the FAILED
+    /// state.
     init(_ settings: Settings, _ task: TaskContext) async throws
 
-    /// Lets go of what the task holds; nothing is asked of it afterwards.
+    /// Releases the task's resources. No other method is called afterwards.
     func stop() async
 }
 
@@ -43,16 +44,16 @@ extension Connector {
     public func stop() async {}
 }
 
-/// What a task can know of itself.
+/// A task's identity and logger.
 public struct TaskContext: Sendable {
-    /// The connector's name, and the number of the task.
+    /// The connector name and task number.
     public let id: TaskID
-    /// For what a person should know; failures are logged without it.
+    /// The logger for messages to operators. The worker already logs thrown errors.
     public let log: Logger
     /// Counts the records that the task skipped because of an error.
     let skipped: SkippedRecords
 
-    /// A context for tests of a connector.
+    /// Creates a context for testing a connector.
     public init(id: TaskID, log: Logger) {
         self.id = id
         self.log = log
@@ -65,52 +66,55 @@ public struct TaskContext: Sendable {
     package func countSkipped(_ location: @autoclosure () -> String) { skipped.add(location()) }
 }
 
-/// What may work later: the worker waits, longer each time, and tries again.
+/// A transient failure. The worker retries with increasing backoff.
 public struct RetriableError: Error, CustomStringConvertible {
     public let description: String
 
-    /// - Parameter description: what did not work, with what the other system said.
+    /// - Parameter description: the operation that failed, and the external system's error.
     public init(_ description: String) { self.description = description }
 }
 
-/// Reads records from another system into Kafka.
+/// Reads records from an external system into Kafka.
 ///
-/// Each record says where to go on after it. Once Kafka has the record, its `sourceOffset` is
-/// stored, and a task that begins anew finds it in `offsets`: what was read after it comes again.
+/// Each record's `sourceOffset` is the position to resume from after that record. The worker stores
+/// it once Kafka acknowledges the record. A restarted task receives it in `offsets`, and redelivers
+/// any records read after it.
 public protocol SourceConnector: Connector {
     associatedtype Batches: AsyncSequence where Batches.Element == [SourceRecord]
 
-    /// The records from the stored offsets on. The worker asks for the next batch once Kafka's
-    /// client has taken the one before. Waiting for data has to end when the task is cancelled, as
-    /// `Task.sleep` does. A sequence that ends has no more records for now and ever.
+    /// Returns the records after the stored offsets. The worker requests the next batch once the
+    /// producer has accepted the previous one. Waiting for data must end on task cancellation, as
+    /// `Task.sleep` does. If the sequence ends, the source is permanently exhausted.
     ///
-    /// After a `RetriableError` the worker waits until Kafka has all that came before, and asks
-    /// anew.
+    /// After a `RetriableError`, the worker waits until all earlier records are acknowledged, then
+    /// calls this method again.
     func batches(after offsets: SourceOffsets) async throws -> Batches
 
-    /// Kafka has a record, at this place. Called on an event loop: it must not take long. Of an
-    /// exactly-once source its transaction is committed.
+    /// Called when Kafka has acknowledged a record or, for an exactly-once source, when its
+    /// transaction has committed. Runs on an event loop, so it must return quickly.
     func delivered(_ record: SourceRecord, at place: RecordMetadata)
 
-    /// Offsets were stored, the last one of each part of the source: what came up to them never
-    /// comes again, and the other system may forget it.
+    /// Called after offsets are stored, with the latest offset of each source partition. Records up
+    /// to these offsets are never read again, so the external system may discard them.
     func stored(_ offsets: [(partition: ConnectMap, offset: ConnectMap)])
 
-    /// Kafka will not get a record: a transform has dropped it, or it failed and
-    /// `errors.tolerance` says to go on. May be called on an event loop, too.
+    /// Called for a record that will not be written, because a transform dropped it or
+    /// `errors.tolerance` skipped it after a failure. May also run on an event loop.
     func leftOut(_ record: SourceRecord)
 
-    /// Checks offsets that a person sets; nil for one to be deleted. Nil when all is well.
+    /// Validates an offset that a user sets; `offset` is nil for a deletion. Returns an error
+    /// message, or nil if the offset is valid.
     static func check(offset: ConnectMap?, of partition: ConnectMap) -> String?
 
-    /// Whether `batches` goes on exactly after the stored offsets, so that each record comes once
-    /// in workers with `exactly.once.source.support=enabled` (KIP-618); nil where nobody knows.
-    /// Configs that require it are refused but for `true`.
+    /// Returns whether `batches` resumes exactly after the stored offsets, or nil if unknown. If it
+    /// does, workers with `exactly.once.source.support=enabled` deliver each record exactly once
+    /// (KIP-618). Configs that require exactly-once delivery are rejected unless this returns
+    /// `true`.
     static func deliversExactlyOnce(_ settings: Settings) -> Bool?
 }
 
 extension SourceConnector {
-    /// One task with all of the work.
+    /// Returns a single task that does all the work.
     public static func tasks(
         _ settings: Settings, atMost count: Int
     ) async throws -> [[String: String]] { [[:]] }
@@ -125,42 +129,42 @@ extension SourceConnector {
 public struct SourceOffsets: Sendable {
     private let find: @Sendable (ConnectMap) -> ConnectMap?
 
-    /// Offsets for tests of a connector, or of a store.
+    /// Creates offsets from a lookup function, for an offset store or for testing a connector.
     public init(_ find: @escaping @Sendable (ConnectMap) -> ConnectMap?) { self.find = find }
 
-    /// Where to go on in a part of the source, such as a table; nil at the first time. Whole
-    /// numbers are int64.
+    /// The offset to resume from in a source partition, such as a table, or nil if none is stored.
+    /// Integers are int64.
     public subscript(partition: ConnectMap) -> ConnectMap? { find(partition) }
 }
 
-/// Writes records from Kafka to another system.
+/// Writes records from Kafka to an external system.
 ///
-/// Only one of its functions runs at a time.
+/// The worker never calls its methods concurrently.
 public protocol SinkConnector: Connector {
-    /// Writes records, in order. When it throws
-    /// - a `RetriableError`: the same records come again, after a while;
-    /// - `RejectedRecords`: all others are written, and these go where `errors.tolerance` says;
-    /// - anything else: the task ends with the state FAILED.
+    /// Writes records in order. The worker handles thrown errors as follows:
+    /// - `RetriableError`: it retries the same records after a backoff.
+    /// - `RejectedRecords`: it treats the other records as written, and applies `errors.tolerance`
+    ///   to the rejected ones.
+    /// - Any other error: it puts the task in the FAILED state.
     func write(_ records: [SinkRecord]) async throws
 
-    /// Makes sure that all that was written stays. Afterwards the records count as delivered, and
-    /// never come again.
+    /// Makes all written records durable. They then count as delivered and are not redelivered.
     func flush() async throws
 
-    /// For systems that take records later than `write` returns: which offsets to commit, of those
-    /// that were delivered. `flush` was called before.
+    /// Returns the offsets to commit, given the delivered ones. Called after `flush`. Implement it
+    /// for systems that accept records asynchronously, after `write` returns.
     func committable(
         _ delivered: [TopicPartition: Int64]
     ) async throws -> [TopicPartition: Int64]
 
-    /// Records of these partitions will come.
+    /// Called before the first records of these partitions are written.
     func open(_ partitions: [TopicPartition]) async throws
-    /// Other tasks have these partitions from now on.
+    /// Called when these partitions are no longer assigned to this task.
     func close(_ partitions: [TopicPartition]) async
 }
 
 extension SinkConnector {
-    /// As many as may be: each gets a share of the partitions.
+    /// Returns the maximum number of tasks. Each is assigned a share of the partitions.
     public static func tasks(
         _ settings: Settings, atMost count: Int
     ) async throws -> [[String: String]] { Array(repeating: [:], count: count) }
@@ -177,12 +181,12 @@ extension SinkConnector {
 /// `errors.tolerance=all` drops them. For a failure that would hit any record, such as an outage or
 /// a missing permission, throw `RetriableError` or `RunFailure` instead.
 public struct RejectedRecords: Error, CustomStringConvertible {
-    /// By their places in the write: what the other system said.
+    /// The external system's error for each rejected record, keyed by its index in the write.
     public let reasons: [Int: String]
 
     public init(_ reasons: [Int: String]) { self.reasons = reasons }
 
-    /// The first of them.
+    /// The number of rejected records and the first reason.
     public var description: String {
         let first = reasons.min { $0.key < $1.key }
         return "\(reasons.count) records were refused; the first: \(first?.value ?? "")"

@@ -2,26 +2,26 @@ public import ConnectCore
 public import ConnectWorker
 import KafkaConfig
 
-/// A connector that configs can name, whatever its type.
+/// A type-erased connector that a config can select with `connector.class`.
 public struct ConnectorPlugin: Sendable {
     public let kind: ConnectorKind
-    /// Full name, as `Connector.className`.
+    /// The fully qualified name, from `Connector.className`.
     public let className: String
     public let version: String
-    /// Of the connector itself, beside those that all have.
+    /// The connector's own config keys, excluding those common to all connectors.
     public let keys: [PluginKey]
-    /// Beginnings of further keys that it reads.
+    /// The prefixes of additional keys that the connector reads.
     let prefixes: [String]
     let check: @Sendable ([String: String]) -> [(key: String, error: String)]
-    /// For each task its config, where it differs from the connector's.
+    /// Returns each task's overrides of the connector's config.
     let tasks: @Sendable ([String: String], Int) async throws -> [[String: String]]
     let refreshInterval: @Sendable ([String: String]) throws -> Duration?
-    /// Runs a task to its end.
+    /// Runs a task until it stops or fails.
     let run: @Sendable (TaskRun) async throws -> Void
     let checkOffset: @Sendable (ConnectMap?, ConnectMap) -> String?
     let deliversExactlyOnce: @Sendable ([String: String]) throws -> Bool?
 
-    /// A source.
+    /// Creates the plugin for a source connector.
     public init<Source: SourceConnector>(source: Source.Type) {
         self.init(
             source, .source, checkOffset: { Source.check(offset: $0, of: $1) },
@@ -37,7 +37,7 @@ public struct ConnectorPlugin: Sendable {
             })
     }
 
-    /// A sink.
+    /// Creates the plugin for a sink connector.
     public init<Sink: SinkConnector>(sink: Sink.Type) {
         self.init(
             sink, .sink, checkOffset: { _, _ in nil }, deliversExactlyOnce: { _ in nil },
@@ -69,7 +69,7 @@ public struct ConnectorPlugin: Sendable {
 }
 
 extension PluginTable<ConnectorPlugin> {
-    /// A table of connectors by all their names.
+    /// Creates a table that finds connectors by class name or alias.
     public init(connectors: [ConnectorPlugin]) {
         self.init(
             connectors.map { connector in
@@ -77,9 +77,9 @@ extension PluginTable<ConnectorPlugin> {
             }, suffix: "Connector")
     }
 
-    /// The connector that a config names.
+    /// Returns the connector that a config's `connector.class` selects.
     ///
-    /// - Throws: `ConfigError` for one that is not there, with those that are.
+    /// - Throws: `ConfigError`, listing the available connectors, if the class is unknown.
     func connector(_ config: [String: String]) throws(ConfigError) -> ConnectorPlugin {
         guard let name = config["connector.class"] else { throw .missing(name: "connector.class") }
         if let plugin = self[name] { return try plugin.make([:]) }

@@ -11,7 +11,7 @@ import Synchronization
     import Darwin
 #endif
 
-/// Appends the values of records to a file, a line each, under the name and with the keys of
+/// Appends each record's value to a file as one line. Uses the class name and config keys of
 /// Kafka's `FileStreamSink`.
 actor FileSink: SinkConnector {
     static let className = "org.apache.kafka.connect.file.FileStreamSinkConnector"
@@ -47,8 +47,8 @@ actor FileSink: SinkConnector {
     /// The files that a task of this process has opened, and may be writing a line to.
     private static let begunPaths = Mutex(UTF8Set())
 
-    /// A process that is killed may leave half a line, which would spoil the next record. A file
-    /// that cannot be read stays as it is; one that cannot be written says so with that record.
+    /// Terminates a partial line left by a killed process, which would corrupt the next record. An
+    /// unreadable file is left unchanged. A write error surfaces with the next record.
     private static func endLastLine(of path: String, _ descriptor: Int32) {
         guard let file = FileState(descriptor: descriptor), file.isRegular, file.size > 0,
             let last = systemByte(of: path, at: file.size - 1), last != UInt8(ascii: "\n")
@@ -85,19 +85,21 @@ actor FileSink: SinkConnector {
         }
     }
 
-    /// What Kafka's connector prints: the text that Java has for a value. Bytes go as they are.
+    /// Returns the value as Kafka's connector prints it, in Java's string form. Bytes are
+    /// unchanged.
     private func text(of value: SchemaAndValue) throws -> [UInt8] {
         if let bytes = value.value.bytes { return bytes }
         return try texts.fromConnect(topic: "", value) ?? Array("null".utf8)
     }
 
-    /// Takes back what was written of a batch that comes again.
+    /// Returns the error for a failed write. If it is retriable, truncates the partially written
+    /// batch.
     private func failure(_ code: Int32, _ before: FileState?, _ written: Int) -> any Error {
         let reason =
             "\(path ?? "standard output") cannot be written: "
             + String(cString: strerror(code))
         guard [ENOSPC, EDQUOT, EIO, EAGAIN].contains(code) else { return RunFailure(reason) }
-        // Unless another task has appended something since.
+        // Truncate only if no other task has appended in the meantime.
         if let before, before.isRegular, let now = FileState(descriptor: descriptor),
             now.size == before.size + Int64(written)
         {
@@ -106,7 +108,7 @@ actor FileSink: SinkConnector {
         return RetriableError(reason)
     }
 
-    /// Opens the file anew when it was moved away.
+    /// Reopens the file if it was rotated.
     private func followRotation() throws(RunFailure) {
         guard let path, FileState(path)?.identity != FileState(descriptor: descriptor)?.identity
         else { return }
@@ -116,7 +118,7 @@ actor FileSink: SinkConnector {
         descriptor = fresh
     }
 
-    /// Returns once the disk has the lines. Pipes and terminals have none.
+    /// Syncs the file to disk. Pipes and terminals cannot be synced and are ignored.
     func flush() throws {
         guard path != nil, fsync(descriptor) != 0, errno != EINVAL, errno != EROFS else { return }
         throw RetriableError(
@@ -140,7 +142,7 @@ private func systemByte(of path: String, at position: Int64) -> UInt8? {
     return pread(descriptor, &byte, 1, off_t(position)) == 1 ? byte : nil
 }
 
-// A sink has a `close` of its own.
+// Calls the system's `close`, which the sink's `close` method shadows.
 private func systemClose(_ descriptor: Int32) { close(descriptor) }
 
 private func systemWrite(_ descriptor: Int32, _ base: UnsafeRawPointer?, _ count: Int) -> Int {

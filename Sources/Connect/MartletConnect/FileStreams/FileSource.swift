@@ -4,7 +4,7 @@ import Foundation
 import KafkaConfig
 import Logging
 
-/// Sends the lines of a file that grows, under the name and with the keys of Kafka's
+/// Tails a file and produces each line as a record. Uses the class name and config keys of Kafka's
 /// `FileStreamSource`.
 struct FileSource: SourceConnector {
     static let className = "org.apache.kafka.connect.file.FileStreamSourceConnector"
@@ -88,7 +88,7 @@ struct FileLines: AsyncSequence {
                         topic: lines.topic, value: .init(.string, .string(line.text)),
                         timestamp: now),
                     sourcePartition: file,
-                    // Standard input has no place to return to.
+                    // Standard input is not seekable, so it has no offset.
                     sourceOffset: file.isEmpty ? [:] : [FileSource.position: .int64(line.next)])
             }
         }

@@ -9,10 +9,10 @@ import Logging
     import Darwin
 #endif
 
-/// Reads a file that grows, from a position on. When another file comes in its place, the rest of
-/// the old one is read first; when it is cut short, reading begins anew.
+/// Tails a file from a given position. After a rotation it finishes the old file first. After a
+/// truncation it restarts from the beginning.
 struct FileTail {
-    /// Bytes of the longest line.
+    /// Maximum line length in bytes.
     static let lineLimit = 64 << 20
     private static let shortestWait: Int64 = 10
     private static let longestWait: Int64 = 1000
@@ -27,13 +27,13 @@ struct FileTail {
     private var position: Int64
     private var splitter = LineSplitter()
     private var buffer = [UInt8](repeating: 0, count: 64 << 10)
-    /// The last line of a file that was replaced, where it had no end.
+    /// The unterminated last line of a rotated file.
     private var lastLine: String?
-    /// Another file has come, and the old one was at its end.
+    /// Whether a rotation was detected at the end of the old file.
     private var isReplaced = false
-    /// The log knows that there is no file.
+    /// Whether the missing file has already been logged.
     private var isAwaited = false
-    /// Milliseconds until the next look.
+    /// The delay before the next poll, in milliseconds.
     private var wait = shortestWait
 
     /// - Parameter path: nil for standard input.
@@ -43,8 +43,8 @@ struct FileTail {
         self.log = log
     }
 
-    /// The next lines, each with the position after it; waits until there is one. Nil at the end of
-    /// standard input.
+    /// Returns the next lines, each with the position after it, waiting for at least one. Returns
+    /// nil at the end of standard input.
     mutating func lines(atMost count: Int) async throws -> [(text: String, next: Int64)]? {
         while true {
             var found: [(text: String, next: Int64)] = []
@@ -88,7 +88,7 @@ struct FileTail {
         return path == nil ? .end : lookForAnother(than: file)
     }
 
-    /// Nil while there is no file.
+    /// Opens the file at `position`. Returns nil if it does not exist.
     private mutating func openFile() throws(RunFailure) -> OpenFile? {
         guard let path else { return OpenFile.standardInput }
         guard let file = OpenFile(path) else {
@@ -109,7 +109,7 @@ struct FileTail {
         return file
     }
 
-    /// The file was read to its end. Its writer may have another, or have begun it anew.
+    /// Checks for rotation or truncation after reaching the end of the file.
     private mutating func lookForAnother(than file: OpenFile) -> Look {
         guard let path, let now = FileState(path), let state = file.state, state.isRegular else {
             return .nothing
@@ -120,7 +120,7 @@ struct FileTail {
             log.info("\(path) was cut short, and is read from its start")
             splitter = LineSplitter()
         } else {
-            // Whoever had the old one open may write a little more: it gets a second look.
+            // The writer may still append to the old file, so poll it once more.
             guard isReplaced else {
                 isReplaced = true
                 return .nothing
@@ -135,7 +135,7 @@ struct FileTail {
     }
 }
 
-/// What the system says of a file.
+/// A file's metadata, from `stat`.
 struct FileState {
     struct Identity: Equatable {
         let device: UInt64
@@ -145,7 +145,7 @@ struct FileState {
     let size: Int64
     let isRegular: Bool
 
-    /// Nil for a file that is not there.
+    /// Returns nil if the file does not exist.
     init?(_ path: String) {
         var status = stat()
         guard stat(path, &status) == 0 else { return nil }
@@ -167,7 +167,7 @@ struct FileState {
     }
 }
 
-/// A file that is closed with the last reference.
+/// A file descriptor that is closed when the last reference is released.
 private final class OpenFile {
     private let descriptor: Int32
 
@@ -175,7 +175,7 @@ private final class OpenFile {
 
     private init(descriptor: Int32) { self.descriptor = descriptor }
 
-    /// Nil when it cannot be opened; `errno` says why. A pipe without a writer does not block.
+    /// Opens a file, or returns nil with `errno` set. Does not block on a pipe without a writer.
     convenience init?(_ path: String) {
         let descriptor = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK)
         guard descriptor >= 0 else { return nil }
@@ -186,18 +186,19 @@ private final class OpenFile {
 
     var state: FileState? { FileState(descriptor: descriptor) }
 
-    /// Whether a read returns at once.
+    /// Whether a read would return without blocking.
     var isReadable: Bool {
         var question = pollfd(fd: descriptor, events: Int16(POLLIN), revents: 0)
         return poll(&question, 1, 0) > 0
     }
 
-    /// Bytes read; 0 at the end, below it for an error.
+    /// Returns the number of bytes read: 0 at end of file, negative on error.
     func read(into buffer: inout [UInt8]) -> Int {
         buffer.withUnsafeMutableBytes { systemRead(descriptor, $0.baseAddress, $0.count) }
     }
 
-    /// Goes on behind so many bytes, where a line has to begin; else stays at the start.
+    /// Seeks to `position` if a line starts there. Otherwise stays at the beginning and returns
+    /// false.
     func skipLines(to position: Int64) -> Bool {
         guard let state, state.isRegular else { return true }
         guard position <= state.size else { return false }

@@ -1,12 +1,12 @@
-/// Finds the lines of a file that comes piece by piece. They end in LF, CR LF or CR.
+/// Splits incrementally read bytes into lines terminated by LF, CR LF or CR.
 struct LineSplitter {
     private var bytes: [UInt8] = []
-    /// Of the first byte that belongs to no line yet.
+    /// The index of the first byte that has not been returned in a line.
     private var start = 0
-    /// Up to where no end of a line was found.
+    /// The index up to which no line terminator was found.
     private var searched = 0
 
-    /// Bytes of the line that has not ended.
+    /// The length in bytes of the unterminated line.
     var rest: Int { bytes.count - start }
 
     mutating func append(_ more: some Sequence<UInt8>) {
@@ -18,9 +18,9 @@ struct LineSplitter {
         bytes.append(contentsOf: more)
     }
 
-    /// The next line that has ended.
+    /// Consumes the next complete line.
     ///
-    /// - Returns: its text, and its bytes with the end.
+    /// - Returns: its text, and its length in bytes including the terminator.
     mutating func next() -> (text: String, length: Int)? {
         while searched < bytes.count {
             let byte = bytes[searched]
@@ -30,7 +30,7 @@ struct LineSplitter {
             }
             var end = searched + 1
             if byte == UInt8(ascii: "\r") {
-                // An LF may follow, and belongs to the same end.
+                // A following LF is part of the same terminator.
                 guard end < bytes.count else { return nil }
                 if bytes[end] == UInt8(ascii: "\n") { end += 1 }
             }
@@ -40,7 +40,7 @@ struct LineSplitter {
         return nil
     }
 
-    /// The line that will not end any more; nil where there is none.
+    /// Consumes the final unterminated line. Returns nil if there is none.
     mutating func takeRest() -> String? {
         defer { self = LineSplitter() }
         guard rest > 0 else { return nil }

@@ -3,11 +3,11 @@ import NIOCore
 import NIOHTTP1
 import NIOSSL
 
-/// Requests to a service that speaks HTTP, over connections that stay open.
+/// An HTTP client with persistent connections.
 ///
-/// `close` must be called before the last reference goes.
+/// Call `close` before releasing the last reference.
 public final class HTTPCalls: Sendable {
-    /// What the service answered.
+    /// An HTTP response.
     public struct Answer: Sendable {
         public let status: Int
         public let body: [UInt8]
@@ -19,25 +19,25 @@ public final class HTTPCalls: Sendable {
             self.body = body
         }
 
-        /// The first value of a header, whatever the case of its name.
+        /// Returns the first value of a header. The name is case-insensitive.
         public func header(_ name: String) -> String? { headers.first(name: name) }
 
-        /// The body as text, cut short for messages.
+        /// The body as a string, truncated for use in error messages.
         public var text: String {
             let text = String(decoding: body.prefix(1000), as: UTF8.self)
             return body.count > 1000 ? text + "…" : text
         }
     }
 
-    /// Answers beyond this are a failure: nothing that connectors ask for is as long.
+    /// Maximum size of a response body in bytes. No response that connectors need is this large.
     private static let longestAnswer = 64 << 20
 
     private let client: HTTPClient
     private let readTimeout: TimeAmount
 
-    /// Opens no connection yet.
+    /// Creates a client without connecting.
     ///
-    /// - Throws: `RunFailure` for keys and certificates that cannot be read.
+    /// - Throws: `RunFailure` if a key or certificate cannot be read.
     public init(_ options: HTTPOptions) throws {
         var configuration = HTTPClient.Configuration(
             tlsConfiguration: try options.tls?.configuration(),
@@ -48,16 +48,16 @@ public final class HTTPCalls: Sendable {
             proxy: options.proxy?.server)
         configuration.httpVersion = .http1Only
         configuration.connectionPool.idleTimeout = .milliseconds(options.idleTimeout)
-        // The caller decides what is tried again.
+        // The caller decides whether to retry.
         configuration.connectionPool.retryConnectionEstablishment = false
         readTimeout = .milliseconds(options.readTimeout)
         client = HTTPClient(eventLoopGroupProvider: .singleton, configuration: configuration)
     }
 
-    /// Sends a request and reads the whole answer, whatever its status.
+    /// Sends a request and returns the complete response, regardless of its status.
     ///
-    /// - Throws: `RetriableError` when there is no answer; `RunFailure` when the service's
-    ///   certificate is not trusted.
+    /// - Throws: `RetriableError` if no response arrives; `RunFailure` if the server's certificate
+    ///   is not trusted.
     public func send(
         _ method: String, _ url: String, headers: [(String, String)] = [], body: [UInt8] = []
     ) async throws -> Answer {
@@ -66,7 +66,7 @@ public final class HTTPCalls: Sendable {
         request.headers = HTTPHeaders(headers)
         if !body.isEmpty { request.body = .bytes(ByteBuffer(bytes: body)) }
         do {
-            // Waiting for a connection and sending the body take time, too.
+            // This timeout also covers waiting for a connection and sending the body.
             let response = try await client.execute(request, timeout: readTimeout * 10)
             let body = try await response.body.collect(upTo: Self.longestAnswer)
             return Answer(
@@ -78,9 +78,9 @@ public final class HTTPCalls: Sendable {
         }
     }
 
-    /// Ends all connections.
+    /// Closes all connections.
     public func close() async {
-        // It fails only for a client that was shut down before.
+        // This fails only if the client is already shut down.
         try? await client.shutdown()
     }
 
@@ -101,7 +101,7 @@ public final class HTTPCalls: Sendable {
 }
 
 extension HTTPClientError {
-    /// It would fail again.
+    /// Whether the request itself is at fault, so that a retry would fail too.
     fileprivate var isOfRequest: Bool {
         switch self {
         case .invalidURL, .emptyHost, .emptyScheme, .proxyAuthenticationRequired: true

@@ -2,22 +2,22 @@ import AsyncHTTPClient
 import KafkaTLS
 import NIOSSL
 
-/// How to reach a service. Times are in milliseconds.
+/// The connection options of an HTTP client. Timeouts are in milliseconds.
 public struct HTTPOptions: Sendable {
-    /// For connections to be made.
+    /// The timeout for establishing a connection.
     public var connectTimeout: Int64 = 10_000
-    /// From one part of an answer to the next.
+    /// The maximum time between two parts of a response.
     public var readTimeout: Int64 = 60_000
-    /// After which a connection without a request is closed.
+    /// The time after which an idle connection is closed.
     public var idleTimeout: Int64 = 60_000
-    /// Nil for the system's certificates.
+    /// The TLS settings, or nil to trust the system's certificates.
     public var tls: HTTPSecurity?
     public var proxy: HTTPProxy?
 
     public init() {}
 }
 
-/// A proxy that requests go through.
+/// An HTTP proxy and its credentials.
 public struct HTTPProxy: Sendable {
     let host: String
     let port: Int
@@ -39,16 +39,16 @@ public struct HTTPProxy: Sendable {
     }
 }
 
-/// Whom to trust, and who to be. Stores are PEM, PKCS12 or JKS.
+/// A client's TLS trust store and key store, in PEM, PKCS12 or JKS format.
 public struct HTTPSecurity: Sendable {
-    /// Path of certificates; nil for the system's.
+    /// The path of the trusted certificates, or nil for the system's.
     public var trustStore: String?
     public var trustStorePassword: HiddenText?
-    /// Path of the client's own certificate and key; nil for none.
+    /// The path of the client's certificate and private key, or nil for none.
     public var keyStore: String?
     public var keyStorePassword: HiddenText?
     public var keyPassword: HiddenText?
-    /// The name in the certificate has to be that of the host.
+    /// Whether the server's certificate must match its host name.
     public var verifiesHostName = true
 
     public init() {}

@@ -1,9 +1,10 @@
 extension String {
-    /// The text as a part of a URL's path or query: all but letters, digits and `-._~` as the
-    /// percent codes of its UTF-8.
+    /// The string encoded for a URL path segment or query: all UTF-8 bytes except ASCII letters,
+    /// digits and `-._~` are percent-encoded.
     public var percentEncoded: String { percentEncoded(keeping: "") }
 
-    /// As above, with further characters that stay.
+    /// Returns the string like `percentEncoded`, but also leaves the characters in `others`
+    /// unencoded.
     public func percentEncoded(keeping others: String) -> String {
         var text = ""
         for byte in utf8 {

@@ -6,7 +6,7 @@ import Logging
 import MartletClient
 import Synchronization
 
-/// Translates how far groups are into the mirror's offsets, so that their consumers can move over.
+/// Translates consumer group offsets into target cluster offsets, so that consumers can fail over.
 struct MirrorCheckpoints: SourceConnector {
     static let className = "org.apache.kafka.connect.mirror.MirrorCheckpointConnector"
 
@@ -19,7 +19,7 @@ struct MirrorCheckpoints: SourceConnector {
 
     private final class State: Sendable {
         let translation = Mutex(OffsetTranslation())
-        /// What was told last, by group.
+        /// The last emitted checkpoints, by group.
         let told = Mutex(UTF8Dictionary<[TopicPartition: Checkpoint]>())
     }
 
@@ -98,7 +98,7 @@ struct MirrorCheckpoints: SourceConnector {
         }
     }
 
-    /// What is new of a group.
+    /// Returns a group's checkpoints that changed since they were last emitted.
     private func checkpoints(of group: String) async throws -> [Checkpoint] {
         let committed = try await source.listGroupOffsets(group)
         let policy = settings.replicationPolicy
@@ -111,7 +111,7 @@ struct MirrorCheckpoints: SourceConnector {
                 let topic = policy.remoteTopic(partition.topic, of: settings.source)
                 let remote = TopicPartition(topic: topic, partition: partition.partition)
                 let old = told[group]?[remote]
-                // An older pair may be all that is left: groups do not go back for that.
+                // Only an older offset sync may remain; that must not rewind the group.
                 guard old.map({ upstream < $0.upstream || downstream > $0.downstream }) ?? true
                 else { continue }
                 let checkpoint = Checkpoint(
@@ -138,7 +138,8 @@ struct MirrorCheckpoints: SourceConnector {
             ], sourceOffset: ["offset": .int64(0)])
     }
 
-    /// Commits for a group that nobody uses in the mirror; never back.
+    /// Commits translated offsets for a group that is inactive in the target cluster. Never
+    /// rewinds.
     private func commit(_ group: String) async throws {
         let known = state.told.withLock { $0[group] ?? [:] }
         guard !known.isEmpty else { return }
@@ -154,7 +155,7 @@ struct MirrorCheckpoints: SourceConnector {
         guard !new.isEmpty else { return }
         let offsets = new.mapValues { CommittedOffset(Offset($0.downstream)) }
         for answer in try await target.alterGroupOffsets(group, offsets).values {
-            // Somebody has joined in between.
+            // A member has joined the group in the meantime.
             if case .failure(let error) = answer {
                 log.info("the group \(group) is not moved in \(settings.target): \(error)")
             }

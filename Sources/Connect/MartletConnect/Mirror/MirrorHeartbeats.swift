@@ -3,7 +3,8 @@ import Foundation
 import Logging
 import MartletClient
 
-/// Writes into the topic `heartbeats` that a flow is alive. Mirrored further, it shows the way.
+/// Writes to the `heartbeats` topic to show that a flow is alive. When replicated further, the
+/// heartbeats reveal the replication path.
 struct MirrorHeartbeats: SourceConnector {
     static let className = "org.apache.kafka.connect.mirror.MirrorHeartbeatConnector"
     private static let topic = "heartbeats"
@@ -50,7 +51,7 @@ struct MirrorHeartbeats: SourceConnector {
 }
 
 extension Admin {
-    /// Makes a compacted topic with one partition, unless it is there.
+    /// Creates a compacted, single-partition topic if it does not exist.
     func createMirrorTopic(_ name: String, copies: Int) async throws {
         do throws(ClientError) {
             try await createTopic(

@@ -3,26 +3,26 @@ import Foundation
 import KafkaConfig
 import Logging
 
-/// What `connect-mirror-maker.sh` runs: all flows of one file, each with a worker of its own.
-/// Several processes with the same file share the work.
+/// The equivalent of `connect-mirror-maker.sh`. Runs all replication flows of a config file, each
+/// in its own worker. Processes with the same file share the work.
 public struct MirrorProgram: Sendable {
     private let flows: MirrorFlows
-    /// Program and version.
+    /// The program name and version.
     public var build = "martlet"
 
     /// - Parameters:
-    ///   - file: `mm2.properties`.
-    ///   - clusters: only flows into these; empty for all.
-    /// - Throws: `RunFailure` for a file that cannot be read, `ConfigError` for one without flows.
+    ///   - file: the path of `mm2.properties`.
+    ///   - clusters: the target clusters whose flows to run, or empty for all.
+    /// - Throws: `RunFailure` if the file cannot be read, `ConfigError` if it defines no flows.
     public init(file: String, clusters: [String] = []) throws {
         flows = try MirrorFlows(try ConnectorFile.properties(file), targets: clusters)
     }
 
-    /// Runs until SIGTERM or SIGINT, and then ends all workers in order. Sets up the process's
-    /// logging, to standard error.
+    /// Runs until SIGTERM or SIGINT, then shuts down all workers gracefully. Bootstraps the
+    /// process's logging to standard error.
     ///
-    /// - Parameter ready: called with the flows once their workers have started.
-    /// - Throws: as `DistributedWorker.start`; nothing is left running then.
+    /// - Parameter ready: called with the flow names once their workers have started.
+    /// - Throws: the same errors as `DistributedWorker.start`, after stopping all workers.
     public func run(whenReady ready: @Sendable ([String]) -> Void = { _ in }) async throws {
         let levels = LogLevels()
         LoggingSystem.bootstrap { levels.handler(label: $0) }

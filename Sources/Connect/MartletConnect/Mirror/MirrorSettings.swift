@@ -5,7 +5,8 @@ import KafkaConfig
 import Logging
 import MartletClient
 
-/// The config of MirrorMaker 2's connectors: all three take all keys, so that one file does.
+/// The config of the MirrorMaker 2 connectors. All three accept all keys, so they can share one
+/// file.
 struct MirrorSettings: ConnectorSettings {
     var source: String
     var target: String
@@ -40,7 +41,7 @@ struct MirrorSettings: ConnectorSettings {
     var emitsHeartbeats: Bool
     var heartbeatSeconds: Int
     var heartbeatsReplicationFactor: Int
-    /// Of one task, `topic-0` and so on.
+    /// The partitions assigned to one task, such as `topic-0`.
     var partitions: [String]
     var taskGroups: [String]
     /// The whole config, for the clients of both clusters.
@@ -84,7 +85,7 @@ struct MirrorSettings: ConnectorSettings {
         case taskGroups = "task.assigned.groups"
     }
 
-    /// Keys of both clusters' clients, and some that change nothing here.
+    /// The prefixes of both clusters' client keys, and some keys that are accepted but ignored.
     static let prefixes = [
         "source.", "target.", "admin.timeout.ms", "consumer.poll.timeout.ms", "offset-syncs.",
         "topic.filter.class", "group.filter.class", "config.property.filter.class", "task.index",
@@ -210,7 +211,7 @@ extension MirrorSettings {
         }
     }
 
-    /// Whether a topic is mirrored.
+    /// Returns whether a topic is replicated.
     func mirrors(_ topic: String) -> Bool {
         let policy = replicationPolicy
         let isWanted = topic.isAmong(topics) && !topic.isAmong(topicsExclude)
@@ -220,7 +221,7 @@ extension MirrorSettings {
 
     func follows(group: String) -> Bool { group.isAmong(groups) && !group.isAmong(groupsExclude) }
 
-    /// Properties of a client, as Kafka's connectors find them.
+    /// Returns a client's properties, resolved as Kafka's connectors do.
     ///
     /// - Parameters:
     ///   - side: `source` or `target`.
@@ -246,7 +247,7 @@ extension MirrorSettings {
         return try Admin(settings, logger: log)
     }
 
-    /// The topic that says which offsets belong together, and its cluster.
+    /// Returns the offset-syncs topic, in the cluster that `syncsLocation` selects.
     func syncsTopic(
         _ log: Logger, read: @escaping @Sendable ([ConsumerRecord]) -> Void = { _ in }
     ) throws -> SharedTopic {
@@ -264,13 +265,14 @@ extension MirrorSettings {
 }
 
 extension String {
-    /// Whether a name, or one of regular expressions, is the text.
+    /// Returns whether the string equals or matches one of the names or regular expressions.
     fileprivate func isAmong(_ patterns: [String]) -> Bool {
         patterns.contains { $0.hasSameBytes(as: self) || isMatched(by: $0) }
     }
 }
 
 extension Duration {
-    /// One that a task can sleep for: people write the largest number for "never".
+    /// Returns an interval clamped so that a task can sleep for it. Users set the maximum integer
+    /// to mean "never".
     static func interval(seconds: Int) -> Duration { .seconds(max(1, Int32(clamping: seconds))) }
 }

@@ -4,7 +4,8 @@ import Logging
 import MartletClient
 import Synchronization
 
-/// Copies the records of topics from another cluster, and writes which offsets belong together.
+/// Replicates topics from another cluster, and emits offset syncs that map source offsets to target
+/// offsets.
 struct MirrorSource: SourceConnector {
     static let className = "org.apache.kafka.connect.mirror.MirrorSourceConnector"
     typealias Settings = MirrorSettings
@@ -15,7 +16,7 @@ struct MirrorSource: SourceConnector {
     private let syncs: SharedTopic?
     private let pairs: Pairs
 
-    /// What `delivered` tells the reader.
+    /// The offset syncs that `delivered` records for the polling loop to write.
     fileprivate final class Pairs: Sendable {
         let writer: Mutex<OffsetSyncWriter>
         init(_ longestLag: Int64) { writer = Mutex(OffsetSyncWriter(longestLag: longestLag)) }
@@ -25,7 +26,7 @@ struct MirrorSource: SourceConnector {
         MirrorSettings.check(settings)
     }
 
-    /// Records of transactions that were aborted in the other cluster must not be read.
+    /// Exactly-once delivery requires skipping the source cluster's aborted transactions.
     static func deliversExactlyOnce(_ settings: MirrorSettings) -> Bool? {
         settings.client("source", "consumer")["isolation.level"]?.lowercased() == "read_committed"
     }
@@ -89,7 +90,8 @@ struct MirrorSource: SourceConnector {
         return MirroredRecords(source: self)
     }
 
-    /// In the order of Java's hash map, which finds it by its bytes.
+    /// Returns the source partition, with keys in Java's `HashMap` order: Java looks it up by its
+    /// serialized bytes.
     private func key(_ partition: TopicPartition) -> ConnectMap {
         [
             "cluster": .string(settings.source),
@@ -150,7 +152,8 @@ struct MirrorSource: SourceConnector {
         pairs.writer.withLock { $0.note(sync) }
     }
 
-    /// - Parameter all: the last pair of each partition, too, when no more records come.
+    /// - Parameter all: whether to also write each partition's latest sync, because the source is
+    ///   idle or stopping.
     private func writeSyncs(all: Bool) async {
         guard let syncs else { return }
         for sync in pairs.writer.withLock({ $0.take(all: all) }) {
@@ -160,7 +163,7 @@ struct MirrorSource: SourceConnector {
     }
 }
 
-/// The records of a mirror's partitions, a batch at a time.
+/// The batches of records to replicate.
 struct MirroredRecords: AsyncSequence {
     let source: MirrorSource
 
@@ -173,7 +176,7 @@ struct MirroredRecords: AsyncSequence {
 }
 
 enum MirrorLink {
-    /// Asks both clusters something.
+    /// Calls `body` with admin clients for both clusters, then closes them.
     static func with<Value: Sendable>(
         _ settings: MirrorSettings, _ log: Logger,
         _ body: (_ source: Admin, _ target: Admin) async throws -> Value
@@ -188,7 +191,7 @@ enum MirrorLink {
 }
 
 extension TopicPartition {
-    /// Reads `topic-0`.
+    /// Parses a string such as `topic-0`.
     init?(text: String) {
         guard let dash = text.lastIndex(of: "-"),
             let number = Int32(text[text.index(after: dash)...])
@@ -198,7 +201,7 @@ extension TopicPartition {
 }
 
 extension [String] {
-    /// Configs of tasks, each with its part of the list.
+    /// Distributes the elements round-robin over at most `count` task configs, under `key`.
     func dealt(atMost count: Int, key: String) -> [[String: String]] {
         let tasks = Swift.min(Swift.max(1, count), self.count)
         return (0..<tasks).map { task in

@@ -3,8 +3,7 @@ import KafkaWire
 import Logging
 import MartletClient
 
-/// Keeps the mirror's topics as those that they come from: their partitions, their configs, and who
-/// may read them.
+/// Keeps the partition counts, configs and ACLs of remote topics in sync with their source topics.
 struct MirrorTopics {
     let settings: MirrorSettings
     let source: Admin
@@ -17,14 +16,14 @@ struct MirrorTopics {
         policy.remoteTopic(topic, of: settings.source)
     }
 
-    /// Brings the mirror up to date; returns the partitions to mirror, in order.
+    /// Updates the remote topics, and returns the sorted partitions to replicate.
     func refresh() async throws -> [TopicPartition] {
         let names = try await source.listTopics().map(\.name).filter(settings.mirrors)
         guard !names.isEmpty else { return [] }
         let found = try await source.describeTopics(names)
         var counts: [String: Int32] = [:]
         for name in names {
-            // One that was deleted in between is left out.
+            // Skip topics that were deleted in the meantime.
             if case .success(let topic)? = found[name] {
                 counts[name] = Int32(topic.partitions.count)
             }
@@ -41,7 +40,7 @@ struct MirrorTopics {
         }
     }
 
-    /// Of each topic the configs that were set, but for those that stay here.
+    /// Returns each topic's explicitly set configs, except sensitive and excluded ones.
     private func configs(of topics: [String]) async throws -> [String: [String: String]] {
         let answers = try await source.describeConfigs(topics.map { .topic($0) })
         var configs: [String: [String: String]] = [:]
@@ -112,7 +111,8 @@ struct MirrorTopics {
         for answer in try await target.alterConfigs(changes).values { try answer.get() }
     }
 
-    /// Whoever may do all with a topic may read its mirror: only the mirror writes there.
+    /// Copies topic ACLs. Only MirrorMaker writes to remote topics, so ALLOW ALL becomes ALLOW
+    /// READ.
     private func syncACLs(_ topics: Set<String>) async throws {
         let rules: [AccessRule]
         do throws(ClientError) {

@@ -3,9 +3,9 @@ import ConnectWorker
 import KafkaConfig
 import MartletClient
 
-/// Answers the REST API of a worker, as Kafka Connect does.
+/// Implements Kafka Connect's REST API for a worker.
 final class ConnectAPI: Sendable {
-    /// Status, body and where a new connector is.
+    /// A response: its status, its body, and the location of a newly created connector.
     struct Answer: Sendable {
         var status = 200
         var body: ConnectValue?
@@ -13,15 +13,15 @@ final class ConnectAPI: Sendable {
     }
 
     let worker: Worker
-    /// Nil for a worker that shares nothing.
+    /// Nil in standalone mode.
     let cluster: WorkerCluster?
     let admin: Admin
     let levels: LogLevels
     let workerID: String
     let clusterID: String
-    /// Program and version, where Kafka tells its commit.
+    /// The program name and version, reported in place of Kafka's commit id.
     let build: String
-    /// Configs are checked and changed one at a time.
+    /// Serializes config validation and changes.
     let turns = Turns()
 
     init(
@@ -37,7 +37,7 @@ final class ConnectAPI: Sendable {
         self.build = build
     }
 
-    /// - Parameter body: nil where the request has none.
+    /// - Parameter body: nil if the request has no body.
     func answer(_ route: APIRoute, _ body: ConnectValue?) async throws -> Answer {
         switch route {
         case .worker:
@@ -126,7 +126,7 @@ final class ConnectAPI: Sendable {
         }
     }
 
-    /// The states of a connector and its tasks, wherever they run.
+    /// Returns the status of a connector and its tasks, on whichever workers they run.
     private func placedStatus(_ name: String) -> ConnectorStatus? {
         let version = plugin(name)?.version
         guard cluster == nil else {
@@ -143,14 +143,14 @@ final class ConnectAPI: Sendable {
         }
     }
 
-    /// The connector's class, if it is one that is there.
+    /// Returns the connector's plugin, or nil if it is not available.
     func plugin(_ name: String) -> ConnectorPlugin? {
         worker.update { $0.config(of: name) }.flatMap { config in
             try? worker.environment.plugins.connector(config)
         }
     }
 
-    /// The config of a connector.
+    /// Returns a connector's config. Throws 404 if the connector does not exist.
     func known(_ name: String) throws(APIError) -> [String: String] {
         guard let config = worker.update({ $0.config(of: name) }) else {
             throw APIError(404, "Connector \(name) not found")
@@ -168,7 +168,7 @@ final class ConnectAPI: Sendable {
 
     // MARK: What it does
 
-    /// Makes a change; a worker that shares nothing returns once the connector has settled.
+    /// Applies a config change. In standalone mode, waits until the connector has settled.
     func make(_ change: ConnectWorker.ConfigChange, _ name: String) async throws(APIError) {
         if let cluster {
             try await refusing { try await cluster.write(change) }

@@ -4,12 +4,12 @@ import ConnectWorker
 import Foundation
 import KafkaConfig
 
-/// New and changed connectors, and what is wrong with their configs.
+/// The endpoints that create and reconfigure connectors, and config validation.
 extension ConnectAPI {
-    /// What is asked for: a connector with its whole config.
+    /// A request to create or update a connector, with its complete config.
     struct Request: Sendable {
         var name: String
-        /// Nil for values that were null.
+        /// JSON nulls are kept as nil values.
         var config: [String: String?]
         var target = TargetState.started
     }
@@ -23,7 +23,7 @@ extension ConnectAPI {
         case .patchConfig(let name):
             var config: [String: String?] = try known(name)
             for (key, value) in try Self.properties(body, "the change of the config") {
-                // Null takes a key out.
+                // A null value removes the key.
                 if let value { config[key] = value } else { config.removeValue(forKey: key) }
             }
             var answer = try await put(Request(name: name, config: config), replaces: true)
@@ -40,7 +40,7 @@ extension ConnectAPI {
         }
     }
 
-    /// Creates a connector, or gives it another config.
+    /// Creates a connector or replaces its config.
     func put(_ request: Request, replaces: Bool) async throws(APIError) -> Answer {
         let outcome = await turns.take { () async -> Result<(String, isNew: Bool), APIError> in
             do throws(APIError) { return .success(try await decide(request, replaces)) } catch {
@@ -56,7 +56,7 @@ extension ConnectAPI {
             location: isNew ? "/connectors/\(name)" : nil)
     }
 
-    /// Checks a config, and makes it that of the connector.
+    /// Validates a config and stores it as the connector's.
     private func decide(
         _ request: Request, _ replaces: Bool
     ) async throws(APIError) -> (String, isNew: Bool) {
@@ -91,9 +91,9 @@ extension ConnectAPI {
         return (name, old == nil)
     }
 
-    /// Checks a config key by key.
+    /// Validates each key of a config.
     ///
-    /// - Throws: 400 for a class that is not there, or none.
+    /// - Throws: 400 if the connector class is missing or unknown.
     func check(_ config: [String: String?]) throws(APIError) -> ConfigCheck {
         let given = config.compactMapValues { $0 }
         guard given["connector.class"] != nil else {
@@ -118,7 +118,7 @@ extension ConnectAPI {
         _ plugin: ConnectorPlugin, _ config: [String: String]
     ) -> [(key: String, error: String)] {
         guard plugin.kind == .source else { return [] }
-        // Settings that cannot be read are told by the connector's own check.
+        // The connector's own `check` reports settings that cannot be decoded.
         let delivers = try? plugin.deliversExactlyOnce(config)
         return worker.environment.settings.exactlyOnceSources.errors(
             in: config, delivers: delivers)
@@ -155,7 +155,7 @@ extension ConnectAPI {
         }
     }
 
-    /// Properties out of JSON, where numbers and truth values stand for their texts.
+    /// Converts a JSON object to properties. Numbers and booleans become strings.
     static func properties(
         _ body: ConnectValue?, _ what: String
     ) throws(APIError) -> [String: String?] {
@@ -179,7 +179,7 @@ extension ConnectAPI {
 }
 
 extension ConnectAPI.Request {
-    /// Puts the name into the config, where Connect keeps it too.
+    /// Adds the name to the config, where Kafka Connect also stores it.
     fileprivate mutating func addName() throws(APIError) {
         name = name.trimmingCharacters(in: .whitespacesAndNewlines)
         guard let given = config["name"] ?? nil else {

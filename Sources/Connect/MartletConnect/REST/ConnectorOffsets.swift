@@ -3,7 +3,8 @@ import ConnectWorker
 import KafkaWire
 import MartletClient
 
-/// Offsets of connectors: those of sources are the worker's, those of sinks are their group's.
+/// The offsets endpoints. The worker stores source offsets; sink offsets are those of the sink's
+/// consumer group.
 extension ConnectAPI {
     func offsets(_ route: APIRoute, _ body: ConnectValue?) async throws -> Answer {
         switch route {
@@ -97,13 +98,13 @@ extension ConnectAPI {
         try await storage(of: name).store(name, offsets)
     }
 
-    /// Where the offsets of a source are.
+    /// Returns the offset storage of a source.
     private func storage(of name: String) async throws -> any OffsetStorage {
         let config = worker.update { $0.config(of: name) } ?? [:]
         return try await worker.offsets(for: try worker.environment.resolve(config))
     }
 
-    /// Has no task of an exactly-once source write offsets after those that a person sets.
+    /// Fences an exactly-once source's tasks, so that none can overwrite offsets that a user sets.
     private func fenceTasks(of name: String) async throws {
         guard let cluster, worker.environment.settings.exactlyOnceSources == .enabled else {
             return
@@ -137,12 +138,12 @@ extension ConnectAPI {
     private func deleteGroup(of name: String) async throws {
         let group = try group(of: name)
         do throws(ClientError) { try await admin.deleteGroups([group])[group]?.get() } catch {
-            // Nothing was committed, or it was deleted before.
+            // The group does not exist if it never committed or was already deleted.
             guard error.kafkaError == .groupIDNotFound else { throw error }
         }
     }
 
-    /// A partition of a topic, and its offset; nil for one to be deleted.
+    /// Parses a topic partition and its offset. A nil offset requests a deletion.
     private static func groupOffset(
         _ entry: ConnectValue
     ) throws(APIError) -> (TopicPartition, Int64?) {
@@ -168,6 +169,6 @@ extension ConnectAPI {
 }
 
 extension ConnectValue {
-    /// A whole number, or the text of one.
+    /// The value as an integer, also if it is a numeric string.
     fileprivate var wholeNumber: Int64? { integer ?? string.flatMap { Int64($0) } }
 }

@@ -2,18 +2,18 @@ import Foundation
 public import Logging
 import Synchronization
 
-/// Levels of loggers, which can be changed while the worker runs.
+/// Log levels that can be changed while the worker runs.
 ///
 ///     let levels = LogLevels()
 ///     LoggingSystem.bootstrap { levels.handler(label: $0) }
 ///
-/// A level counts for all loggers whose labels begin with its name, unless a longer name says
-/// otherwise; `root` counts for all.
+/// A level applies to all loggers whose labels start with its name, and the longest matching name
+/// wins. `root` applies to all loggers.
 public final class LogLevels: Sendable {
     struct Level: Sendable {
-        /// As log4j has it.
+        /// The level's name in log4j.
         let name: String
-        /// Milliseconds since the epoch; nil for a level that nobody has changed.
+        /// The time of the last change in milliseconds since the epoch, or nil if never changed.
         let changedMs: Int64?
         /// Nil for OFF.
         let level: Logger.Level?
@@ -27,18 +27,18 @@ public final class LogLevels: Sendable {
 
     private let levels: Mutex<[String: Level]>
 
-    /// All at INFO.
+    /// Creates levels with all loggers at INFO.
     public init() {
         levels = Mutex([Self.root: Level(name: "INFO", changedMs: nil, level: .info)])
     }
 
-    /// In the order of the names.
+    /// All levels, sorted by logger name.
     var all: [(name: String, level: Level)] {
         levels.withLock { $0.sorted { $0.key < $1.key }.map { ($0.key, $0.value) } }
     }
 
-    /// Sets a level, by log4j's name; returns the loggers whose level is another now, nil for a
-    /// level that there is not.
+    /// Sets a level by its log4j name. Returns the loggers whose level changed, or nil if the level
+    /// is unknown.
     func set(_ logger: String, _ name: String) -> [String]? {
         guard let level = Self.names[name.uppercased()] else { return nil }
         let logger = logger.isEmpty || logger.lowercased() == Self.root ? Self.root : logger
@@ -52,7 +52,7 @@ public final class LogLevels: Sendable {
         }
     }
 
-    /// The least level that a logger writes; nil for none at all.
+    /// Returns a logger's minimum level, or nil if it is off.
     private func least(_ label: String) -> Logger.Level? {
         levels.withLock { levels in
             let name = levels.keys.filter { $0 != Self.root && label.hasPrefix($0) }
@@ -61,12 +61,12 @@ public final class LogLevels: Sendable {
         }
     }
 
-    /// Writes to standard error what the levels let through.
+    /// Returns a handler that filters by these levels and writes to standard error.
     public func handler(label: String) -> any LogHandler {
         handler(label: label, over: StreamLogHandler.standardError(label: label))
     }
 
-    /// Passes on to `base` what the levels let through.
+    /// Returns a handler that filters by these levels and forwards to `base`.
     func handler(label: String, over base: any LogHandler) -> any LogHandler {
         Handler(label: label, levels: self, base: base)
     }
@@ -75,7 +75,7 @@ public final class LogLevels: Sendable {
         let label: String
         let levels: LogLevels
         var base: any LogHandler
-        /// Set by the program for this logger alone.
+        /// A level that the program set for this logger only.
         var own: Logger.Level?
 
         var logLevel: Logger.Level {

@@ -90,7 +90,7 @@ extension LogLevels.Level {
 }
 
 extension String {
-    /// The name of a class without `Connector` at its end.
+    /// The class name without its `Connector` suffix.
     fileprivate var withoutSuffix: String {
         let suffix = "Connector"
         return hasSuffix(suffix) && count > suffix.count ? String(dropLast(suffix.count)) : self

@@ -7,9 +7,10 @@ import Logging
 import NIOCore
 import Synchronization
 
-/// Answers HTTP requests by the API of a worker; 503 until there is one that has started.
+/// Dispatches HTTP requests to a worker's `ConnectAPI`. Responds with 503 until the worker has
+/// started.
 final class APIResponder: Sendable {
-    /// Bytes of the largest body.
+    /// Maximum size of a request body in bytes.
     static let bodyLimit = 4 << 20
 
     private let api = Mutex<ConnectAPI?>(nil)
@@ -20,7 +21,7 @@ final class APIResponder: Sendable {
 
     func serve(_ api: ConnectAPI) { self.api.withLock { $0 = api } }
 
-    /// The connectors of the command line have been started.
+    /// Records that the connectors given on the command line have started.
     func setReady() { isReady.withLock { $0 = true } }
 
     /// Handles a request that `RESTGuard` has let through.
@@ -56,7 +57,8 @@ final class APIResponder: Sendable {
                     Self.header(WorkerRequest.signatureHeader, request),
                     Self.header(WorkerRequest.algorithmHeader, request), bytes)
             }
-            // As Kafka has it: no value, then true, then false.
+            // As in Kafka, `forward` is absent at first, `true` after one hop and `false` after
+            // two.
             let hops = request.connectQuery["forward"].map { $0 == "true" ? 1 : 0 } ?? 2
             if let url = try await cluster.target(of: route, hops: hops) {
                 let credentials = WorkerRequest.credentialHeaders.compactMap { name in

@@ -2,22 +2,24 @@ import ConnectWorker
 import Logging
 import MartletClient
 
-/// Settings of the clients that a connector's tasks have, as Kafka's worker makes them: its own,
-/// then those of the worker's file under `producer.`, `consumer.` and `admin.`, then those that the
-/// connector overrides.
+/// Builds the client settings of a connector's tasks, as Kafka's worker does. In increasing
+/// precedence: built-in defaults, worker properties under `producer.`, `consumer.` and `admin.`,
+/// and the connector's overrides.
 struct ClientConfigs: Sendable {
-    /// Properties of the worker.
+    /// The worker's properties.
     let worker: [String: String]
-    /// Config of the connector.
+    /// The connector's config.
     let connector: [String: String]
     let log: Logger
 
-    /// `max.poll.records`: most records that a sink gets at once, to the end of their batch.
+    /// `max.poll.records`: the maximum number of records per sink write, rounded up to a whole
+    /// batch.
     var pollLimit: Int {
         properties("consumer", [:])["max.poll.records"].flatMap { Int($0) } ?? 500
     }
 
-    /// Waits for a cluster that is down, however long it takes.
+    /// Returns a task's producer settings. By default the producer retries indefinitely during an
+    /// outage.
     func producer(_ id: TaskID) throws(ClientError) -> ProducerSettings {
         let given = properties(
             "producer",
@@ -28,7 +30,8 @@ struct ClientConfigs: Sendable {
         return settings
     }
 
-    /// The same with a transactional id, whatever is configured: for tasks whose records come once.
+    /// Returns the producer settings of an exactly-once task, overriding any configured
+    /// transactional id.
     func producer(
         _ id: TaskID, transactionalID: String
     ) throws(ClientError) -> ProducerSettings {
@@ -36,13 +39,14 @@ struct ClientConfigs: Sendable {
         settings.isIdempotent = true
         settings.transactionalID = transactionalID
         if properties("producer", [:])["max.block.ms"] == nil {
-            // After it nobody would know whether a transaction is committed.
+            // A timeout would leave the outcome of a commit unknown.
             settings.maxBlock = .milliseconds(Int64(Int32.max))
         }
         return settings
     }
 
-    /// A member of the connector's group, which commits when it is told to.
+    /// Returns the settings of a consumer in the connector's group, with auto-commit off by
+    /// default.
     func consumer(_ id: TaskID) throws(ClientError) -> ConsumerSettings {
         let given = properties(
             "consumer",
@@ -66,21 +70,23 @@ struct ClientConfigs: Sendable {
         return settings
     }
 
-    /// Of the clients that share the connector's cluster, which may be another than the workers'.
+    /// The configs for clients of the cluster that the connector produces to, which may differ from
+    /// the workers' cluster.
     var ofProducer: ClientConfigs {
         let own = worker.under("producer.").merging(connector.under("producer.override.")) { $1 }
         return ClientConfigs(worker: worker.merging(own) { $1 }, connector: [:], log: log)
     }
 
-    /// Properties of the clients with which workers read and write what they share.
+    /// Returns the properties of the clients that access the workers' internal topics.
     func shared(_ own: [String: String]) -> [String: String] { properties(nil, own) }
 
-    /// The group of a sink's tasks.
+    /// Returns the consumer group of a sink's tasks.
     func group(of connector: String) -> String {
         properties("consumer", [:])["group.id"] ?? "connect-\(connector)"
     }
 
-    /// Configs for Kafka's worker have settings that only Java's clients know.
+    /// Logs a failed check as a warning: configs written for Kafka's worker may contain Java-only
+    /// settings.
     private func note(_ check: () throws(ClientError) -> Void) {
         do throws(ClientError) { try check() } catch { log.warning("no effect: \(error)") }
     }

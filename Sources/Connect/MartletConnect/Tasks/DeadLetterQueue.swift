@@ -2,8 +2,8 @@ import ConnectWorker
 import MartletClient
 import Synchronization
 
-/// The topic that gets the records which a sink leaves out: key, value, headers and time as they
-/// were.
+/// Writes a sink's failed records to a topic, with their original key, value, headers and
+/// timestamp.
 final class DeadLetterQueue: Sendable {
     private let task: TaskRun
     private let topic: String
@@ -12,7 +12,7 @@ final class DeadLetterQueue: Sendable {
     /// The first failed write. It is never cleared, so no later commit can pass the lost record.
     private let writeError = Mutex<ClientError?>(nil)
 
-    /// Nil where the config names no topic for them.
+    /// Returns nil if no dead letter topic is configured.
     init?(_ task: TaskRun) throws {
         let topic = task.config["errors.deadletterqueue.topic.name"] ?? ""
         guard !topic.isEmpty else { return nil }
@@ -23,7 +23,7 @@ final class DeadLetterQueue: Sendable {
         producer = try Producer(task.clients.producer(task.id), logger: task.log)
     }
 
-    /// Creates the topic, unless it is there.
+    /// Creates the topic if it does not exist.
     func create() async throws {
         let key = "errors.deadletterqueue.topic.replication.factor"
         let copies = task.config[key].flatMap(Int16.init) ?? 3
@@ -42,7 +42,7 @@ final class DeadLetterQueue: Sendable {
             "the dead letter queue \(topic) cannot be created with \(key)=\(copies): \(error)")
     }
 
-    /// Takes a record; `flush` waits until Kafka has it.
+    /// Enqueues a record. `flush` waits for its acknowledgement.
     func send(_ record: ConsumerRecord, _ failure: RecordFailure) async throws {
         let context =
             hasContext
@@ -60,7 +60,7 @@ final class DeadLetterQueue: Sendable {
         try checkWrites()
     }
 
-    /// Returns once Kafka has all that was sent: offsets are committed only then.
+    /// Waits until all sent records are acknowledged. Offsets may be committed only afterwards.
     ///
     /// - Throws: `RunFailure` if any write has failed since the task started.
     func flush() async throws {

@@ -1,6 +1,6 @@
 import Synchronization
 
-/// Where a task waits while its connector is paused.
+/// Suspends a task while its connector is paused.
 final class PauseGate: Sendable {
     private struct State {
         var isPaused: Bool
@@ -25,7 +25,8 @@ final class PauseGate: Sendable {
         for waiter in waiters { waiter.resume() }
     }
 
-    /// Returns at once while nothing is paused, else when that ends or the task is cancelled.
+    /// Waits until the connector is resumed or the task is cancelled. Returns immediately if not
+    /// paused.
     func pass() async {
         await withTaskCancellationHandler {
             await withCheckedContinuation { continuation in

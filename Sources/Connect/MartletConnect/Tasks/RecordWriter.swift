@@ -1,7 +1,7 @@
 import ConnectWorker
 import MartletClient
 
-/// Hands a source's records to Kafka's client, for as long as that may work.
+/// Enqueues a source's records in the producer, retrying on retriable errors.
 struct RecordWriter: Sendable {
     private let task: TaskRun
     private let producer: Producer
@@ -15,8 +15,8 @@ struct RecordWriter: Sendable {
 
     /// - Parameters:
     ///   - isLost: whether the record's transaction has failed, so that no attempt can succeed.
-    ///   - whenDone: called on an event loop, once Kafka has the record or never will.
-    /// - Throws: what another attempt would not change.
+    ///   - whenDone: called on an event loop when the send succeeds or finally fails.
+    /// - Throws: a failure that a retry would not fix.
     func send(
         _ record: KafkaRecord, isLost: () -> Bool = { false },
         whenDone: @escaping @Sendable (Result<RecordMetadata, ClientError>) -> Void

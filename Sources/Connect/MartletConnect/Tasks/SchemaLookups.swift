@@ -4,9 +4,9 @@ import KafkaText
 import RegistryRequests
 import Synchronization
 
-/// Asks schema registries for what converters lack. It belongs to one task.
+/// Performs the schema registry lookups that one task's converters request.
 final class SchemaLookups: Sendable {
-    /// By the properties that say where a registry is.
+    /// The HTTP clients, keyed by the registry's connection properties.
     private let clients = Mutex<[[String: String]: HTTPCalls]>([:])
 
     /// The registry's rejection of the schema, or the schema id, of one record.
@@ -109,10 +109,10 @@ final class SchemaLookups: Sendable {
 }
 
 extension TaskRun {
-    /// Converts a record, and asks the schema registry for what its converters lack: for as long as
-    /// that takes.
+    /// Converts a record, performing the schema lookups that its converters need. Retries
+    /// indefinitely while the registry is unavailable.
     ///
-    /// - Throws: `RecordFailure`, and `CancellationError`.
+    /// - Throws: `RecordFailure` or `CancellationError`.
     func convert<Value: Sendable>(
         with pipeline: inout RecordPipeline,
         _ body: (inout RecordPipeline) throws(RecordFailure) -> Value

@@ -5,25 +5,25 @@ import KafkaWire
 import MartletClient
 import Synchronization
 
-/// Runs one task of a sink: a member of the connector's group reads records, which are converted,
-/// transformed and written; offsets are committed once the other system has the records.
+/// Runs one sink task. It consumes records as a member of the connector's group, then converts,
+/// transforms and writes them. It commits offsets once the external system has stored the records.
 ///
-/// Reading, writing and rebalances take turns, so a connector never sees two calls at once, nor
-/// records of a partition that others have.
+/// Polls, writes and rebalances are serialized, so a connector never sees concurrent calls or
+/// records of a revoked partition.
 final class SinkTask<Sink: SinkConnector>: Sendable {
     private struct Progress {
         var offsets = SinkOffsets()
         var open: Set<TopicPartition> = []
-        /// Partitions whose records at hand are not to be written: others have them, or they are
-        /// read again.
+        /// Partitions whose pending records must be discarded, because they were revoked or
+        /// rewound.
         var dropped: Set<TopicPartition> = []
         var nextCommit: ContinuousClock.Instant
     }
     private typealias Item = (original: ConsumerRecord, record: SinkRecord)
-    /// Records that were read, until they are written.
+    /// Records that were consumed but not yet written.
     private struct Pending {
         var items: [Item] = []
-        /// Of each batch: its partition, its first offset and the one after its last.
+        /// Each batch's partition, first offset, and the offset after its last record.
         var ends: [(partition: TopicPartition, first: Int64, next: Int64)] = []
     }
 
@@ -40,7 +40,7 @@ final class SinkTask<Sink: SinkConnector>: Sendable {
         progress = Mutex(Progress(nextCommit: .now + task.worker.flushInterval))
     }
 
-    /// Runs until the task is cancelled, or throws why it cannot go on.
+    /// Runs until the task is cancelled, or throws on a fatal error.
     func run() async throws {
         let sink: Sink
         do {
@@ -59,7 +59,7 @@ final class SinkTask<Sink: SinkConnector>: Sendable {
         try outcome.get()
     }
 
-    /// Commits all that was written, unless that is what went wrong, and leaves the group.
+    /// Attempts a final commit of the written records, and leaves the group.
     private func end(_ sink: Sink?) async {
         await unlessCancelled {
             if let sink { await self.commitLast(sink) }
@@ -93,7 +93,8 @@ final class SinkTask<Sink: SinkConnector>: Sendable {
                 delays.reset()
                 continue
             }
-            // Not in a turn: rebalances go on while the other system is down.
+            // Back off outside the mutex, so that rebalances proceed while the external system is
+            // down.
             try await task.wait(&delays, after: failure)
         }
     }
@@ -117,10 +118,11 @@ final class SinkTask<Sink: SinkConnector>: Sendable {
     private func handle(_ event: RebalanceEvent, _ sink: Sink) async {
         switch event {
         case .assigned(let partitions):
-            // They were paused if they had been ours before.
+            // Partitions that this task owned before were paused on revocation.
             try? consumer.resume(partitions)
         case .revoked(let partitions):
-            // No record of theirs may come between the commit and their end.
+            // Pause them, so that none of their records arrives between the commit and the
+            // revocation.
             try? consumer.pause(partitions)
             if case .failure(let error) = await result({ try await commit(sink, partitions) }) {
                 task.log.warning("task \(task.id) gives up partitions without a commit: \(error)")
@@ -142,7 +144,8 @@ final class SinkTask<Sink: SinkConnector>: Sendable {
 
     // MARK: Records
 
-    /// The next records, up to `max.poll.records`; none when a commit is due or a rebalance waits.
+    /// Polls for up to `max.poll.records` records. Returns none if a commit is due or a rebalance
+    /// is waiting.
     private func read() async throws -> [ConsumerBatch] {
         let wait = progress.withLock { $0.nextCommit } - .now
         let consumer = consumer
@@ -194,7 +197,7 @@ final class SinkTask<Sink: SinkConnector>: Sendable {
         try await sink.open([partition])
     }
 
-    /// Nil for a record that goes no further.
+    /// Converts and transforms a record. Returns nil if it is filtered out or skipped.
     private func convert(
         _ record: ConsumerRecord, _ pipeline: inout RecordPipeline
     ) async throws -> SinkRecord? {
@@ -210,7 +213,7 @@ final class SinkTask<Sink: SinkConnector>: Sendable {
         }
     }
 
-    /// Leaves out a record, or ends the task.
+    /// Skips a failed record if errors are tolerated; otherwise fails the task.
     private func reject(_ record: ConsumerRecord, _ failure: RecordFailure) async throws {
         let place = "\(record.topic)-\(record.partition) at offset \(record.offset.rawValue)"
         try await letters?.send(record, failure)
@@ -220,7 +223,8 @@ final class SinkTask<Sink: SinkConnector>: Sendable {
         task.skip(failure, "\(place), timestamp \(record.timestamp)")
     }
 
-    /// Writes records, which are then delivered; returns why they have to be written again.
+    /// Writes the pending records and marks them delivered. Returns the error if the write must be
+    /// retried.
     private func write(_ pending: inout Pending, to sink: Sink) async throws -> RetriableError? {
         let dropped = progress.withLock { $0.dropped }
         if !dropped.isEmpty {
@@ -260,9 +264,9 @@ final class SinkTask<Sink: SinkConnector>: Sendable {
         if isDue { try await commit(sink) }
     }
 
-    /// Commits what the other system has.
+    /// Commits the offsets of the records that the external system has stored.
     ///
-    /// - Parameter partitions: only of these; nil for all.
+    /// - Parameter partitions: the partitions to commit, or nil for all.
     private func commit(_ sink: Sink, _ partitions: [TopicPartition]? = nil) async throws {
         let delivered = progress.withLock { $0.offsets.uncommitted(of: partitions) }
         guard !delivered.isEmpty else { return }
@@ -281,12 +285,12 @@ final class SinkTask<Sink: SinkConnector>: Sendable {
             try await consumer.commit(offsets.mapValues { CommittedOffset(Offset($0)) })
             progress.withLock { $0.offsets.commit(offsets) }
         } catch {
-            // They are committed with the next ones.
+            // The next commit includes these offsets.
             task.log.warning("task \(task.id) cannot commit its offsets: \(error)")
         }
     }
 
-    /// Reads again what the other system may not have.
+    /// Seeks back to the last commit, to redeliver records that the external system may have lost.
     private func rewind(_ error: any Error) {
         task.log.warning("task \(task.id) reads again from the last commit: \(error)")
         let starts = progress.withLock { progress in
@@ -295,7 +299,8 @@ final class SinkTask<Sink: SinkConnector>: Sendable {
             return starts
         }
         for (partition, offset) in starts {
-            // One that is no longer ours begins anew elsewhere.
+            // The seek fails for a revoked partition, which its new owner reads from the last
+            // commit.
             try? consumer.seek(partition, to: Offset(offset))
         }
     }

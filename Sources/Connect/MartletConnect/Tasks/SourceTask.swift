@@ -3,21 +3,21 @@ import ConnectWorker
 import MartletClient
 import Synchronization
 
-/// Runs one task of a source: its batches are transformed, converted and sent, and once Kafka has
-/// the records, their offsets are stored.
+/// Runs one source task. It transforms, converts and sends the source's records, and stores their
+/// offsets once they are acknowledged.
 final class SourceTask<Source: SourceConnector>: Sendable {
     private let task: TaskRun
     private let producer: Producer
     private let writer: RecordWriter
-    /// Records that were sent, and whose offsets were not stored.
+    /// Sent records whose offsets have not been stored yet.
     private let submitted = Mutex(SubmittedRecords<ConnectMap, ConnectMap>())
-    /// What the task reads from, once it does.
+    /// The source, or nil until it has started.
     private let source = Mutex<Source?>(nil)
     /// Offsets that could not be stored yet, oldest first.
     private let unstored = Mutex<[(partition: ConnectMap, offset: ConnectMap?)]>([])
-    /// One storing of offsets at a time, in order.
+    /// Serializes offset commits, so that they stay in order.
     private let storing = Turns()
-    /// Frees what waits for a Kafka that does not answer, once the task is cancelled.
+    /// After cancellation, abandons the producer on a timeout to unblock calls waiting for Kafka.
     private let rescue = Mutex<Task<Void, Never>?>(nil)
     /// The first failure of a record in flight that is not tolerated. It ends the run.
     private let failure = Mutex<ProduceFailure?>(nil)
@@ -64,7 +64,8 @@ final class SourceTask<Source: SourceConnector>: Sendable {
                 task.started()
                 let outcome = await result { try await self.run(source) }
                 await unlessCancelled {
-                    // The source may have to tell its system what Kafka has.
+                    // Flush before `stop`: the source may need to acknowledge records to the
+                    // external system.
                     await self.sendLast()
                     await source.stop()
                 }
@@ -73,7 +74,7 @@ final class SourceTask<Source: SourceConnector>: Sendable {
         } onCancel: {
             rescue.withLock { $0 = Task { await self.abandonLater() } }
         }
-        // What Kafka has by now does not come again.
+        // Store the offsets of acknowledged records, so that they are not redelivered.
         await unlessCancelled { await self.storeLastOffsets() }
         rescue.withLock { $0?.cancel() }
         try outcome.get()
@@ -106,7 +107,7 @@ final class SourceTask<Source: SourceConnector>: Sendable {
                 let offsets = try await task.offsets.offsets(of: task.id.connector)
                 var pipeline = task.pipeline
                 for try await batch in try await source.batches(after: offsets) {
-                    // A source may go on with empty batches.
+                    // A source may keep yielding empty batches after cancellation.
                     if Task.isCancelled { return }
                     await task.gate.pass()
                     for record in batch { try await send(record, of: source, &pipeline) }
@@ -114,7 +115,7 @@ final class SourceTask<Source: SourceConnector>: Sendable {
                 }
                 if !Task.isCancelled { try await finish() }
             } catch let error as RetriableError {
-                // The source begins where the offsets say.
+                // The source restarts from the stored offsets, so bring them up to date.
                 try await flush()
                 try await storeOffsets()
                 try await task.wait(&delays, after: error)
@@ -122,7 +123,7 @@ final class SourceTask<Source: SourceConnector>: Sendable {
         }
     }
 
-    /// The source has ended: the task stays, and has nothing to do.
+    /// Stores the final offsets of an exhausted source, then idles until the task is cancelled.
     private func finish() async throws {
         try await flush()
         try await storeOffsets()
@@ -207,13 +208,13 @@ final class SourceTask<Source: SourceConnector>: Sendable {
         while true {
             try await Task.sleep(for: task.worker.flushInterval)
             do { try await storeOffsets() } catch {
-                // They are kept, and stored with the next ones.
+                // The offsets are kept and included in the next attempt.
                 task.log.error("task \(task.id) cannot store its offsets: \(error)")
             }
         }
     }
 
-    /// Stores how far Kafka has the source's records.
+    /// Stores the source offsets of the acknowledged records.
     private func storeOffsets() async throws {
         try await storing.take {
             let found = submitted.withLock { $0.takeCommittable() }.filter { !$0.position.isEmpty }
@@ -229,7 +230,7 @@ final class SourceTask<Source: SourceConnector>: Sendable {
         }
     }
 
-    /// Waits for what was sent, up to `offset.flush.timeout.ms`.
+    /// Waits for the records in flight, for at most `offset.flush.timeout.ms`.
     private func sendLast() async {
         let limit = task.worker.flushTimeout
         await withTaskGroup(of: Void.self) { group in
@@ -237,13 +238,13 @@ final class SourceTask<Source: SourceConnector>: Sendable {
             group.addTask { _ = await result { try await Task.sleep(for: limit) } }
             _ = await group.next()
             group.cancelAll()
-            // What is not written by now will never be: else a flush would go on for ever.
+            // Fail the remaining sends, or the flush could wait forever.
             await producer.abandon()
         }
     }
 
     private func storeLastOffsets() async {
-        // A source that never began has left it open.
+        // The producer is still open if the source never started.
         await producer.abandon()
         if case .failure(let error) = await result({ try await self.storeOffsets() }) {
             task.log.error("task \(task.id) cannot store its last offsets: \(error)")
@@ -252,12 +253,12 @@ final class SourceTask<Source: SourceConnector>: Sendable {
     }
 }
 
-/// What `body` returns or throws.
+/// Returns the outcome of `body` as a `Result`.
 func result<Value: Sendable>(_ body: () async throws -> Value) async -> Result<Value, any Error> {
     do { return .success(try await body()) } catch { return .failure(error) }
 }
 
-/// Runs `body` to its end though the task that calls is cancelled.
+/// Runs `body` to completion, even if the calling task is cancelled.
 func unlessCancelled(_ body: @escaping @Sendable () async -> Void) async {
     await Task { await body() }.value
 }

@@ -4,17 +4,17 @@ import KafkaConfig
 import Logging
 import MartletClient
 
-/// One run of a task: what it is to do, and what it tells its worker.
+/// The configuration of one run of a task, and its callbacks to the worker.
 struct TaskRun: Sendable {
     let id: TaskID
-    /// With what config providers have in the place of variables.
+    /// The task config, with its variables resolved.
     let config: [String: String]
     let worker: WorkerSettings
     let clients: ClientConfigs
     let pipeline: RecordPipeline
     let errors: ErrorSettings
     let offsets: any OffsetStorage
-    /// Nil for a task whose records may come twice.
+    /// Nil for an at-least-once task.
     let takeover: TaskTakeover?
     let gate: PauseGate
     let schemas = SchemaLookups()
@@ -25,7 +25,7 @@ struct TaskRun: Sendable {
     let usesTopic: @Sendable (String) -> Void
     /// Called when a source has no more records.
     let finished: @Sendable () -> Void
-    /// False once the worker goes on without the task, which did not end in time.
+    /// Returns false once the worker has abandoned the task because it did not stop in time.
     let isCurrent: @Sendable () -> Bool
 
     var log: Logger { context.log }
@@ -40,7 +40,7 @@ struct TaskRun: Sendable {
 }
 
 extension TaskRun {
-    /// Makes the connector, however long that takes while it may work later.
+    /// Creates the connector instance, retrying indefinitely on `RetriableError`.
     func connector<Kind: Connector>(_ type: Kind.Type) async throws -> Kind {
         let settings = try Kind.Settings(config: config)
         var delays = RetryDelays(longest: errors.longestDelay)
@@ -51,7 +51,7 @@ extension TaskRun {
         }
     }
 
-    /// Waits before another attempt; throws when the task is cancelled.
+    /// Backs off before a retry. Throws if the task is cancelled.
     func wait(_ delays: inout RetryDelays, after error: RetriableError) async throws {
         var random = SystemRandomNumberGenerator()
         let delay = delays.delay(using: &random)
@@ -69,7 +69,7 @@ extension SourceRecord {
 }
 
 extension ErrorSettings {
-    /// The settings of a config that was checked.
+    /// Reads the settings from a validated config.
     init(_ config: [String: String]) {
         self.init()
         toleratesErrors = config["errors.tolerance"] == "all"

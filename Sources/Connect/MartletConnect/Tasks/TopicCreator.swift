@@ -10,14 +10,15 @@ final class TopicCreator: Sendable {
     private let admin: Admin
     private let known = Mutex(UTF8Set())
 
-    /// Nil where the config has no rules: then brokers create topics, if they may.
+    /// Returns nil if topic creation is not configured. Brokers then auto-create topics, if
+    /// enabled.
     init?(_ task: TaskRun) throws {
         guard task.worker.createsTopics, let rules = try TopicRules(task.config) else { return nil }
         self.rules = rules
         admin = try Admin(task.clients.admin(task.id), logger: task.log)
     }
 
-    /// Returns once the topic is there.
+    /// Creates the topic if it does not exist.
     func create(_ topic: String) async throws(ClientError) {
         guard !known.withLock({ $0.contains(topic) }) else { return }
         let rule = rules.rule(for: topic)

@@ -4,17 +4,17 @@ import ConnectWorker
 import MartletClient
 import Synchronization
 
-/// Runs one task of a source whose records come once (KIP-618): records and their offsets are
-/// written in the same transactions, so that readers with `read_committed` see both or neither.
+/// Runs one exactly-once source task (KIP-618). Records and their offsets are written in the same
+/// transaction, so `read_committed` consumers see both or neither.
 ///
-/// What goes wrong aborts the transaction and ends the task. The next one goes on where the last
-/// committed transaction has left off.
+/// A failure aborts the transaction and ends the task. The next task resumes from the last
+/// committed transaction.
 final class TransactionalSourceTask<Source: SourceConnector>: Sendable {
     private typealias Ended = (record: SourceRecord, place: RecordMetadata?)
     private struct State {
         var transaction: SourceTransaction<ConnectMap, ConnectMap, Ended>
         var isOpen = false
-        /// Why Kafka does not get a record, so that the transaction must not be committed.
+        /// The first failed send. If set, the transaction must not be committed.
         var failure: ProduceFailure?
     }
 
@@ -24,9 +24,9 @@ final class TransactionalSourceTask<Source: SourceConnector>: Sendable {
     private let writer: RecordWriter
     private let boundary: TransactionBoundary
     private let state: Mutex<State>
-    /// A batch is written, or a transaction ended: one at a time.
+    /// Serializes batch writes and commits.
     private let turns = Turns()
-    /// Frees what waits for a Kafka that does not answer, once the task is to end.
+    /// During shutdown, abandons the producer on a timeout to unblock calls waiting for Kafka.
     private let rescue = Mutex<Task<Void, Never>?>(nil)
 
     init(_ task: TaskRun, _ takeover: TaskTakeover) throws {
@@ -40,7 +40,7 @@ final class TransactionalSourceTask<Source: SourceConnector>: Sendable {
         state = Mutex(State(transaction: SourceTransaction(boundary)))
     }
 
-    /// Runs until the task is cancelled, or throws why it cannot go on.
+    /// Runs until the task is cancelled, or throws on a fatal error.
     func run() async throws {
         let outcome = await withTaskCancellationHandler {
             await result {
@@ -62,7 +62,8 @@ final class TransactionalSourceTask<Source: SourceConnector>: Sendable {
         try outcome.get()
     }
 
-    /// Leaves what waits for Kafka up to `offset.flush.timeout.ms` from now on.
+    /// Schedules abandoning the producer after `offset.flush.timeout.ms`, which bounds all waits
+    /// for Kafka.
     private func abandonLater() {
         let (limit, producer) = (task.worker.flushTimeout, producer)
         rescue.withLock { rescue in
@@ -74,7 +75,7 @@ final class TransactionalSourceTask<Source: SourceConnector>: Sendable {
         }
     }
 
-    /// Makes sure that no earlier task writes any more, and that this one still should.
+    /// Fences earlier tasks, then confirms that this task should still run.
     private func takeOver() async throws {
         try await takeover.fenceEarlierTasks()
         try Task.checkCancellation()
@@ -97,7 +98,7 @@ final class TransactionalSourceTask<Source: SourceConnector>: Sendable {
         }
     }
 
-    /// Commits what was written before the task was stopped, or aborts it.
+    /// Commits the open transaction on a clean stop, or aborts it after a failure.
     private func end(_ source: Source, _ outcome: Result<Void, any Error>) async {
         abandonLater()
         var hasFailed = state.withLock { $0.failure != nil } || !task.isCurrent()
@@ -133,14 +134,14 @@ final class TransactionalSourceTask<Source: SourceConnector>: Sendable {
                 }
                 if !Task.isCancelled { try await finish(source) }
             } catch let error as RetriableError {
-                // The source begins where the offsets say.
+                // The source restarts from the stored offsets, so bring them up to date.
                 try await turn { try await commit(source) }
                 try await task.wait(&delays, after: error)
             }
         }
     }
 
-    /// The source has ended: the task stays, and has nothing to do.
+    /// Commits the last records of an exhausted source, then idles until the task is cancelled.
     private func finish(_ source: Source) async throws {
         try await turn { try await commit(source) }
         task.log.info("task \(task.id) has read all that there is")
@@ -218,12 +219,13 @@ final class TransactionalSourceTask<Source: SourceConnector>: Sendable {
         }
     }
 
-    /// Ends the transaction with the offsets of its records. Called within a turn.
+    /// Writes the offsets of the transaction's records and commits it. The caller must hold
+    /// `turns`.
     private func commit(_ source: Source) async throws {
         guard state.withLock({ !$0.transaction.records.isEmpty }) else { return }
         if let failure = state.withLock({ $0.failure }) { throw failure }
         guard task.isCurrent() else { throw CancellationError() }
-        // Records that were left out move the offsets, too.
+        // Dropped records also advance the offsets, so a transaction may not be open yet.
         try await begin()
         let offsets = state.withLock { $0.transaction.positions }.filter { !$0.position.isEmpty }
             .map { (partition: $0.partition, offset: Optional($0.position)) }
@@ -246,7 +248,7 @@ final class TransactionalSourceTask<Source: SourceConnector>: Sendable {
         source.stored(offsets.compactMap { one in one.offset.map { (one.partition, $0) } })
     }
 
-    /// Runs `body` alone, and says now and then that Kafka does not answer.
+    /// Runs `body` while holding `turns`, and periodically logs a warning if it is slow to finish.
     private func turn(_ body: () async throws -> Void) async throws {
         let task = task
         let reminder = Task {
@@ -261,12 +263,12 @@ final class TransactionalSourceTask<Source: SourceConnector>: Sendable {
     }
 }
 
-/// What a task of an exactly-once source needs of the group before it writes (KIP-618).
+/// The group operations that an exactly-once source task needs before it writes (KIP-618).
 struct TaskTakeover: Sendable {
-    /// Where the offsets of the task are read and written.
+    /// The storage for the task's offsets.
     let offsets: any TransactionalOffsets
-    /// Returns once no producer of the connector's earlier tasks can write any more.
+    /// Waits until the producers of the connector's earlier tasks are fenced.
     let fenceEarlierTasks: @Sendable () async throws -> Void
-    /// Whether the task is still to run, by all that is in the config topic.
+    /// Reads the config topic to the end, and returns whether the task should still run.
     let isConfirmed: @Sendable () async throws -> Bool
 }

@@ -1,16 +1,16 @@
 import Synchronization
 
-/// Lets one task at a time at what several share, in the order in which they ask.
+/// A first-in, first-out mutex for async tasks.
 final class Turns: Sendable {
     private struct State {
         var isTaken = false
         var waiters: [CheckedContinuation<Void, Never>] = []
-        /// Has whoever has the turn end it soon.
+        /// A callback that prompts the current holder to release the mutex soon.
         var hurry: (@Sendable () -> Void)?
     }
     private let state = Mutex(State())
 
-    /// Waits for the turn, runs `body`, and ends the turn.
+    /// Acquires the mutex, runs `body`, and releases the mutex.
     func take<Value: Sendable>(_ body: () async throws -> Value) async rethrows -> Value {
         await begin()
         defer { end() }
@@ -44,8 +44,8 @@ final class Turns: Sendable {
         next?.resume()
     }
 
-    /// Called within a turn: `hurry` is called when somebody waits for its end, at once where one
-    /// does already.
+    /// Registers `hurry` to be called when another task waits for the mutex, immediately if one
+    /// already does. The caller must hold the mutex.
     func whenAwaited(_ hurry: @escaping @Sendable () -> Void) {
         let isAwaited = state.withLock { state in
             state.hurry = hurry

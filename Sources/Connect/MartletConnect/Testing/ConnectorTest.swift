@@ -3,34 +3,34 @@ import ConnectWorker
 import KafkaWire
 import Logging
 
-/// Tests a connector without a worker or a broker: runs its task, kills it where a seed says,
-/// begins anew from what was stored, and checks that nothing is lost.
+/// Tests a connector without a worker or broker. It runs a task, kills it at points determined by a
+/// seed, restarts it from the stored offsets, and checks that no record is lost.
 ///
 ///     let test = ConnectorTest(["topic": "numbers", "count": "100"])
 ///     let outcome = try await test.read(Numbers.self, expecting: (0..<100).map { .int64($0) })
 ///     #expect(outcome.kills > 0)
 public struct ConnectorTest: Sendable {
-    /// What a test that has passed came to.
+    /// The statistics of a test that passed.
     public struct Outcome: Sendable, Equatable {
-        /// How often the task was killed.
+        /// The number of times the task was killed.
         public var kills = 0
-        /// Values that came once more than expected.
+        /// The number of duplicate values.
         public var repeated = 0
-        /// Of a sink: records at the end that it has not had committed, and which are not checked.
+        /// For a sink, the number of trailing records that it did not commit. They are not checked.
         public var uncommitted = 0
     }
 
-    /// What the connector did wrong.
+    /// A violation of the connector's delivery guarantee.
     public struct Failure: Error, CustomStringConvertible {
         public let description: String
     }
 
     let config: [String: String]
-    /// Another one kills at other places.
+    /// The seed that determines the kill points.
     public var seed: UInt64
-    /// How often to kill the task, at most.
+    /// The maximum number of times to kill the task.
     public var kills = 10
-    /// How long the whole test may take.
+    /// The timeout for the whole test.
     public var timeout = Duration.seconds(60)
 
     /// How long to wait after a `RetriableError`.
@@ -42,7 +42,7 @@ public struct ConnectorTest: Sendable {
         self.seed = seed
     }
 
-    /// A task with all of the work.
+    /// Starts a single task that does all the work.
     func start<Kind: Connector>(_: Kind.Type) async throws -> Kind {
         let own = try await Kind.tasks(try Kind.Settings(config: config), atMost: 1).first ?? [:]
         let settings = try Kind.Settings(config: config.merging(own) { $1 })
@@ -58,7 +58,7 @@ public struct ConnectorTest: Sendable {
         }
     }
 
-    /// Runs `body`, which is cancelled once the time is over.
+    /// Runs `body`, and cancels it after `timeout`.
     func inTime(_ body: @escaping @Sendable () async throws -> Outcome) async throws -> Outcome {
         try await withThrowingTaskGroup(of: Outcome?.self) { group in
             group.addTask { try await body() }
@@ -69,20 +69,20 @@ public struct ConnectorTest: Sendable {
             defer { group.cancelAll() }
             if let outcome = try await group.next() ?? nil { return outcome }
             group.cancelAll()
-            // It says what it was waiting for.
+            // Prefer the cancelled body's error, which reports the missing values.
             do { _ = try await group.next() } catch is CancellationError {}
             throw Failure(description: "with seed \(seed) the test took more than \(timeout)")
         }
     }
 
-    /// Whether something happens now that should about so many times in so many records.
+    /// Returns true at random, about `times` times in `records` calls.
     static func draws(_ times: Int, in records: Int, _ random: inout SplitMix64) -> Bool {
         Int.random(in: 0..<max(1, records), using: &random) < times
     }
 
-    /// How many values were found more often than expected.
+    /// Returns the number of duplicates of expected values.
     ///
-    /// - Throws: `Failure` for those that were found less often.
+    /// - Throws: `Failure` if a value occurs less often than expected.
     func repeats(of expected: [ConnectValue], in found: [ConnectValue], kills: Int) throws -> Int {
         var surplus: [ConnectValue: Int] = [:]
         for value in found { surplus[value, default: 0] += 1 }

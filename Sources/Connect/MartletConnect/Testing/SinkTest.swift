@@ -2,13 +2,13 @@ public import ConnectCore
 import KafkaWire
 
 extension ConnectorTest {
-    /// Writes records to a sink, as those of one partition, in batches of any size. After a kill
-    /// they come again from the last commit on. A killed task is not stopped before the test's end:
-    /// what it had not flushed stays lost.
+    /// Writes records to a sink as a single partition, in batches of random size. After a kill,
+    /// delivery resumes from the last commit. A killed task is not stopped until the test ends, so
+    /// its unflushed records stay lost.
     ///
-    /// - Parameter found: the values that the other system has; asked after each kill and at the
-    ///   end, when all that was committed has to be among them.
-    /// - Throws: `Failure` for a value that is committed and missing; what the sink throws.
+    /// - Parameter found: returns the values in the external system. It is called after each kill
+    ///   and at the end, and must include all committed values.
+    /// - Throws: `Failure` if a committed value is missing, or the sink's own error.
     public func write<Sink: SinkConnector>(
         _ records: [ConnectRecord], to sink: Sink.Type,
         found: @escaping @Sendable () async throws -> [ConnectValue]
@@ -25,7 +25,7 @@ extension ConnectorTest {
     }
 }
 
-/// What the worker would do with a sink.
+/// Simulates the worker for a sink.
 private struct SinkRun<Sink: SinkConnector> {
     let test: ConnectorTest
     let records: [ConnectRecord]
@@ -50,7 +50,7 @@ private struct SinkRun<Sink: SinkConnector> {
         }
     }
 
-    /// Runs one task; whether it was killed before the last record was committed.
+    /// Runs one task. Returns whether it was killed before it finished.
     private mutating func liveOnce() async throws -> Bool {
         let task = try await test.start(Sink.self)
         tasks.append(task)
@@ -76,7 +76,8 @@ private struct SinkRun<Sink: SinkConnector> {
         return false
     }
 
-    /// `false` after a flush that may work later: a worker gives the records again then.
+    /// Flushes and commits. Returns `false` after a retriable flush error, when a worker would
+    /// redeliver the records.
     private mutating func commit(upTo end: Int, _ task: Sink) async throws -> Bool {
         do { try await task.flush() } catch is RetriableError {
             try await Task.sleep(for: ConnectorTest.backoff)

@@ -3,15 +3,14 @@ import KafkaWire
 import MartletClient
 
 extension ConnectorTest {
-    /// Reads from a source until all expected values have come, in any order. A kill drops the rest
-    /// of a batch and the offsets that were not stored; `stop` is called after it, to free what the
-    /// task holds.
+    /// Reads from a source until all expected values have arrived, in any order. A kill drops the
+    /// rest of the batch and any unstored offsets, then calls `stop` to release the task's
+    /// resources.
     ///
-    /// A source that says it delivers exactly once loses what came after its last stored offset,
-    /// too, as with a transaction, and may repeat nothing.
+    /// If the source declares exactly-once delivery, a kill also discards the records after its
+    /// last stored offset, like an aborted transaction, and duplicates are not allowed.
     ///
-    /// - Throws: `Failure` for values that do not come, or come twice where they may not; what the
-    ///   source throws.
+    /// - Throws: `Failure` for missing values or disallowed duplicates, or the source's own error.
     public func read<Source: SourceConnector>(
         _ source: Source.Type, expecting expected: [ConnectValue]
     ) async throws -> Outcome {
@@ -19,7 +18,7 @@ extension ConnectorTest {
         return try await inTime {
             var run = SourceRun<Source>(self, expected, isExact: isExact)
             do { while try await run.liveOnce() { run.kill() } } catch is CancellationError {
-                // What is missing says more than that the time is over.
+                // On timeout, report the missing values below, which is more informative.
             }
             let repeated = try repeats(of: expected, in: run.written, kills: run.kills)
             guard !isExact || repeated == 0 else {
@@ -32,7 +31,7 @@ extension ConnectorTest {
     }
 }
 
-/// What Kafka and the worker would have of a source.
+/// Simulates Kafka and the worker for a source.
 private struct SourceRun<Source: SourceConnector> {
     private let test: ConnectorTest
     private let expected: [ConnectValue]
@@ -40,11 +39,11 @@ private struct SourceRun<Source: SourceConnector> {
     private var random: SplitMix64
     private(set) var written: [ConnectValue] = []
     private(set) var kills = 0
-    /// How often each value has yet to come.
+    /// The number of occurrences still expected of each value.
     private var missing: [ConnectValue: Int] = [:]
     private var stored: [ConnectMap: ConnectMap] = [:]
     private var unstored: [ConnectMap: ConnectMap] = [:]
-    /// How many were written when offsets were stored.
+    /// The number of values that had been written when offsets were last stored.
     private var committed = 0
 
     init(_ test: ConnectorTest, _ expected: [ConnectValue], isExact: Bool) {
@@ -70,7 +69,7 @@ private struct SourceRun<Source: SourceConnector> {
         count()
     }
 
-    /// Runs one task; whether it is to be killed, before its source's end.
+    /// Runs one task. Returns whether it was killed before the source ended.
     mutating func liveOnce() async throws -> Bool {
         let task = try await test.start(Source.self)
         let result: Result<Bool, any Error>
@@ -96,7 +95,7 @@ private struct SourceRun<Source: SourceConnector> {
         return false
     }
 
-    /// `false` where the task is killed amid the batch.
+    /// Processes a batch. Returns `false` if the task is killed during it.
     private mutating func take(_ batch: [SourceRecord], _ task: Source) -> Bool {
         for record in batch {
             if kills < test.kills, ConnectorTest.draws(test.kills, in: expected.count, &random) {
@@ -109,7 +108,8 @@ private struct SourceRun<Source: SourceConnector> {
             cross(record.record.value.value)
             unstored[Self.asStored(record.sourcePartition)] = Self.asStored(record.sourceOffset)
             task.delivered(record, at: place)
-            // A transaction ends with a batch; else offsets are stored at any record.
+            // A transaction ends at a batch boundary. Without transactions, offsets may be stored
+            // at any record.
             if !isExact, ConnectorTest.draws(2 * test.kills, in: expected.count, &random) {
                 store(task)
             }
@@ -117,7 +117,7 @@ private struct SourceRun<Source: SourceConnector> {
         if kills < test.kills, ConnectorTest.draws(test.kills, in: 2 * expected.count, &random) {
             return false
         }
-        // A source may wait for it before it gives more.
+        // A source may wait for `stored` before it yields more records.
         store(task)
         return true
     }
@@ -130,7 +130,7 @@ private struct SourceRun<Source: SourceConnector> {
         unstored = [:]
     }
 
-    /// As it comes back from a worker's storage: whole numbers are int64.
+    /// Returns the map as a worker's offset storage would, with all integers as int64.
     private static func asStored(_ map: ConnectMap) -> ConnectMap {
         PlainJSON.value(PlainJSON.bytes(.map(map)))?.map ?? map
     }

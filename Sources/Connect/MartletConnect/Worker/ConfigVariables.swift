@@ -1,7 +1,7 @@
 import KafkaConfig
 
-/// Puts in values for `${file:PATH:KEY}` and `${env:NAME}`: by the config providers that the
-/// worker's file names, or, where it has no `config.providers`, by these two.
+/// Resolves variables such as `${file:PATH:KEY}` and `${env:NAME}` with the worker's config
+/// providers. Without `config.providers`, the `file` and `env` providers are enabled.
 struct ConfigVariables: Sendable {
     private static let key = "config.providers"
     private static let builtIn = [
@@ -14,7 +14,7 @@ struct ConfigVariables: Sendable {
     private let files: any ConfigFiles
     private let environment: [String: String]
 
-    /// - Parameter worker: properties of the worker.
+    /// - Parameter worker: the worker's properties.
     init(
         worker: [String: String], files: any ConfigFiles, environment: [String: String]
     ) {
@@ -29,9 +29,9 @@ struct ConfigVariables: Sendable {
         name == key || name.hasPrefix("\(key).")
     }
 
-    /// The config with values in the place of variables. It cannot name providers of its own.
+    /// Returns the config with its variables resolved. The config cannot define its own providers.
     ///
-    /// - Throws: `ConfigError` for a file that cannot be read, and for a variable without a value.
+    /// - Throws: `ConfigError` for an unreadable file or a variable without a value.
     func resolve(_ config: [String: String]) throws(ConfigError) -> [String: String] {
         let own = config.filter { !Self.isProvider($0.key) }
         let all = own.merging(providers) { $1 }

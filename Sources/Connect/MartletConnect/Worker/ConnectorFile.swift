@@ -4,11 +4,11 @@ import Foundation
 import KafkaConfig
 import KafkaText
 
-/// Files as workers read them.
+/// Reads worker and connector config files.
 enum ConnectorFile {
-    /// The properties of a worker.
+    /// Reads a properties file.
     ///
-    /// - Throws: `RunFailure` naming the file, and the line where there is one to blame.
+    /// - Throws: `RunFailure` with the file name and, if known, the offending line.
     static func properties(_ path: String) throws(RunFailure) -> [String: String] {
         let text = try text(path)
         do throws(PropertiesError) { return try PropertiesFile.parse(text).valuesByKey } catch {
@@ -16,8 +16,8 @@ enum ConnectorFile {
         }
     }
 
-    /// A connector: an object `{"name": …, "config": {…}}`, an object of its config alone, or
-    /// properties.
+    /// Reads a connector file: a JSON object `{"name": …, "config": {…}}`, a JSON object with only
+    /// the config, or properties.
     static func connector(_ path: String) throws(RunFailure) -> ConnectAPI.Request {
         let text = try text(path)
         guard text.drop(while: \.isWhitespace).first == "{" else {
@@ -44,7 +44,6 @@ enum ConnectorFile {
         return ConnectAPI.Request(name: name, config: config)
     }
 
-    /// The text of a file.
     private static func text(_ path: String) throws(RunFailure) -> String {
         do {
             return String(fileBytes: [UInt8](try Data(contentsOf: URL(fileURLWithPath: path))))
@@ -52,7 +51,7 @@ enum ConnectorFile {
     }
 }
 
-/// The files of this machine for config providers.
+/// Gives config providers access to the local file system.
 struct MachineFiles: ConfigFiles {
     func text(of path: String) throws(ConfigError) -> String {
         do {

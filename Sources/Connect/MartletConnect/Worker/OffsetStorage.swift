@@ -4,39 +4,39 @@ import Foundation
 import MartletClient
 import Synchronization
 
-/// Where the offsets of sources are kept.
+/// A store for source offsets.
 protocol OffsetStorage: Sendable {
-    /// The stored offsets of a connector, as they are at each look: with all that was stored before
-    /// the call, by whomever.
+    /// Returns a live view of a connector's offsets. It includes all offsets that any worker stored
+    /// before this call.
     func offsets(of connector: String) async throws -> SourceOffsets
-    /// All parts of the source that have an offset.
+    /// Returns all source partitions that have an offset.
     func all(of connector: String) async throws -> [(partition: ConnectMap, offset: ConnectMap)]
-    /// Stores offsets, nil to delete one; they stay once the call returns.
+    /// Stores offsets, which are durable once the call returns. A nil offset deletes the entry.
     func store(
         _ connector: String, _ offsets: [(partition: ConnectMap, offset: ConnectMap?)]
     ) async throws
 }
 
-/// Offsets that can be written in the same transaction as records.
+/// An offset store that can be written in the same transaction as records.
 protocol TransactionalOffsets: OffsetStorage {
-    /// The records that store offsets.
+    /// Returns the records to produce in order to store these offsets.
     func records(
         _ connector: String, _ offsets: [(partition: ConnectMap, offset: ConnectMap?)]
     ) -> [ProducerRecord]
-    /// A transaction with these offsets was committed.
+    /// Called after a transaction with these offsets has committed.
     func committed(
         _ connector: String, _ offsets: [(partition: ConnectMap, offset: ConnectMap?)]
     ) async
 }
 
-/// Offsets in a file that Kafka's standalone worker reads and writes, too.
+/// Stores offsets in a file that is compatible with Kafka's standalone worker.
 final class FileOffsetStorage: OffsetStorage {
     private let path: String
     private let stored: Mutex<StoredOffsets>
 
-    /// Reads the file; one that is not there has no offsets.
+    /// Reads the file. A missing file has no offsets.
     ///
-    /// - Throws: `RunFailure` for a file that cannot be read, or is another one.
+    /// - Throws: `RunFailure` if the file cannot be read or is not an offsets file.
     init(_ path: String) throws(RunFailure) {
         self.path = path
         guard FileManager.default.fileExists(atPath: path) else {
@@ -77,7 +77,7 @@ final class FileOffsetStorage: OffsetStorage {
         }
     }
 
-    /// Writes the file as a whole: it is never there by half.
+    /// Replaces the file atomically.
     private func replace(with bytes: [UInt8]) throws(RunFailure) {
         let fresh = path + ".new"
         do {

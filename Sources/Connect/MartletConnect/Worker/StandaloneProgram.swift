@@ -3,7 +3,7 @@ public import ConnectWorker
 import Foundation
 import Logging
 
-/// What a program runs that is a worker and nothing else:
+/// The entry point of a program that only runs a standalone worker:
 ///
 ///     @main struct Thermometers {
 ///         static func main() async {
@@ -11,21 +11,21 @@ import Logging
 ///         }
 ///     }
 public struct StandaloneProgram: Sendable {
-    /// Of the worker.
+    /// The worker's properties.
     public var properties: [String: String]
-    /// Connectors to start with.
+    /// The config files of the initial connectors.
     public var files: [String]
     public var connectors: [ConnectorPlugin]
-    /// Program and version, which the REST API tells.
+    /// The program name and version that the REST API reports.
     public var build = "martlet"
     public var hasAPI = true
-    /// Whether it ends once a source has read all that there is.
+    /// Whether the program exits once a source is exhausted.
     public var endsWithSource = false
 
-    /// Runs a worker by the arguments of the process: its properties file, and a file for each
-    /// connector. What goes wrong is told on standard error, with exit code 1.
+    /// Runs a worker from the command line arguments: its properties file, then one file per
+    /// connector. On failure, prints the error to standard error and exits with code 1.
     ///
-    /// - Parameter connectors: those that configs can name, beside those that come with Martlet.
+    /// - Parameter connectors: the connector plugins to offer in addition to the built-in ones.
     public static func main(_ connectors: [ConnectorPlugin]) async {
         do {
             try await StandaloneProgram(CommandLine.arguments.dropFirst(), connectors: connectors)
@@ -37,10 +37,10 @@ public struct StandaloneProgram: Sendable {
     }
 
     /// - Parameters:
-    ///   - arguments: the worker's properties file, and a file for each connector, as for
+    ///   - arguments: the worker's properties file, then one file per connector, as for
     ///     `connect-standalone.sh`.
-    ///   - connectors: those that configs can name, beside those that come with Martlet.
-    /// - Throws: `RunFailure` for a file that cannot be read.
+    ///   - connectors: the connector plugins to offer in addition to the built-in ones.
+    /// - Throws: `RunFailure` if a file cannot be read.
     public init(
         _ arguments: some Collection<String>, connectors: [ConnectorPlugin] = []
     ) throws(RunFailure) {
@@ -52,7 +52,7 @@ public struct StandaloneProgram: Sendable {
             files: Array(arguments.dropFirst()), connectors: connectors)
     }
 
-    /// As above, with properties at hand.
+    /// Creates a program from worker properties that are already loaded.
     public init(
         properties: [String: String], files: [String], connectors: [ConnectorPlugin] = []
     ) {
@@ -61,11 +61,12 @@ public struct StandaloneProgram: Sendable {
         self.connectors = StandaloneWorker.connectors + connectors
     }
 
-    /// Runs until SIGTERM or SIGINT, and then ends all tasks in order. Sets up the process's
-    /// logging: to standard error, by the levels of the REST API.
+    /// Runs until SIGTERM or SIGINT, then stops all tasks gracefully. Bootstraps the process's
+    /// logging to standard error, with levels that the REST API controls.
     ///
-    /// - Parameter ready: called with the addresses of the REST API once all connectors run.
-    /// - Throws: as `StandaloneWorker.start` and `add`; nothing is left running then.
+    /// - Parameter ready: called with the addresses of the REST API once all connectors have
+    ///   started.
+    /// - Throws: the same errors as `StandaloneWorker.start` and `add`, after stopping the worker.
     public func run(
         whenReady ready: @Sendable ([String]) -> Void = { _ in }
     ) async throws {

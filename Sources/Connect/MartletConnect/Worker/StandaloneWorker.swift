@@ -6,8 +6,8 @@ public import Logging
 import MartletClient
 import Synchronization
 
-/// A worker of its own, as Kafka's `connect-standalone.sh`: it runs the connectors that it is
-/// given, and those that come by its REST API.
+/// A standalone-mode worker, like Kafka's `connect-standalone.sh`. It runs connectors that are
+/// added from files or through its REST API.
 ///
 ///     let worker = try await StandaloneWorker.start(
 ///         properties: try StandaloneWorker.properties(of: "worker.properties"),
@@ -20,7 +20,7 @@ public final class StandaloneWorker: Sendable {
     private let responder: APIResponder
     private let listeners: RESTListeners
     private let performer: Task<Void, Never>
-    /// Where the REST API listens, `http://HOST:PORT` or `https://…`; empty without one.
+    /// The URLs of the REST listeners: `http://HOST:PORT` or `https://…`. Empty without a REST API.
     public let addresses: [String]
 
     private init(
@@ -34,30 +34,30 @@ public final class StandaloneWorker: Sendable {
         performer = Task { await worker.run() }
     }
 
-    /// The connectors that come with Martlet.
+    /// The built-in connectors.
     public static let connectors = [
         ConnectorPlugin(source: FileSource.self), ConnectorPlugin(sink: FileSink.self),
         ConnectorPlugin(source: MirrorSource.self), ConnectorPlugin(source: MirrorCheckpoints.self),
         ConnectorPlugin(source: MirrorHeartbeats.self),
     ]
 
-    /// The properties of a worker's file.
+    /// Reads a worker's properties file.
     ///
-    /// - Throws: `RunFailure` naming the file and what is wrong with it.
+    /// - Throws: `RunFailure` with the file name and the cause.
     public static func properties(of path: String) throws(RunFailure) -> [String: String] {
         try ConnectorFile.properties(path)
     }
 
-    /// Starts a worker without connectors, once Kafka answers.
+    /// Starts a worker without connectors, and returns once a broker has responded.
     ///
     /// - Parameters:
-    ///   - properties: as Kafka's `connect-standalone.properties`.
-    ///   - connectors: those that configs can name.
-    ///   - build: program and version, which the REST API tells.
-    ///   - hasAPI: whether there is a REST API at all.
-    ///   - sourceEnded: called when a task has read all that its source will ever have.
-    /// - Throws: `ConfigError` for a property that cannot be used, `RunFailure` for a file or an
-    ///   address, `ClientError` when no broker answers.
+    ///   - properties: the worker config, as in Kafka's `connect-standalone.properties`.
+    ///   - connectors: the available connector plugins.
+    ///   - build: the program name and version that the REST API reports.
+    ///   - hasAPI: whether to serve the REST API.
+    ///   - sourceEnded: called when a task's source is permanently exhausted.
+    /// - Throws: `ConfigError` for an invalid property, `RunFailure` for an unusable file or
+    ///   address, `ClientError` if no broker responds.
     public static func start(
         properties: [String: String], connectors: [ConnectorPlugin] = StandaloneWorker.connectors,
         build: String = "martlet", levels: LogLevels = LogLevels(), hasAPI: Bool = true,
@@ -75,7 +75,7 @@ public final class StandaloneWorker: Sendable {
             settings: settings, plugins: PluginTable(connectors: connectors), catalog: .builtIn,
             offsets: try FileOffsetStorage(settings.offsetsFile), variables: variables, log: log,
             sourceEnded: sourceEnded)
-        // Both converters are there.
+        // Fails early if the key or value converter is not available.
         _ = try RecordPipeline([:], worker: settings.properties, environment.catalog)
         let responder = APIResponder(log)
         let listeners =
@@ -95,9 +95,9 @@ public final class StandaloneWorker: Sendable {
         }
     }
 
-    /// Runs a connector that a file describes, in JSON or properties. Returns once it has started.
+    /// Creates a connector from a JSON or properties file, and waits until it has started.
     ///
-    /// - Throws: `RunFailure` for a config that cannot be used, with all that is wrong.
+    /// - Throws: `RunFailure` listing all errors of an invalid config.
     public func add(file: String) async throws(RunFailure) {
         let request = try ConnectorFile.connector(file)
         do throws(APIError) { _ = try await api.put(request, replaces: false) } catch {
@@ -105,10 +105,10 @@ public final class StandaloneWorker: Sendable {
         }
     }
 
-    /// Has `GET /health` say that all connectors were started that the worker begins with.
+    /// Makes `GET /health` report healthy. Call it once the initial connectors have started.
     public func setReady() { responder.setReady() }
 
-    /// Ends all tasks, which store how far they are, and the REST API.
+    /// Stops the REST API and all tasks, which store their offsets first.
     public func stop() async {
         listeners.close()
         await worker.stop()

@@ -6,17 +6,17 @@ import KafkaConfig
 import Logging
 import Synchronization
 
-/// The worker's core with what it needs of the world: it runs tasks, and has callers wait for what
-/// they asked for.
+/// The I/O shell around `WorkerCore`. It runs tasks, and lets callers wait until their requests
+/// have taken effect.
 final class Worker: Sendable {
     private struct State {
         var core: WorkerCore
-        /// Nil for a worker that shares nothing.
+        /// Nil in standalone mode.
         var cluster: ClusterCore?
         var waiters: [UInt64: CheckedContinuation<String?, Never>] = [:]
         var lastWaiter: UInt64 = 0
     }
-    /// A run that is under way.
+    /// A running task.
     private struct Run {
         let id: TaskID
         let gate: PauseGate
@@ -26,22 +26,22 @@ final class Worker: Sendable {
     let environment: WorkerEnvironment
     private let state: Mutex<State>
     private let runs = Mutex<[UInt64: Run]>([:])
-    /// The others, for a worker that has some.
+    /// The connection to the group, or nil in standalone mode.
     private let cluster = Mutex<WorkerCluster?>(nil)
-    /// What the core wants done, in its order.
+    /// The effects that `WorkerCore` has emitted, in order.
     private let effects = AsyncStream<WorkerCore.Effect>.makeStream()
 
-    /// What is to be done for the other workers, in its order.
+    /// The effects that `ClusterCore` has emitted, in order.
     let clusterEffects = AsyncStream<ClusterCore.Effect>.makeStream()
 
-    /// - Parameter cluster: for a worker that shares connectors with others.
+    /// - Parameter cluster: the group state of a distributed worker, or nil in standalone mode.
     init(_ environment: WorkerEnvironment, cluster: ClusterCore? = nil) {
         self.environment = environment
         let core = WorkerCore(share: cluster == nil ? nil : WorkerShare())
         state = Mutex(State(core: core, cluster: cluster))
     }
 
-    /// Does what the core wants done, until `stop`.
+    /// Performs the core's effects until `stop` is called.
     func run() async {
         for await effect in effects.stream { perform(effect) }
     }
@@ -50,7 +50,7 @@ final class Worker: Sendable {
 
     // MARK: The core
 
-    /// Calls the core, and has done what it wants.
+    /// Calls the core and enqueues the resulting effects.
     @discardableResult
     func update<Value: Sendable>(_ body: @Sendable (inout WorkerCore) -> Value) -> Value {
         state.withLock { state in
@@ -60,7 +60,7 @@ final class Worker: Sendable {
         }
     }
 
-    /// Calls the core of a worker that shares connectors.
+    /// Calls both cores of a distributed worker and enqueues the resulting effects.
     @discardableResult
     func updateCluster<Value: Sendable>(
         _ body: @Sendable (inout ClusterCore, inout WorkerCore) -> Value
@@ -69,7 +69,8 @@ final class Worker: Sendable {
             guard var cluster = state.cluster else {
                 preconditionFailure("this worker shares nothing")
             }
-            // In place: there may be much in it.
+            // Drop the second reference, so that mutation does not copy the potentially large
+            // state.
             state.cluster = nil
             let value = body(&cluster, &state.core)
             state.cluster = cluster
@@ -85,9 +86,9 @@ final class Worker: Sendable {
         for effect in state.core.takeEffects() { effects.continuation.yield(effect) }
     }
 
-    /// Calls the core, and returns once nothing that concerns the connector is under way.
+    /// Calls the core, and waits until no operation on the connector is in progress.
     ///
-    /// - Returns: why the connector did not start, if it should have.
+    /// - Returns: the error if the connector failed to start, otherwise nil.
     func settle(
         _ name: String, _ body: @Sendable (inout WorkerCore) -> Void
     ) async -> String? {
@@ -104,7 +105,7 @@ final class Worker: Sendable {
         }
     }
 
-    /// Ends all tasks. Their configs are not to be asked for afterwards.
+    /// Stops all tasks. Their configs must not be queried afterwards.
     func stop() async {
         await withTaskGroup(of: Void.self) { group in
             for name in update({ $0.names }) {
@@ -114,18 +115,18 @@ final class Worker: Sendable {
         finish()
     }
 
-    /// Has tasks find what they need of the other workers.
+    /// Gives tasks access to the worker's group.
     func join(_ cluster: WorkerCluster) { self.cluster.withLock { $0 = cluster } }
 
-    /// Where the offsets of a source are.
+    /// Returns the offset storage of a source.
     ///
-    /// - Parameter config: with what config providers have in the place of variables.
+    /// - Parameter config: the connector config, with its variables resolved.
     func offsets(for config: [String: String]) async throws -> any OffsetStorage {
         guard let cluster = cluster.withLock({ $0 }) else { return environment.offsets }
         return try await cluster.ownTopics.storage(for: config)
     }
 
-    /// No effect comes any more.
+    /// Finishes the effect streams.
     func finish() {
         cluster.withLock { $0 = nil }
         effects.continuation.finish()
@@ -182,7 +183,7 @@ final class Worker: Sendable {
         _ id: TaskID, _ config: [String: String], _ run: UInt64, _ gate: PauseGate, _ isPaused: Bool
     ) {
         runs.withLock { runs in
-            // Within the lock: the end of a short run finds its entry.
+            // Start the task under the lock, so that its entry exists even if it ends immediately.
             let work = Task {
                 let failure = await self.work(id, config, run, gate)
                 _ = self.runs.withLock { $0.removeValue(forKey: run) }
@@ -192,7 +193,8 @@ final class Worker: Sendable {
         }
     }
 
-    /// Asks the connector again after a while, if it wants that: there may be more to read by then.
+    /// Regenerates the task configs after the connector's refresh interval, if any, to discover new
+    /// work.
     private func refreshLater(
         _ name: String, _ config: [String: String], _ number: UInt64
     ) async {
@@ -203,7 +205,7 @@ final class Worker: Sendable {
         if case .success = pause { update { $0.refresh(name, after: number) } }
     }
 
-    /// Runs a task to its end; returns why it failed.
+    /// Runs a task until it ends. Returns its failure, if any.
     private func work(
         _ id: TaskID, _ config: [String: String], _ run: UInt64, _ gate: PauseGate
     ) async -> RunFailure? {
@@ -268,7 +270,7 @@ final class Worker: Sendable {
         stopped.work.cancel()
         let limit = environment.settings.stopTimeout + environment.settings.flushTimeout
         Task {
-            // One that does not end is left to itself.
+            // Abandon a task that does not stop in time.
             try await Task.sleep(for: limit)
             guard let late = runs.withLock({ $0.removeValue(forKey: run) }) else { return }
             log.error("task \(late.id) did not end within \(limit); the worker goes on without it")
@@ -277,7 +279,7 @@ final class Worker: Sendable {
     }
 }
 
-/// What a worker works with.
+/// A worker's settings and dependencies.
 struct WorkerEnvironment: Sendable {
     let settings: WorkerSettings
     let plugins: PluginTable<ConnectorPlugin>
@@ -285,7 +287,7 @@ struct WorkerEnvironment: Sendable {
     let offsets: any OffsetStorage
     let variables: ConfigVariables
     let log: Logger
-    /// Called when a task has read all that its source will ever have.
+    /// Called when a task's source is permanently exhausted.
     let sourceEnded: @Sendable (TaskID) -> Void
 
     /// Returns a stored connector config ready for use, with its variables resolved.
@@ -297,7 +299,7 @@ struct WorkerEnvironment: Sendable {
     }
 }
 
-/// Tells of each topic once: it is asked with each record.
+/// Reports each topic only once, although `note` is called for every record.
 private final class TopicNotes: Sendable {
     private let isOn: Bool
     private let seen = Mutex(UTF8Set())
@@ -314,7 +316,7 @@ private final class TopicNotes: Sendable {
 }
 
 extension ConnectorPlugin {
-    /// What Kafka's own connectors call the class of their tasks.
+    /// The task class name, following the convention of Kafka's own connectors.
     fileprivate var taskClassName: String {
         let isLonger = className.hasSuffix("Connector")
         return (isLonger ? String(className.dropLast("Connector".count)) : className) + "Task"

@@ -7,7 +7,7 @@ import MartletClient
 import NIOSSL
 import ProcessSignals
 
-/// What workers begin with, whether they share connectors or not.
+/// The startup steps common to standalone and distributed workers.
 enum WorkerStart {
     /// Opens the listeners of the REST API, regular and admin.
     ///
@@ -72,13 +72,13 @@ enum WorkerStart {
         }
     }
 
-    /// Returns when SIGTERM or SIGINT comes, or something in `ends`. A second signal ends the
-    /// process at once.
+    /// Waits for SIGTERM, SIGINT or an element of `ends`. A second signal terminates the process
+    /// immediately.
     static func untilStopped(
         _ ends: (stream: AsyncStream<Void>, continuation: AsyncStream<Void>.Continuation),
         _ ready: () -> Void
     ) async {
-        // Until here a signal has its usual effect: there is little to put in order.
+        // Before this point signals keep their default action, since there is little to clean up.
         let watch = TerminationWatch { ends.continuation.yield() }
         defer { watch.cancel() }
         ready()
@@ -89,7 +89,7 @@ enum WorkerStart {
 /// The open listeners of a REST API.
 struct RESTListeners {
     private var listeners: [HTTPListener] = []
-    /// Those of the regular listeners, with the ports that they got.
+    /// The addresses of the regular listeners, with their bound ports.
     private(set) var addresses: [RESTAddress] = []
 
     /// Opens the listeners that the worker's `key` lists.
@@ -122,7 +122,7 @@ struct RESTListeners {
         }
     }
 
-    /// As people type them.
+    /// The listeners' URLs, in the form that a user would enter.
     var urls: [String] { addresses.map { $0.listening(at: $0.port).url } }
 
     func close() { for listener in listeners { try? listener.close() } }
