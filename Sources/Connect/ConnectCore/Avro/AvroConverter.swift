@@ -2,7 +2,8 @@ import KafkaConfig
 import KafkaText
 import SchemaLanguages
 
-/// Confluent's Avro converter: data have the schema that a registry knows by the id in front.
+/// The equivalent of Confluent's Avro converter. Each message starts with the registry id of its
+/// schema.
 struct AvroConverter: Converter {
     private var link: RegistryLink
     private var texts: RecentItems<AvroSchemaKey, String>
@@ -31,18 +32,18 @@ struct AvroConverter: Converter {
     mutating func fromConnect(
         topic: String, _ data: SchemaAndValue
     ) throws(DataError) -> [UInt8]? {
-        // A tombstone stays one, also where its schema is told.
+        // A null value stays a tombstone, even if it has a schema.
         if data.value.isNull { return nil }
         let text = try texts.value(AvroSchemaKey(schema: data.schema)) { key throws(DataError) in
             try AvroForm.text(key.schema)
         }
-        // What is no record has no name to go by.
+        // Only records have a name that a subject naming strategy can use.
         let subject =
             data.schema?.type == .struct
             ? try link.subject(topic, record: data.schema?.name ?? AvroForm.unnamed)
             : link.subject(ofTopic: topic)
         var bytes = MessagePrefix(schemaID: try link.target(of: text, under: subject).id).bytes
-        // Bytes alone have no length in front: what is there is theirs.
+        // Top-level bytes have no length prefix; they fill the rest of the message.
         if let schema = data.schema, schema.type == .bytes, !schema.isOptional {
             switch data.value {
             case .bytes(let data): return bytes + data
@@ -79,7 +80,7 @@ struct AvroConverter: Converter {
     }
 }
 
-/// Data without a schema have one in Avro, too.
+/// A cache key. Schemaless data (nil) also has an Avro schema.
 struct AvroSchemaKey: Hashable, Sendable {
     let schema: ConnectSchema?
 }

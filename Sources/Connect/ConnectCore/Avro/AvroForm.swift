@@ -1,17 +1,17 @@
 import KafkaText
 
-/// Makes the Avro schema that stands for one of Connect's, as Confluent's Avro converter does.
+/// Converts a Connect schema to an Avro schema, as Confluent's Avro converter does.
 struct AvroForm {
     static let namespace = "io.confluent.connect.avro"
     static let unnamed = namespace + ".ConnectDefault"
-    /// A struct of this name stands for one of several types.
+    /// The name of structs that represent a union.
     static let union = namespace + ".Union"
 
-    /// Records that the text has already, by their schemas.
+    /// The names of the records already emitted, by schema.
     private var written: [ConnectSchema: String] = [:]
     private var names: Set<String> = []
 
-    /// - Parameter schema: nil for data without a schema.
+    /// - Parameter schema: nil for schemaless data.
     /// - Throws: `DataError` for a name that Avro does not allow.
     static func text(_ schema: ConnectSchema?) throws(DataError) -> String {
         guard let schema else { return anything }
@@ -100,13 +100,13 @@ struct AvroForm {
         return rest.contains(".") ? name : String(rest)
     }
 
-    /// The beginning of a record, and the namespace within it.
+    /// Starts a record definition. Returns its initial members, full name and namespace.
     private mutating func begin(
         _ name: String, in namespace: String
     ) throws(DataError) -> (members: JSONObject, full: String, namespace: String) {
         var full = name
         var number = 1
-        // Records that Connect has no name for get numbers.
+        // Records that are unnamed in Connect are numbered to make their names unique.
         while full.hasPrefix(Self.namespace + "."), names.contains(full) {
             number += 1
             full = "\(name)\(number)"
@@ -164,7 +164,7 @@ struct AvroForm {
         return members
     }
 
-    /// Avro's maps have texts as keys; others are lists of entries.
+    /// Avro maps require string keys. Other maps become arrays of entries.
     private mutating func map(
         _ schema: ConnectSchema, in namespace: String
     ) throws(DataError) -> JSONObject {
@@ -185,7 +185,7 @@ struct AvroForm {
         return members
     }
 
-    /// Of data without a schema.
+    /// The Avro schema of schemaless data.
     static let anything: String = {
         var fields: [JSONValue] = []
         func add(_ name: String, _ type: JSONValue) {
@@ -215,7 +215,7 @@ struct AvroForm {
 }
 
 extension ConnectSchema {
-    /// The same schema without null.
+    /// Returns the non-optional version of a schema.
     fileprivate static func required(_ schema: ConnectSchema) -> ConnectSchema {
         guard schema.isOptional else { return schema }
         var builder = SchemaBuilder(schema)
@@ -224,7 +224,8 @@ extension ConnectSchema {
     }
 }
 
-/// Default values as Avro's JSON has them: bytes are text whose characters stand for them.
+/// Converts default values to and from Avro's JSON encoding, in which bytes are a string with one
+/// character per byte.
 enum AvroDefault {
     static func json(_ value: ConnectValue, _ schema: ConnectSchema) -> JSONValue {
         switch value {
@@ -261,7 +262,7 @@ enum AvroDefault {
         return .string(text)
     }
 
-    /// The value of a default; null for one that has no simple form.
+    /// Converts a default value. Returns null if it has no simple representation.
     static func value(_ json: JSONValue, _ schema: ConnectSchema) -> ConnectValue {
         switch schema.logicalType {
         case .decimal?:

@@ -1,7 +1,7 @@
 import KafkaText
 import SchemaLanguages
 
-/// Reads data of an Avro schema, with the schema that Confluent's Avro converter gives them.
+/// Decodes Avro data into the Connect schema that Confluent's Avro converter would give it.
 struct AvroReader: Sendable {
     private indirect enum Node: Sendable {
         case primitive(AvroPrimitive, ConnectSchema)
@@ -13,9 +13,9 @@ struct AvroReader: Sendable {
         case record([Node], ConnectSchema)
         /// A union of one type and null.
         case optional(Node, nullIndex: Int)
-        /// A struct with a field for each type; nil for null.
+        /// A union, read as a struct with one field per type. The null branch is nil.
         case union([Node?], ConnectSchema)
-        /// Data without a schema.
+        /// Schemaless data.
         case anything
 
         var schema: ConnectSchema? {
@@ -32,14 +32,14 @@ struct AvroReader: Sendable {
 
     private let root: Node
 
-    /// - Throws: `DataError` for a type that holds itself, which Connect has no schema for, and
-    ///   beyond `SchemaBudget`.
+    /// - Throws: `DataError` for a recursive type, which Connect cannot represent, or if
+    ///   `SchemaBudget` is exceeded.
     init(_ schema: AvroSchema) throws(DataError) {
         var builder = Builder(schema: schema)
         root = try builder.node(schema.root, isOptional: false, defaultValue: nil)
     }
 
-    /// - Parameter start: where the data begin.
+    /// - Parameter start: the index of the first byte of the Avro data.
     func read(_ bytes: [UInt8], from start: Int) throws(DataError) -> SchemaAndValue {
         if case .primitive(.bytes, let schema) = root {
             let data = Array(bytes[start...])
@@ -173,7 +173,7 @@ struct AvroReader: Sendable {
                 defer { open.remove(name) }
                 var builder = SchemaBuilder(.struct)
                 builder.name = name
-                // Only the converter's own names are none of the user's.
+                // Drop only the names that the converter generated itself.
                 if name.hasPrefix(AvroForm.namespace + ".ConnectDefault") { builder.name = nil }
                 var nodes: [Node] = []
                 for field in fields {
@@ -220,7 +220,7 @@ struct AvroReader: Sendable {
             }
         }
 
-        /// Adds what the converter has noted in the schema.
+        /// Builds the schema, applying the `connect.*` properties that the converter stored.
         private static func finish(
             _ builder: SchemaBuilder, _ properties: JSONObject, _ isOptional: Bool,
             _ defaultValue: JSONValue?
@@ -269,7 +269,7 @@ struct AvroReader: Sendable {
         }
     }
 
-    /// Elements come in blocks, of which an empty one is the end.
+    /// Reads elements in blocks. An empty block marks the end.
     private func blocks(
         _ input: inout Input, _ element: (inout Input) throws(DataError) -> Void
     ) throws(DataError) {

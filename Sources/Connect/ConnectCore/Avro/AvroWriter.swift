@@ -1,8 +1,8 @@
 import SchemaLanguages
 
-/// Writes data in Avro, by the schema that `AvroForm` makes of theirs.
+/// Encodes Connect data in Avro, using the schema that `AvroForm` derives.
 enum AvroWriter {
-    /// - Throws: `DataError` naming the field that does not fit.
+    /// - Throws: `DataError` naming the field that does not match its schema.
     static func write(
         _ value: ConnectValue, _ schema: ConnectSchema?, to bytes: inout [UInt8]
     ) throws(DataError) {
@@ -43,7 +43,7 @@ enum AvroWriter {
         bytes.append(0)
     }
 
-    /// Entries of both kinds of maps look the same.
+    /// Avro maps and arrays of entries have the same encoding.
     private static func write(
         _ map: ConnectMap, _ schema: ConnectSchema, to bytes: inout [UInt8]
     ) throws(DataError) {
@@ -76,7 +76,8 @@ enum AvroWriter {
         }
     }
 
-    /// Each kind of data has a field of its own, and the others are null.
+    /// Writes schemaless data as a record with one field per type, of which at most one is
+    /// non-null.
     private static func writeAnything(
         _ value: ConnectValue, to bytes: inout [UInt8]
     ) throws(DataError) {
@@ -127,7 +128,7 @@ extension [UInt8] {
         self += data
     }
 
-    /// Lowest byte first.
+    /// Appends `bits` in little-endian order.
     fileprivate mutating func append(bits: some FixedWidthInteger) {
         for shift in stride(from: 0, to: bits.bitWidth, by: 8) {
             append(UInt8(truncatingIfNeeded: bits >> shift))

@@ -1,4 +1,4 @@
-/// A converter of values does for headers too.
+/// Lets a value converter also serve as a header converter.
 extension HeaderConverter where Self: Converter {
     mutating func fromConnect(
         topic: String, header: String, _ data: SchemaAndValue

@@ -1,7 +1,7 @@
 import KafkaConfig
 
 extension PluginKey {
-    /// What the worker tells each converter.
+    /// The key that the worker sets for every converter.
     static let converterType = PluginKey(
         "converter.type", .string, default: nil, allowed: .oneOf(["key", "value", "header"]),
         importance: .low, "What the converter is used for; set by the worker.")

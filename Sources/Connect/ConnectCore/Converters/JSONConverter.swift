@@ -1,21 +1,21 @@
 import KafkaConfig
 import KafkaText
 
-/// Connect's JSON converter: each message carries its schema, or none does.
+/// Connect's JSON converter. Either every message embeds its schema, or none does.
 ///
-/// It differs from Java's where that would lose data without a word: a number that its type cannot
-/// hold, text where a number is expected, and text after the end of the JSON are errors; a whole
-/// number without schema that does not fit int64 is a decimal.
+/// It differs from Java's where that silently loses data. An out-of-range number, a string where a
+/// number is expected, and trailing text after the JSON are errors. A schemaless integer that
+/// overflows int64 becomes a decimal.
 struct JSONConverter: Converter, HeaderConverter {
-    /// Each message is an object of schema and payload.
+    /// Whether each message is an object with `schema` and `payload`.
     private let hasEnvelope: Bool
     private let decimalFormat: DecimalFormat
     private let fillsDefaults: Bool
-    /// Schema of all messages that are read; they have no envelope then.
+    /// The schema of all consumed messages. If set, they have no envelope.
     private let fixedSchema: ConnectSchema?
     private var written: RecentItems<ConnectSchema, [UInt8]>
     private var read: RecentItems<[UInt8], ConnectSchema>
-    /// Length of the last message, a good guess for the next.
+    /// The size of the last message, used to reserve capacity for the next.
     private var lastCount = 0
 
     static let keys: [PluginKey] = [
@@ -84,7 +84,7 @@ struct JSONConverter: Converter, HeaderConverter {
         return writer.bytes
     }
 
-    /// The envelope up to the payload.
+    /// Returns the part of the envelope that precedes the payload.
     private mutating func opening(_ schema: ConnectSchema?) throws(DataError) -> [UInt8] {
         guard let schema else { return Array("{\"schema\":null,\"payload\":".utf8) }
         if let text = written[schema] { return text }
@@ -143,13 +143,13 @@ struct JSONConverter: Converter, HeaderConverter {
                 + "plain JSON set schemas.enable=false in the converter's config")
     }
 
-    /// The schema of a message, most often the same text as in the last one.
+    /// Reads a message's schema, with a fast path for the same text as in the previous message.
     private mutating func readSchema(
         _ reader: inout JSONReader
     ) throws(DataError) -> ConnectSchema? {
         _ = reader.peek()
         if let (text, schema) = read.last, reader.starts(with: text) {
-            // The text is that of an object, which ends by itself.
+            // A prefix match is sufficient, because a JSON object is self-delimiting.
             reader.position += text.count
             return schema
         }

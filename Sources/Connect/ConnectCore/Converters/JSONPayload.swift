@@ -12,10 +12,10 @@ private struct PayloadOptions {
     }
 }
 
-/// Reads data out of JSON, as its schema says or without one.
+/// Decodes Connect data from JSON, with or without a schema.
 extension JSONReader {
-    /// A value without schema. Whole numbers are int64, or decimals when they do not fit, all
-    /// others float64.
+    /// Reads a schemaless value. Integers become int64, or decimals if they overflow; other numbers
+    /// become float64.
     package mutating func value() throws(DataError) -> ConnectValue {
         switch peek() {
         case .brace:
@@ -40,9 +40,9 @@ extension JSONReader {
         }
     }
 
-    /// A value of a schema; without one, as above.
+    /// Reads a value of `schema`, or a schemaless value if it is nil.
     ///
-    /// - Parameter fillsDefaults: null becomes the schema's default value, where there is one.
+    /// - Parameter fillsDefaults: whether to replace null with the schema's default value, if any.
     mutating func value(
         _ schema: ConnectSchema?, fillsDefaults: Bool
     ) throws(DataError) -> ConnectValue {
@@ -89,7 +89,7 @@ extension JSONReader {
         }
     }
 
-    /// The number with all its digits.
+    /// Converts a number without loss of precision.
     private func decimal(_ number: JSONNumber) throws(DataError) -> ConnectDecimal {
         if let small = number.small { return ConnectDecimal(small) }
         guard let decimal = ConnectDecimal(text(number)) else {
@@ -98,18 +98,18 @@ extension JSONReader {
         return decimal
     }
 
-    /// What a null or a missing field stands for.
+    /// Returns the value of a null or missing field.
     private func absent(
         _ schema: ConnectSchema, _ options: inout PayloadOptions
     ) throws(DataError) -> ConnectValue {
-        // Also where it stays null: a reader of the struct substitutes the default.
+        // Charge even if the value stays null, since reading the struct substitutes the default.
         try options.budget.charge(schema.defaultWeight)
         if options.fillsDefaults, !schema.defaultValue.isNull { return schema.defaultValue }
         guard schema.isOptional else { throw failure("null where \(schema) is required") }
         return .null
     }
 
-    /// A whole number that the type can hold.
+    /// Reads an integer that `Value` can represent exactly.
     private mutating func integer<Value: FixedWidthInteger>(
         _ schema: ConnectSchema
     ) throws(DataError) -> Value {
@@ -122,7 +122,7 @@ extension JSONReader {
         return value
     }
 
-    /// NaN and the infinities, which are written as strings.
+    /// Reads NaN or an infinity, which are encoded as strings. Returns nil if no string follows.
     private mutating func notFinite<Value: BinaryFloatingPoint>() throws(DataError) -> Value? {
         guard peek() == .quote else { return nil }
         switch try string() {
@@ -133,7 +133,7 @@ extension JSONReader {
         }
     }
 
-    /// Bytes in base64.
+    /// Reads base64-encoded bytes.
     private mutating func binary() throws(DataError) -> [UInt8] {
         let text = try string()
         let hasBlanks = text.utf8.contains { $0 <= 0x20 }
@@ -171,7 +171,7 @@ extension JSONReader {
 // MARK: Objects
 
 extension JSONReader {
-    /// An object as a map; a name that comes again replaces the earlier value.
+    /// Reads an object as a map. For a duplicate name, the last value wins.
     private mutating func object(
         _ valueSchema: ConnectSchema?, _ options: inout PayloadOptions
     ) throws(DataError) -> ConnectMap {
@@ -186,7 +186,7 @@ extension JSONReader {
         return JavaHashOrder.filled(entries.entries)
     }
 
-    /// A map whose keys are no strings: an array of arrays of two.
+    /// Reads a map with non-string keys, encoded as an array of key-value pairs.
     private mutating func pairs(
         _ schema: ConnectSchema, _ options: inout PayloadOptions
     ) throws(DataError) -> ConnectMap {
@@ -207,7 +207,7 @@ extension JSONReader {
         return JavaHashOrder.filled(entries.entries)
     }
 
-    /// A struct's fields in any order; members that are no fields are ignored.
+    /// Reads a struct's fields in any order, ignoring unknown members.
     private mutating func structure(
         _ schema: ConnectSchema, _ options: inout PayloadOptions
     ) throws(DataError) -> ConnectStruct {
@@ -238,7 +238,7 @@ extension JSONReader {
         return ConnectStruct(schema, values)
     }
 
-    /// Reads a member's name; most come in the schema's order.
+    /// Reads a member's name, with a fast path for members in schema order.
     private mutating func field(
         of schema: ConnectSchema, _ expected: Int
     ) throws(DataError) -> ConnectField? {

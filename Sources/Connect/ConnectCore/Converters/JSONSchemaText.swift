@@ -1,10 +1,10 @@
 import KafkaText
 
-/// Schemas in JSON, as each message of Connect's JSON converter carries one.
+/// The JSON encoding of the schemas that Connect's JSON converter embeds in messages.
 extension JSONWriter {
-    /// Appends a schema, members in Java's order.
+    /// Appends a schema, with its members in Java's order.
     ///
-    /// - Parameter field: name of the field that it is the schema of.
+    /// - Parameter field: the struct field that the schema belongs to, if any.
     mutating func append(
         schema: ConnectSchema, field: ConnectField? = nil
     ) throws(DataError) {
@@ -72,7 +72,7 @@ extension JSONWriter {
 }
 
 extension JSONReader {
-    /// Deepest nesting of a schema: what is inside is looked through once for each level around it.
+    /// Maximum nesting depth of a schema. Nested content is scanned once per enclosing level.
     static let maxSchemaDepth = 100
 
     /// The setting and the budget for reading one schema.
@@ -81,15 +81,17 @@ extension JSONReader {
         var budget = SchemaBudget()
     }
 
-    /// A schema; nil for `null`. Members may come in any order, unknown ones are ignored.
+    /// Reads a schema, or returns nil for `null`. Members may be in any order; unknown ones are
+    /// ignored.
     ///
-    /// - Parameter fillsDefaults: as for a value, for the nulls in a default value.
+    /// - Parameter fillsDefaults: whether nulls within a default value are replaced with their own
+    ///   defaults.
     mutating func schema(fillsDefaults: Bool) throws(DataError) -> ConnectSchema? {
         var context = SchemaContext(fillsDefaults: fillsDefaults)
         return try schema(&context, depth: 0)?.schema
     }
 
-    /// A schema with the name of the field that it belongs to.
+    /// Reads a schema and the name of the field that it belongs to.
     private mutating func schema(
         _ context: inout SchemaContext, depth: Int
     ) throws(DataError) -> (schema: ConnectSchema, field: String?)? {
@@ -113,7 +115,7 @@ extension JSONReader {
         } catch { throw DataError("schema of type \(builder.type.rawValue): \(error)") }
     }
 
-    /// Where the values of an object's members begin.
+    /// Scans an object and returns the start position of each member's value.
     private mutating func places() throws(DataError) -> [String: Int] {
         var places: [String: Int] = [:]
         try open(.brace)
@@ -135,7 +137,7 @@ extension JSONReader {
         return type
     }
 
-    /// Schemas of elements, keys, values and fields.
+    /// Reads the nested schemas of elements, keys, values and fields.
     private mutating func readContent(
         of builder: inout SchemaBuilder, _ places: [String: Int], _ context: inout SchemaContext,
         _ depth: Int
@@ -212,7 +214,7 @@ extension JSONReader {
 }
 
 extension SchemaType {
-    /// Floats have names of their own.
+    /// The type's name in JSON, which differs from `rawValue` for floats.
     fileprivate var nameInJSON: String {
         switch self {
         case .float32: "float"

@@ -3,18 +3,18 @@ import KafkaText
 
 /// How decimals are written in JSON.
 enum DecimalFormat {
-    /// The unscaled number's bytes in base64; a reader needs the schema's scale.
+    /// The unscaled value's bytes in base64. Decoding needs the schema's scale.
     case base64
-    /// A JSON number with all its zeros.
+    /// A JSON number that keeps its trailing zeros.
     case numeric
 }
 
-/// Writes data as JSON with the very bytes of Connect's converter in Java: order of members, no
-/// blanks, numbers as Java prints them, only what must be escaped is.
+/// Writes JSON that is byte-identical to the Java converter's: the same member order, no
+/// whitespace, Java's number format, and minimal escaping.
 struct JSONWriter {
     private(set) var bytes: [UInt8] = []
     let decimalFormat: DecimalFormat
-    /// Null becomes the schema's default value, where there is one.
+    /// Whether to replace null with the schema's default value, if any.
     let fillsDefaults: Bool
 
     mutating func append(_ text: String) { bytes += text.utf8 }
@@ -23,7 +23,7 @@ struct JSONWriter {
 
     mutating func reserve(_ count: Int) { bytes.reserveCapacity(count) }
 
-    /// Appends a value of a schema, or one that says itself what it is.
+    /// Appends a value of `schema`, or a schemaless value if it is nil.
     mutating func append(_ value: ConnectValue, _ schema: ConnectSchema?) throws(DataError) {
         if value.isNull { return try appendNull(schema) }
         if let schema {
@@ -61,7 +61,7 @@ struct JSONWriter {
         append("null")
     }
 
-    /// NaN and the infinities are strings.
+    /// Appends a float. NaN and the infinities are written as strings.
     private mutating func append(number value: some BinaryFloatingPoint & CustomStringConvertible) {
         if !value.isFinite { bytes.append(.quote) }
         JavaNumbers.append(value, to: &bytes)
@@ -99,7 +99,7 @@ struct JSONWriter {
         bytes.append(.closingBracket)
     }
 
-    /// An object, or an array of pairs when keys are no strings.
+    /// Appends a map as an object, or as an array of pairs if its keys are not strings.
     private mutating func append(_ map: ConnectMap, _ schema: ConnectSchema?) throws(DataError) {
         let isObject =
             schema.map { $0.keySchema?.type == .string }

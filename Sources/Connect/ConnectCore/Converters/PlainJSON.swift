@@ -1,6 +1,6 @@
 import KafkaConfig
 
-/// JSON for data without a schema: bodies of the REST API, and stored offsets.
+/// JSON coding of schemaless data, for REST API bodies and stored offsets.
 public enum PlainJSON {
     private static let converter: any Converter = {
         let name = "org.apache.kafka.connect.json.JsonConverter"
@@ -11,7 +11,8 @@ public enum PlainJSON {
         preconditionFailure("there is no \(name)")
     }()
 
-    /// The text of a value, without blanks; null for what has no place in such data.
+    /// Encodes a value as compact JSON. Returns `null` if the value cannot be encoded without a
+    /// schema.
     public static func bytes(_ value: ConnectValue) -> [UInt8] {
         var converter = converter
         let bytes: [UInt8]?
@@ -21,14 +22,14 @@ public enum PlainJSON {
         return bytes ?? Array("null".utf8)
     }
 
-    /// The value of a text; nil for one that is no JSON.
+    /// Parses JSON. Returns nil if it is malformed.
     public static func value(_ bytes: [UInt8]) -> ConnectValue? {
         do throws(DataError) { return try parse(bytes) } catch { return nil }
     }
 
-    /// The value of a text, null for an empty one. Whole numbers are int64, others float64.
+    /// Parses JSON. Empty input yields null. Integers become int64, other numbers float64.
     ///
-    /// - Throws: `DataError` with the place of the mistake.
+    /// - Throws: `DataError` with the position of the syntax error.
     public static func parse(_ bytes: [UInt8]) throws(DataError) -> ConnectValue {
         var converter = converter
         return try converter.toConnect(topic: "", bytes).value

@@ -1,6 +1,6 @@
 import KafkaConfig
 
-/// Bytes as they are.
+/// Passes bytes through unchanged.
 struct ByteArrayConverter: Converter, HeaderConverter {
     init(_: [String: String]) {}
 
@@ -18,9 +18,9 @@ struct ByteArrayConverter: Converter, HeaderConverter {
     }
 }
 
-/// A number or boolean in as many bytes as it has, most significant first.
+/// Converts a number or boolean to and from its fixed-width, big-endian encoding.
 struct PrimitiveConverter: Converter, HeaderConverter {
-    /// What is converted.
+    /// The type to convert.
     enum Kind: String, CaseIterable {
         case boolean = "Boolean"
         case int16 = "Short"

@@ -1,7 +1,6 @@
-/// What was computed for the last keys. At its limit it starts anew: a limit that is reached means
-/// that keys do not come again.
+/// A bounded cache that is cleared when full, on the assumption that keys then do not recur.
 struct RecentItems<Key: Hashable & Sendable, Value: Sendable>: Sendable {
-    /// What was asked for last.
+    /// The most recently used entry.
     private(set) var last: (key: Key, value: Value)?
     private var items: [Key: Value] = [:]
     private let limit: Int
@@ -23,7 +22,7 @@ struct RecentItems<Key: Hashable & Sendable, Value: Sendable>: Sendable {
         }
     }
 
-    /// What is known for a key, or is now computed.
+    /// Returns the cached value for a key, computing it with `make` on a miss.
     mutating func value<Failure: Error>(
         _ key: Key, _ make: (Key) throws(Failure) -> Value
     ) throws(Failure) -> Value {

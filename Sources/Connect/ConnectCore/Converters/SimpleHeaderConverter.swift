@@ -1,5 +1,5 @@
-/// Headers as text, from which the type of a value is found again: `true`, `7` and `[1,2]` are no
-/// strings afterwards.
+/// Writes header values as strings and infers their type on reading, so `true`, `7` and `[1,2]` are
+/// not read back as strings.
 struct SimpleHeaderConverter: HeaderConverter {
     init(_: [String: String]) {}
 

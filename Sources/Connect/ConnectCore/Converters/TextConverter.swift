@@ -1,7 +1,7 @@
 import KafkaConfig
 
-/// Strings as bytes. All other values are written as Java prints them, but for bytes, of which that
-/// is nothing.
+/// Encodes strings as bytes. Other values are written as Java prints them, except for bytes, which
+/// have no meaningful Java string.
 struct StringConverter: Converter, HeaderConverter {
     private enum Encoding: String, CaseIterable {
         case utf8 = "UTF-8"

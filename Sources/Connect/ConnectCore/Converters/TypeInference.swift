@@ -1,22 +1,22 @@
 import KafkaConfig
 import KafkaText
 
-/// Finds the value that a text stands for, by the rules of Connect's `Values`: null, booleans,
-/// numbers of the least width, dates and times of ISO 8601, arrays and maps of these and of quoted
-/// strings; all else is a string.
+/// Infers a typed value from a string, by the rules of Connect's `Values`. It recognizes null,
+/// booleans, numbers (in the narrowest type), ISO 8601 dates and times, and arrays and maps of
+/// these and of quoted strings. Anything else is a string.
 ///
-/// Java takes `12,34` and `12:30` for the number 12 and forgets the rest; here a text that is not
-/// one value as a whole is a string. So is a date that the calendar does not have.
+/// Java parses `12,34` and `12:30` as 12 and ignores the rest. Here, input that is not entirely one
+/// value stays a string, and so does a nonexistent date.
 struct TypeInference {
-    /// The text is no array or map.
+    /// The input is not a valid array or map.
     private struct NoCollection: Error {}
 
-    /// Deepest nesting; what is deeper is a string.
+    /// Maximum nesting depth. Deeper input is treated as a string.
     static let maxDepth = 100
 
     private var tokens: ValueTokens
 
-    /// The value of a text with its schema.
+    /// Returns the value and schema inferred from a string.
     static func value(_ text: String) -> SchemaAndValue {
         guard !text.isEmpty else { return SchemaAndValue(.string, .string(text)) }
         var inference = TypeInference(tokens: ValueTokens(text))
@@ -24,12 +24,12 @@ struct TypeInference {
             let found = try inference.value(depth: 0) ?? .null
             if inference.tokens.isAtEnd { return found }
         } catch {
-            // Then it is a string.
+            // Fall back to a string.
         }
         return SchemaAndValue(.string, .string(text))
     }
 
-    /// The next value; nil for null.
+    /// Parses the next value. Returns nil for null.
     private mutating func value(depth: Int) throws(NoCollection) -> SchemaAndValue? {
         guard depth <= Self.maxDepth else { throw NoCollection() }
         if depth > 0, tokens.take("\"") { return quoted() }
@@ -50,14 +50,14 @@ struct TypeInference {
         throw NoCollection()
     }
 
-    /// A string up to the next quote, or the date that it holds.
+    /// Parses a string up to the closing quote. Returns a date if the string contains one.
     private mutating func quoted() -> SchemaAndValue {
         var text = ""
         while !tokens.isAtEnd, !tokens.take("\"", skipsBlanks: false) { text += tokens.next() }
         return Self.temporal(text) ?? SchemaAndValue(.string, .string(text))
     }
 
-    /// A time has colons, which end tokens: up to five belong together.
+    /// Parses a date or time. Colons separate tokens, so a time spans up to five of them.
     private mutating func temporal(from token: String) -> SchemaAndValue? {
         let start = tokens
         var text = token
@@ -82,8 +82,8 @@ struct TypeInference {
         return SchemaAndValue(schema, .date(date))
     }
 
-    /// A whole number has the least type that it fits; others are floats, or decimals where those
-    /// end.
+    /// Returns an integer in the narrowest type that fits. Other numbers become floats, or decimals
+    /// if out of range.
     private static func number(_ decimal: ConnectDecimal) -> SchemaAndValue {
         if let whole = decimal.exactInteger {
             if let value = Int8(exactly: whole) { return SchemaAndValue(.int8, .int8(value)) }
@@ -188,7 +188,7 @@ extension TypeInference {
     }
 }
 
-/// The schema that all elements fit.
+/// Finds the common schema of a collection's elements.
 private struct CommonSchema {
     private(set) var schema: ConnectSchema?
     private var isMixed = false

@@ -1,11 +1,11 @@
 import KafkaSecurity
 import KafkaText
 
-/// Writes values as text: as Connect's `Values` for headers, and as Java's `toString`.
+/// Formats values as strings, like Connect's `Values` for headers and like Java's `toString`.
 extension ConnectValue {
-    /// The text of a header's value; empty for null.
+    /// The value formatted for a header. Null is the empty string.
     ///
-    /// Java writes dates before 1970 as times of day; here they stay dates.
+    /// Java formats dates before 1970 as times of day; here they remain dates.
     var headerText: String {
         var text = ""
         if !isNull { append(to: &text, isInside: false) }
@@ -49,16 +49,17 @@ extension ConnectValue {
         text += "}"
     }
 
-    /// A date, a time of the first day, or both.
+    /// Formats an instant as a time if it is within the epoch's first day, as a date if it is
+    /// midnight, and otherwise as a timestamp.
     static func dateText(_ milliseconds: Int64) -> String {
         let isTime = (0..<LogicalType.millisecondsPerDay).contains(milliseconds)
         let isDay = milliseconds % LogicalType.millisecondsPerDay == 0
         return (isTime ? DateFormat.time : isDay ? .day : .timestamp).string(milliseconds)
     }
 
-    /// What `toString` gives in Java.
+    /// The result of Java's `toString`.
     ///
-    /// - Throws: `DataError` for bytes, whose text in Java says nothing of them.
+    /// - Throws: `DataError` for bytes, whose Java string does not show their content.
     var javaText: String {
         get throws(DataError) {
             switch self {
@@ -88,7 +89,7 @@ extension ConnectValue {
         }
     }
 
-    /// The text of null, a boolean or a number.
+    /// The string form of null, a boolean or a number.
     private var scalarText: String {
         switch self {
         case .boolean(let value): value ? "true" : "false"
@@ -104,7 +105,7 @@ extension DateFormat {
     static let day = known("yyyy-MM-dd")
     static let time = known("HH:mm:ss.SSS'Z'")
     static let timestamp = known("yyyy-MM-dd'T'HH:mm:ss.SSS'Z'")
-    /// That of `java.util.Date`.
+    /// The format of `java.util.Date`.
     static let javaDate = known("EEE MMM dd HH:mm:ss zzz yyyy")
 
     private static func known(_ pattern: String) -> DateFormat {
@@ -115,7 +116,7 @@ extension DateFormat {
 }
 
 extension String {
-    /// With a backslash before quotes and backslashes.
+    /// The string with quotes and backslashes escaped by a backslash.
     fileprivate var escaped: String {
         guard utf8.contains(where: { $0 == .quote || $0 == .backslash }) else { return self }
         return reduce(into: "") { text, character in

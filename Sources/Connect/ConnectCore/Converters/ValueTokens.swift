@@ -1,14 +1,14 @@
 import KafkaText
 
-/// Cuts a text at colons, commas, brackets, braces and quotes, each of which is a token of its own
-/// unless a backslash stands before it.
+/// Splits a string at colons, commas, brackets, braces and quotes. Each is a separate token unless
+/// escaped with a backslash.
 struct ValueTokens {
     private let text: [UInt8]
     private var position = 0
 
     init(_ text: String) { self.text = Array(text.utf8) }
 
-    /// Only white space is left.
+    /// Whether only whitespace remains.
     var isAtEnd: Bool { text[position...].allSatisfy { $0 <= 32 } }
 
     /// Consumes and returns the next token.
@@ -18,9 +18,9 @@ struct ValueTokens {
         return String(decoding: text[start..<position], as: UTF8.self)
     }
 
-    /// Consumes the next token if it is this one.
+    /// Consumes the next token if it equals `expected`.
     ///
-    /// - Parameter skipsBlanks: blanks may stand around it.
+    /// - Parameter skipsBlanks: whether to allow surrounding whitespace.
     mutating func take(_ expected: String, skipsBlanks: Bool = true) -> Bool {
         var start = position
         while skipsBlanks, start < text.count, text[start] <= 32 { start += 1 }

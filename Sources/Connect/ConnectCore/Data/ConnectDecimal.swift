@@ -1,12 +1,12 @@
-/// A decimal number of any size, as Java's BigDecimal: `unscaled` divided by ten to the `scale`.
-/// Equal only with the same scale: 1.5 is not 1.50.
+/// An arbitrary-precision decimal, like Java's `BigDecimal`: `unscaled` / 10^`scale`. Equality
+/// includes the scale, so 1.5 does not equal 1.50.
 public struct ConnectDecimal: Sendable, Hashable {
-    /// Two's complement, most significant byte first, no byte more than needed.
+    /// The unscaled value in minimal, big-endian two's complement.
     public let unscaled: [UInt8]
-    /// Digits after the point; negative for zeros before it.
+    /// The number of digits after the decimal point. A negative scale adds zeros before the point.
     public let scale: Int32
 
-    /// A number from its unscaled bytes, as they are in Decimal fields. No bytes mean zero.
+    /// Creates a number from unscaled bytes, as stored in Decimal fields. Empty bytes mean zero.
     public init(unscaled: [UInt8], scale: Int32) {
         var first = 0
         while first + 1 < unscaled.count,
@@ -18,7 +18,7 @@ public struct ConnectDecimal: Sendable, Hashable {
         self.scale = scale
     }
 
-    /// `unscaled` divided by ten to the `scale`.
+    /// Creates the number `unscaled` / 10^`scale`.
     public init(_ unscaled: Int64, scale: Int32 = 0) {
         let bytes = (0..<8).map { UInt8(truncatingIfNeeded: unscaled >> (56 - 8 * $0)) }
         self.init(unscaled: bytes, scale: scale)

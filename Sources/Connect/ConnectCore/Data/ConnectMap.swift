@@ -1,9 +1,8 @@
 import KafkaText
 
-/// Entries with unique keys in an order that is kept. Look-ups walk through the entries: records
-/// have few.
+/// An ordered map with unique keys. Lookups are linear, since maps in records are small.
 public struct ConnectMap: Sendable {
-    /// One key with its value.
+    /// A key-value pair.
     public struct Entry: Sendable, Hashable {
         public let key: ConnectValue
         public var value: ConnectValue
@@ -14,20 +13,20 @@ public struct ConnectMap: Sendable {
         }
     }
 
-    /// In their order.
+    /// The entries, in order.
     public private(set) var entries: [Entry]
 
-    /// An empty map.
+    /// Creates an empty map.
     public init() { entries = [] }
 
-    /// A map of entries whose keys the caller knows to be unique.
+    /// Creates a map from entries. The caller guarantees that the keys are unique.
     public init(uniqueEntries: [Entry]) { entries = uniqueEntries }
 
     public var count: Int { entries.count }
     public var isEmpty: Bool { entries.isEmpty }
 
-    /// The value under a key, nil without an entry. Setting nil removes the entry; a new key goes
-    /// to the end.
+    /// The value for a key, or nil if there is none. Setting nil removes the entry; a new key is
+    /// appended.
     public subscript(key: ConnectValue) -> ConnectValue? {
         get { entries.first { $0.key == key }?.value }
         set {
@@ -41,7 +40,7 @@ public struct ConnectMap: Sendable {
         }
     }
 
-    /// As above, for a key that is a string.
+    /// The value for a string key, or nil if there is none.
     public subscript(key: String) -> ConnectValue? {
         get {
             for entry in entries {
@@ -55,7 +54,7 @@ public struct ConnectMap: Sendable {
     }
 }
 
-/// Order does not count.
+/// Equality ignores the order of entries.
 extension ConnectMap: Hashable {
     public static func == (a: ConnectMap, b: ConnectMap) -> Bool {
         if a.entries == b.entries { return true }

@@ -1,21 +1,21 @@
 import KafkaText
 
-/// What kind of data a schema describes. Raw values are Kafka's names.
+/// The type of data that a schema describes. Raw values are Kafka's names.
 public enum SchemaType: String, Sendable, CaseIterable {
     case int8, int16, int32, int64, float32, float64, boolean, string, bytes, array, map
     case `struct`
 
-    /// Neither array, map nor struct.
+    /// Whether the type is not an array, map or struct.
     public var isPrimitive: Bool { self != .array && self != .map && self != .struct }
 }
 
 /// A field of a struct's schema.
 public struct ConnectField: Sendable {
     public let name: String
-    /// Place among the fields, from 0.
+    /// The zero-based position in the struct.
     public let index: Int
     public let schema: ConnectSchema
-    /// The name as it stands in JSON, made once and not for each record.
+    /// The name as a quoted JSON string, precomputed to avoid per-record work.
     let quotedName: [UInt8]
 
     init(name: String, index: Int, schema: ConnectSchema) {
@@ -39,11 +39,11 @@ extension ConnectField: Hashable {
     }
 }
 
-/// Description of data: immutable, and shared by all records that it describes. Make each schema
-/// once, not for each record: converters recognise one they have seen by its identity first.
+/// An immutable description of data, shared by all records that it describes. Create each schema
+/// once, not per record: converters look up known schemas by identity first.
 ///
-/// A primitive is at hand as `.string` or `.optional(.string)`, a struct is made by
-/// `ConnectSchema.struct`, all else by `SchemaBuilder`.
+/// Use `.string`, `.optional(.string)` and the like for primitives, `ConnectSchema.struct` for
+/// structs, and `SchemaBuilder` for anything else.
 public final class ConnectSchema: Sendable {
     /// One name and value of `parameters`.
     public struct Parameter: Sendable, Hashable {
@@ -66,27 +66,28 @@ public final class ConnectSchema: Sendable {
     }
 
     public let type: SchemaType
-    /// Null is allowed.
+    /// Whether null is allowed.
     public let isOptional: Bool
-    /// Name of the structure or of a logical type.
+    /// The name of the struct or logical type.
     public let name: String?
     public let version: Int32?
     public let doc: String?
-    /// What a logical type needs besides its name, such as a decimal's scale; in order, no name
-    /// twice.
+    /// The parameters of a logical type, such as a decimal's scale. They are ordered and have
+    /// unique names.
     public let parameters: [Parameter]
-    /// Null where there is none.
+    /// The default value, or null if there is none.
     public let defaultValue: ConnectValue
     /// Fields of a struct, empty for other types.
     public let fields: [ConnectField]
-    /// Of a map's keys. Nil for other types, and for an empty map read from text.
+    /// The schema of a map's keys. Nil for other types, and for an empty map inferred from a
+    /// string.
     public let keySchema: ConnectSchema?
-    /// Of a map's values or an array's elements. Nil for other types, and for an empty collection
-    /// read from text.
+    /// The schema of a map's values or an array's elements. Nil for other types, and for an empty
+    /// collection inferred from a string.
     public let valueSchema: ConnectSchema?
     /// The logical type that `name` stands for, if it is one of Connect's own.
     public let logicalType: LogicalType?
-    /// A field has a default value.
+    /// Whether any field has a default value.
     let hasFieldDefaults: Bool
     /// The `weight` of the default value; 0 without one.
     let defaultWeight: Int
@@ -97,7 +98,7 @@ public final class ConnectSchema: Sendable {
     /// The levels of nesting; 1 for a primitive.
     let depth: Int
 
-    /// Only for schemas of many fields; a few are faster compared one by one.
+    /// Field indexes by name. Empty for schemas with few fields, where a linear search is faster.
     private let indexes: UTF8Dictionary<Int>
     private let precomputedHash: Int
 
@@ -137,13 +138,13 @@ public final class ConnectSchema: Sendable {
         precomputedHash = hasher.finalize()
     }
 
-    /// The field of a struct by its name.
+    /// Returns the struct field with this name, if any.
     public func field(_ name: String) -> ConnectField? {
         if !indexes.isEmpty { return indexes[name].map { fields[$0] } }
         return fields.first { $0.name.hasSameBytes(as: name) }
     }
 
-    /// The value of a parameter.
+    /// Returns the value of a parameter, if it is set.
     public func parameter(_ name: String) -> String? {
         parameters.first { $0.name.hasSameBytes(as: name) }?.value
     }
@@ -166,7 +167,7 @@ extension ConnectSchema: Hashable {
 }
 
 extension ConnectSchema: CustomStringConvertible {
-    /// Type and name, as messages show them.
+    /// The type and name, for error messages.
     public var description: String { name.map { "\(type.rawValue) \($0)" } ?? type.rawValue }
 }
 
@@ -190,7 +191,7 @@ extension ConnectSchema {
     public static let optionalString = optional(string)
     public static let optionalBytes = optional(bytes)
 
-    /// The same schema with null allowed.
+    /// Returns the optional version of a schema.
     public static func optional(_ schema: ConnectSchema) -> ConnectSchema {
         if schema.isOptional { return schema }
         var builder = SchemaBuilder(schema)
@@ -206,8 +207,8 @@ extension ConnectSchema {
         SchemaBuilder(map: keys, values).unchecked
     }
 
-    /// A struct of fields in their order. A name that comes twice stops the program; build from
-    /// unknown names with `SchemaBuilder`.
+    /// Returns a struct schema with the fields in the given order. Traps on a duplicate name; use
+    /// `SchemaBuilder` for names that are known only at run time.
     public static func `struct`(
         name: String? = nil, version: Int32? = nil, isOptional: Bool = false,
         _ fields: KeyValuePairs<String, ConnectSchema>

@@ -1,17 +1,17 @@
-/// Values of the fields of a schema of type struct, in the schema's order.
+/// The field values of a struct, in the order of its schema.
 public struct ConnectStruct: Sendable, Hashable {
-    /// Shared between all structs of one kind; making one for each record is slow.
+    /// The schema. Share it between structs, since creating one per record is slow.
     public let schema: ConnectSchema
-    /// One for each field, null where nothing is set; defaults are not filled in.
+    /// One value per field, null if unset. Defaults are not substituted.
     public private(set) var values: [ConnectValue]
 
-    /// A struct whose fields are all null.
+    /// Creates a struct whose fields are all null.
     public init(_ schema: ConnectSchema) {
         self.init(schema, Array(repeating: .null, count: schema.fields.count))
     }
 
-    /// A struct from one value for each field, which are not checked (`ConnectSchema.validate`
-    /// does).
+    /// Creates a struct from one value per field. The values are not validated; see
+    /// `ConnectSchema.validate`.
     public init(_ schema: ConnectSchema, _ values: [ConnectValue]) {
         precondition(
             schema.type == .struct && schema.fields.count == values.count,
@@ -20,14 +20,14 @@ public struct ConnectStruct: Sendable, Hashable {
         self.values = values
     }
 
-    /// The field's value, or its default when it is null.
+    /// Returns the field's value, or its default if the value is null.
     public func value(of field: ConnectField) -> ConnectValue {
         let value = values[field.index]
         return value.isNull ? field.schema.defaultValue : value
     }
 
-    /// As above by name; nil when there is no such field. Setting a field that is not there stops
-    /// the program.
+    /// The named field's value, or its default if the value is null. Nil if there is no such field.
+    /// Setting a nonexistent field traps.
     public subscript(name: String) -> ConnectValue? {
         get { schema.field(name).map(value(of:)) }
         set {

@@ -1,6 +1,6 @@
 import KafkaText
 
-/// A piece of data as Kafka Connect knows it. Without a schema, the case alone says what it is.
+/// A value in Kafka Connect's data model. For schemaless data, the case alone determines the type.
 public enum ConnectValue: Sendable {
     case null
     case boolean(Bool)
@@ -17,16 +17,17 @@ public enum ConnectValue: Sendable {
     case `struct`(ConnectStruct)
     /// Value of the logical type Decimal.
     case decimal(ConnectDecimal)
-    /// Milliseconds since 1970-01-01 UTC: value of the logical types Date (whole days), Time (below
-    /// one day) and Timestamp; the schema says which. Java has one class for the three, too.
+    /// A value of the logical type Date (whole days), Time (less than one day) or Timestamp, in
+    /// milliseconds since 1970-01-01 UTC. The schema determines which; Java also uses one class for
+    /// all three.
     case date(Int64)
 
-    /// Nothing is there.
+    /// Whether the value is null.
     public var isNull: Bool { if case .null = self { true } else { false } }
 
-    /// Value of the logical type Date.
+    /// Returns a value of the logical type Date.
     ///
-    /// - Parameter days: days since 1970-01-01, negative before.
+    /// - Parameter days: days since 1970-01-01, negative for earlier dates.
     public static func date(days: Int32) -> ConnectValue {
         .date(Int64(days) * LogicalType.millisecondsPerDay)
     }
@@ -42,7 +43,7 @@ extension ConnectValue {
         if case .struct(let value) = self { value } else { nil }
     }
 
-    /// A whole number of any width.
+    /// The value if it is an integer of any width, otherwise nil.
     public var integer: Int64? {
         switch self {
         case .int8(let value): Int64(value)
@@ -53,8 +54,8 @@ extension ConnectValue {
         }
     }
 
-    /// Type that a schema must have for the value; nil for null, decimals and dates, which need a
-    /// logical type.
+    /// The schema type that matches the value. Nil for null, and for decimals and dates, which need
+    /// a logical type.
     public var type: SchemaType? {
         switch self {
         case .null, .decimal, .date: nil
@@ -73,7 +74,7 @@ extension ConnectValue {
         }
     }
 
-    /// What messages call the value's type.
+    /// The name of the value's type, for error messages.
     var typeName: String {
         switch self {
         case .null: "null"
@@ -129,15 +130,15 @@ extension ConnectValue: ExpressibleByStringLiteral {
     public init(stringLiteral value: String) { self = .string(value) }
 }
 
-/// A value with its schema; without one, the data is schemaless.
+/// A value with its schema, which is nil for schemaless data.
 public struct SchemaAndValue: Sendable, Hashable {
     public var schema: ConnectSchema?
     public var value: ConnectValue
 
-    /// No schema, no value: a tombstone where it is a record's value.
+    /// A null value without a schema. As a record's value, it is a tombstone.
     public static let null = SchemaAndValue(nil, .null)
 
-    /// The pair; neither is checked against the other.
+    /// Creates the pair without validating the value against the schema.
     public init(_ schema: ConnectSchema?, _ value: ConnectValue) {
         self.schema = schema
         self.value = value

@@ -1,7 +1,7 @@
-// What converters and transforms throw.
+// The error that converters and transforms throw.
 @_exported public import struct KafkaText.DataError
 
 extension DataError {
-    /// The Java exception for the same, which the headers of dead letters name.
+    /// The equivalent Java exception, for the headers of dead letter records.
     public static let javaClassName = "org.apache.kafka.connect.errors.DataException"
 }

@@ -1,9 +1,9 @@
 extension ConnectDecimal {
-    /// Most digits of a number that is read from text, as in Jackson, which Java's converters use.
+    /// Maximum number of digits in a parsed number, as in Jackson, which Java's converters use.
     static let maxDigits = 1000
 
-    /// Reads a number such as `-1.50` or `2E+3`, with all its zeros; nil for other text, and for
-    /// more than 1,000 digits.
+    /// Parses a number such as `-1.50` or `2E+3`, keeping trailing zeros. Returns nil for invalid
+    /// input or more than 1,000 digits.
     public init?(_ text: some StringProtocol) { self.init(utf8: text.utf8) }
 
     init?(utf8 text: some Sequence<UInt8>) {
@@ -61,17 +61,17 @@ extension ConnectDecimal {
         self.init(unscaled: isNegative ? negated(bytes) : bytes, scale: scale)
     }
 
-    /// Below zero.
+    /// Whether the number is less than zero.
     public var isNegative: Bool { unscaled[0] & 0x80 != 0 }
 
-    /// The unscaled number, when it fits.
+    /// The unscaled value, or nil if it overflows `Int64`.
     public var smallUnscaled: Int64? {
         guard unscaled.count <= 8 else { return nil }
         let start: UInt64 = isNegative ? .max : 0
         return Int64(bitPattern: unscaled.reduce(start) { $0 << 8 | UInt64($1) })
     }
 
-    /// Digits of the unscaled number as text, without sign.
+    /// The ASCII digits of the unscaled value, without a sign.
     var digits: [UInt8] {
         if let small = smallUnscaled { return Array(String(small.magnitude).utf8) }
         var bytes = isNegative ? negated(unscaled) : unscaled
@@ -129,18 +129,19 @@ extension ConnectDecimal {
         JavaNumbers.append(Int64(exponent), to: &text)
     }
 
-    /// The whole part; its lowest 64 bits where it is larger, as Java's `longValue`.
+    /// The integer part, truncated to its low 64 bits like Java's `longValue`.
     var truncated: Int64 {
         if scale == 0, let small = smallUnscaled { return small }
         let digits = digits
         let whole = digits.prefix(max(0, digits.count - Int(scale)))
         var value = whole.reduce(UInt64(0)) { $0 &* 10 &+ UInt64($1 - UInt8(ascii: "0")) }
-        // Ten to the 64th is a multiple of two to the 64th.
+        // 10^64 is a multiple of 2^64, so further multiplications leave zero.
         for _ in 0..<min(64, max(0, -Int(scale))) { value = value &* 10 }
         return Int64(bitPattern: isNegative ? 0 &- value : value)
     }
 
-    /// The same number with more digits after the point; nil for fewer, and for very many.
+    /// Returns the same number with a larger scale. Returns nil if `scale` is smaller or adds too
+    /// many digits.
     func scaled(to scale: Int32) -> ConnectDecimal? {
         let zeros = Int(scale) - Int(self.scale)
         guard (0...Self.maxDigits).contains(zeros) else { return nil }
@@ -149,7 +150,7 @@ extension ConnectDecimal {
         return unsigned.map { ConnectDecimal(unscaled: $0.unscaled, scale: scale) }
     }
 
-    /// The number, if it is whole and fits.
+    /// The number as an `Int64`, or nil if it has a fraction or overflows.
     var exactInteger: Int64? {
         if scale == 0 { return smallUnscaled }
         if unscaled == [0] { return 0 }
@@ -165,7 +166,7 @@ extension ConnectDecimal {
 }
 
 extension ConnectDecimal: CustomStringConvertible {
-    /// As Java's BigDecimal prints it.
+    /// The number in the format of Java's `BigDecimal`.
     public var description: String {
         var text: [UInt8] = []
         append(to: &text)
@@ -173,7 +174,7 @@ extension ConnectDecimal: CustomStringConvertible {
     }
 }
 
-/// Two's complement of the other sign; the first byte has room for it.
+/// Negates a two's complement number. The first byte must have room for the sign.
 private func negated(_ bytes: [UInt8]) -> [UInt8] {
     var result = bytes
     var carry = true
@@ -181,7 +182,7 @@ private func negated(_ bytes: [UInt8]) -> [UInt8] {
         result[index] = ~result[index]
         if carry { (result[index], carry) = result[index].addingReportingOverflow(1) }
     }
-    // The least number of a width has no counterpart in it.
+    // Negating the minimum value of a width needs an extra byte.
     if bytes[0] == 0x80, result[0] == 0x80 { result.insert(0, at: 0) }
     return result
 }

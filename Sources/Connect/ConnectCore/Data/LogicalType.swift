@@ -1,12 +1,13 @@
-/// Meanings that Connect itself gives to schemas of primitive types, by their name.
+/// Connect's built-in logical types, which are primitive schemas with a special name.
 public enum LogicalType: String, Sendable {
-    /// Whole numbers with a scale, on bytes; values are `ConnectValue.decimal`.
+    /// An integer with a scale, stored as bytes. Values are `ConnectValue.decimal`.
     case decimal = "org.apache.kafka.connect.data.Decimal"
-    /// Days since 1970-01-01 on int32; values are `ConnectValue.date`, as those below.
+    /// Days since 1970-01-01, stored as int32. Values are `ConnectValue.date`, as for `time` and
+    /// `timestamp`.
     case date = "org.apache.kafka.connect.data.Date"
-    /// Milliseconds since midnight on int32.
+    /// Milliseconds since midnight, stored as int32.
     case time = "org.apache.kafka.connect.data.Time"
-    /// Milliseconds since 1970-01-01 UTC on int64.
+    /// Milliseconds since 1970-01-01 UTC, stored as int64.
     case timestamp = "org.apache.kafka.connect.data.Timestamp"
 
     static let millisecondsPerDay: Int64 = 86_400_000
@@ -17,7 +18,8 @@ extension ConnectSchema {
     public static let time = logical(.time, on: .int32)
     public static let timestamp = logical(.timestamp, on: .int64)
 
-    /// Decimals with a number of digits after the point, negative for zeros before it.
+    /// Returns a Decimal schema with `scale` digits after the point. A negative scale adds zeros
+    /// before the point.
     public static func decimal(scale: Int32) -> ConnectSchema {
         logical(.decimal, on: .bytes, [Parameter("scale", String(scale))])
     }

@@ -1,8 +1,8 @@
 extension LogicalType {
-    /// The number that stands for a date, time or timestamp.
+    /// Returns the stored integer for a date, time or timestamp.
     ///
-    /// - Parameter milliseconds: since 1970-01-01 UTC.
-    /// - Throws: `DataError` for a date with a time of day, and a time that is not within one day.
+    /// - Parameter milliseconds: the time since 1970-01-01 UTC.
+    /// - Throws: `DataError` for a date that has a time of day, or a time outside one day.
     func number(ofDate milliseconds: Int64) throws(DataError) -> Int64 {
         switch self {
         case .date:
@@ -23,9 +23,9 @@ extension LogicalType {
 }
 
 extension ConnectSchema {
-    /// Digits after the point of a Decimal schema.
+    /// The scale of a Decimal schema.
     ///
-    /// - Throws: `DataError` when the parameter `scale` is missing or no number.
+    /// - Throws: `DataError` if the `scale` parameter is missing or not a number.
     public var decimalScale: Int32 {
         get throws(DataError) {
             guard let text = parameter("scale"), let scale = Int32(text) else {
@@ -35,9 +35,9 @@ extension ConnectSchema {
         }
     }
 
-    /// A decimal's bytes as Decimal schemas have them.
+    /// Returns a decimal's unscaled bytes, as a Decimal field stores them.
     ///
-    /// - Throws: `DataError` when the number has another scale than the schema.
+    /// - Throws: `DataError` if the number's scale differs from the schema's.
     public func unscaled(_ value: ConnectDecimal) throws(DataError) -> [UInt8] {
         let scale = try decimalScale
         guard value.scale == scale else {

@@ -1,40 +1,40 @@
 import KafkaText
 
-/// The parts of a schema, to be set one by one or changed in those of another.
+/// Builds a schema from scratch or from a copy of another schema.
 public struct SchemaBuilder: Sendable {
     public let type: SchemaType
     public var isOptional = false
     public var name: String?
     public var version: Int32?
     public var doc: String?
-    /// In order, no name twice.
+    /// The parameters, in order. Names must be unique.
     public var parameters: [ConnectSchema.Parameter] = []
-    /// Null for none.
+    /// The default value, or null for none.
     public var defaultValue: ConnectValue = .null
-    /// Of a struct, in order.
+    /// A struct's fields, in order.
     public var fields: [(name: String, schema: ConnectSchema)] = []
-    /// Of a map's keys.
+    /// The schema of a map's keys.
     public var keySchema: ConnectSchema?
-    /// Of a map's values or an array's elements.
+    /// The schema of a map's values or an array's elements.
     public var valueSchema: ConnectSchema?
 
-    /// A required value without name or default.
+    /// Starts a required schema with no name or default.
     public init(_ type: SchemaType) { self.type = type }
 
-    /// An array of elements.
+    /// Starts an array schema.
     public init(array elements: ConnectSchema) {
         self.init(.array)
         valueSchema = elements
     }
 
-    /// A map.
+    /// Starts a map schema.
     public init(map keys: ConnectSchema, _ values: ConnectSchema) {
         self.init(.map)
         keySchema = keys
         valueSchema = values
     }
 
-    /// All parts of a schema.
+    /// Copies all properties of a schema.
     public init(_ schema: ConnectSchema) {
         self.init(basicsOf: schema)
         isOptional = schema.isOptional
@@ -44,7 +44,8 @@ public struct SchemaBuilder: Sendable {
         valueSchema = schema.valueSchema
     }
 
-    /// Name, version, doc and parameters of a schema, for one of the same or another type.
+    /// Copies only the name, version, doc and parameters of a schema, optionally with a different
+    /// type.
     public init(_ type: SchemaType? = nil, basicsOf schema: ConnectSchema) {
         self.init(type ?? schema.type)
         name = schema.name
@@ -58,10 +59,10 @@ public struct SchemaBuilder: Sendable {
         fields.append((name, schema))
     }
 
-    /// The schema.
+    /// Builds the schema.
     ///
-    /// - Throws: `DataError` for a field without a name or with one that another has, and for a
-    ///   default value of another type.
+    /// - Throws: `DataError` for an empty or duplicate field name, or a default value of the wrong
+    ///   type.
     public func build() throws(DataError) -> ConnectSchema {
         var names = UTF8Set()
         for field in fields {
@@ -79,6 +80,6 @@ public struct SchemaBuilder: Sendable {
         return schema
     }
 
-    /// The schema of parts that are known to fit.
+    /// The schema, built without validation.
     var unchecked: ConnectSchema { ConnectSchema(unchecked: self) }
 }

@@ -1,7 +1,7 @@
 extension ConnectSchema {
-    /// Checks that a value is one that the schema describes, with all that is in it.
+    /// Recursively validates a value against the schema.
     ///
-    /// - Throws: `DataError` naming the place, the type expected and the one found.
+    /// - Throws: `DataError` with the location, the expected type and the actual type.
     public func validate(_ value: ConnectValue) throws(DataError) {
         try validate(value, at: "value")
     }
@@ -35,7 +35,7 @@ extension ConnectSchema {
         }
     }
 
-    /// Whether the value's own case fits, not looking into it.
+    /// Returns whether the value's top-level type matches, ignoring its contents.
     private func accepts(_ value: ConnectValue) -> Bool {
         switch (logicalType, value) {
         case (.decimal, .decimal), (.date, .date), (.time, .date), (.timestamp, .date): true
@@ -46,7 +46,7 @@ extension ConnectSchema {
 }
 
 extension ConnectStruct {
-    /// Checks each field; one that is not set may have a default instead.
+    /// Validates each field. An unset field is valid if it has a default.
     ///
     /// - Throws: `DataError` naming the field.
     public func validate() throws(DataError) {

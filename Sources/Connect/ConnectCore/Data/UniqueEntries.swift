@@ -1,7 +1,7 @@
-/// Entries of a map that is being read; many are found by their hash.
+/// Collects map entries with unique keys. Switches from linear search to a hash index as it grows.
 struct UniqueEntries {
     private(set) var entries: [ConnectMap.Entry] = []
-    /// Of the first few keys: most differ in it.
+    /// The hashes of the first `few` keys, which avoid most key comparisons.
     private var hashes: [UInt32] = []
     private var indexes: [ConnectValue: Int] = [:]
     private static let few = 16

@@ -1,9 +1,8 @@
-/// A record as Debezium's sources write it: a row before and after a change, with what is known of
-/// the change.
+/// A Debezium change event: a row before and after a change, with metadata about the change.
 struct ChangeEvent {
     let envelope: ConnectStruct
 
-    /// Nil for a record of another kind.
+    /// Returns nil if the data is not a change event.
     init?(_ data: SchemaAndValue) {
         guard data.schema?.name?.hasSuffix(".Envelope") ?? false,
             case .struct(let value) = data.value
@@ -13,23 +12,23 @@ struct ChangeEvent {
 
     var operation: String? { envelope["op"]?.string }
 
-    /// The row in one of the fields `before` and `after`; its value is null where there is none.
+    /// Returns the row in the `before` or `after` field. Its value is null if there is no row.
     func row(_ name: String) -> SchemaAndValue {
         guard let field = envelope.schema.field(name) else { return .null }
         return SchemaAndValue(field.schema, envelope.values[field.index])
     }
 }
 
-/// A field of a change event that is wanted elsewhere, as `add.fields` and `add.headers` write it:
-/// `op`, `source.ts_ms`, `table:name`.
+/// A change event field to copy, in the syntax of `add.fields` and `add.headers`: `op`,
+/// `source.ts_ms`, `table:name`.
 struct EventField: Sendable {
-    /// Name in the new place, with its prefix.
+    /// The name of the new field or header, including the prefix.
     let name: String
     private let field: String
-    /// Field of the envelope that has it; nil for the envelope itself.
+    /// The envelope field that contains the field, or nil for a top-level field.
     private let parent: String?
 
-    /// Nil for a text with more than one colon or without a name.
+    /// Returns nil if `text` has more than one colon or no name.
     init?(_ text: String, prefix: String) {
         let parts = text.split(separator: ":").map(String.init)
         let path = parts.first?.split(separator: ".").map(String.init) ?? []
@@ -47,10 +46,10 @@ struct EventField: Sendable {
         }
     }
 
-    /// What kind of change it was.
+    /// Whether this is the `op` field, which holds the type of change.
     var isOperation: Bool { field == "op" && parent == nil }
 
-    /// Its schema, with null allowed; nil when the event has no such field.
+    /// Returns the field's schema as an optional, or nil if the event has no such field.
     func schema(in envelope: ConnectSchema) -> ConnectSchema? {
         let inner = parent.flatMap { envelope.field($0)?.schema }
         guard let field = inner?.field(field) ?? envelope.field(field) else { return nil }
@@ -60,7 +59,7 @@ struct EventField: Sendable {
         return builder.unchecked
     }
 
-    /// Its value; null where the struct around it is.
+    /// Returns the field's value, or null if the enclosing struct is null.
     func value(in event: ChangeEvent) -> ConnectValue {
         let envelope = event.envelope
         if let parent, let place = envelope.schema.field(parent),

@@ -1,10 +1,10 @@
 import KafkaText
 import KafkaConfig
 
-/// Debezium's transform for the outbox pattern: each row inserted into a table of events becomes a
-/// message of its own, in the topic that the row names.
+/// Debezium's transform for the outbox pattern. Each row inserted into the outbox table becomes a
+/// message in the topic that the row selects.
 struct EventRouter: Transformation {
-    /// A further column and where it goes.
+    /// An additional column and its destination.
     private struct Placement {
         enum Target: String { case header, envelope, partition }
         let column: String
@@ -116,7 +116,7 @@ struct EventRouter: Transformation {
         return .keep
     }
 
-    /// The column that a key names.
+    /// Returns the column that a config key names.
     private func column(
         _ row: ConnectStruct, _ key: String
     ) throws(DataError) -> SchemaAndValue {
@@ -127,7 +127,7 @@ struct EventRouter: Transformation {
         return SchemaAndValue(field.schema, row.value(of: field))
     }
 
-    /// Milliseconds since 1970; the column may have finer units.
+    /// Returns the timestamp in milliseconds since 1970, converting from the column's unit.
     private func timestamp(_ row: ConnectStruct, _ event: ChangeEvent) throws(DataError) -> Int64? {
         let ofEvent = event.envelope["ts_ms"]?.integer
         let key = "table.field.event.timestamp"
@@ -142,7 +142,8 @@ struct EventRouter: Transformation {
         }
     }
 
-    /// Puts further columns into headers and partition; returns those for the value.
+    /// Copies additional columns to the headers and partition. Returns those that belong in the
+    /// value.
     private func place(
         _ row: ConnectStruct, in record: inout ConnectRecord
     ) throws(DataError) -> [(name: String, data: SchemaAndValue)] {
@@ -162,7 +163,7 @@ struct EventRouter: Transformation {
         return placed
     }
 
-    /// The payload alone, or in a struct with the columns that were placed beside it.
+    /// Returns the payload, wrapped in a struct if there are additional envelope columns.
     private func value(
         _ payload: SchemaAndValue, _ placed: [(name: String, data: SchemaAndValue)],
         _ row: ConnectSchema, _ route: String
@@ -183,7 +184,8 @@ struct EventRouter: Transformation {
         return SchemaAndValue(schema, .struct(ConnectStruct(schema, values)))
     }
 
-    /// JSON text as data; all else, and JSON that no schema fits, as it is.
+    /// Parses a JSON string payload. Other payloads, and JSON with no inferable schema, are
+    /// returned unchanged.
     private func expanded(_ payload: SchemaAndValue) -> SchemaAndValue {
         guard config.flag("table.expand.json.payload"), case .string(let text) = payload.value,
             text.hasPrefix("{") || text.hasPrefix("[")

@@ -1,8 +1,8 @@
 import KafkaConfig
 
-/// Debezium's transform that leaves the changed row of a change event.
+/// Debezium's transform that replaces a change event with the changed row.
 struct ExtractNewRecordState: Transformation {
-    /// What becomes of a delete event, and of the tombstone that follows it.
+    /// How to handle a delete event and the tombstone that follows it.
     private enum Deletes: String, CaseIterable {
         case drop, tombstone, rewrite
         case rewriteWithTombstone = "rewrite-with-tombstone"
@@ -11,7 +11,7 @@ struct ExtractNewRecordState: Transformation {
         var rewrites: Bool { self == .rewrite || self == .rewriteWithTombstone }
     }
 
-    /// What the schema of a new row depends on.
+    /// The cache key: the schemas that determine the output schema.
     private struct RowKind: Hashable {
         let row: ConnectSchema
         let envelope: ConnectSchema
@@ -102,7 +102,7 @@ struct ExtractNewRecordState: Transformation {
         let after = event.row("after")
         let isDelete = after.value.isNull
         let row = isDelete ? event.row("before") : after
-        // A truncated table.
+        // A truncate event has no row.
         guard case .struct(let state) = row.value else { return .drop }
         if !topicField.isEmpty, let field = state.schema.field(topicField),
             let topic = state.values[field.index].string

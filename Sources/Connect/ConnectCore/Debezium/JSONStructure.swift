@@ -1,11 +1,12 @@
 import KafkaText
 
-/// Finds a schema for JSON text: objects are structs, whole numbers int32 or int64.
+/// Infers a schema from JSON. Objects become structs, and integers become int32 or int64.
 struct JSONStructure {
-    /// Null becomes a field of optional bytes; else it is left out.
+    /// Whether a null becomes an optional bytes field instead of being omitted.
     let keepsNulls: Bool
 
-    /// The text's data; nil for text that is no JSON, and for arrays whose elements differ.
+    /// Parses JSON and infers its schema. Returns nil for malformed JSON and for arrays of mixed
+    /// types.
     func data(_ text: String, name: String) -> SchemaAndValue? {
         let bytes = Array(text.utf8)
         var reader = JSONReader(bytes.span)
@@ -16,7 +17,7 @@ struct JSONStructure {
         return SchemaAndValue(schema, convert(value, schema))
     }
 
-    /// - Parameter name: of structs, after their path.
+    /// - Parameter name: the name to give a struct, derived from its path.
     private func schema(_ value: ConnectValue, _ name: String) -> ConnectSchema? {
         switch value {
         case .string: return .optionalString
@@ -32,7 +33,7 @@ struct JSONStructure {
         }
     }
 
-    /// The schema that all elements have; objects may differ in their fields.
+    /// Returns the common schema of the elements. Objects may have different fields.
     private func elementSchema(_ elements: [ConnectValue], _ name: String) -> ConnectSchema? {
         let present = elements.filter { !$0.isNull }
         let maps = present.compactMap(\.map)
@@ -41,7 +42,7 @@ struct JSONStructure {
         return schemas.count == 1 ? schemas.first ?? nil : nil
     }
 
-    /// A struct with the fields of all objects, in the order in which they come up.
+    /// Returns a struct with the fields of all objects, in order of first appearance.
     private func structure(of maps: [ConnectMap], _ name: String) -> ConnectSchema? {
         var builder = SchemaBuilder(.struct)
         builder.name = name
@@ -52,7 +53,7 @@ struct JSONStructure {
                 let schema = schema(entry.value, name.isEmpty ? field : "\(name).\(field)")
             else { continue }
             if let place = places[field] {
-                // Null said nothing of the type.
+                // Bytes was only a placeholder for an earlier null.
                 if builder.fields[place].schema.type == .bytes {
                     builder.fields[place].schema = schema
                 }

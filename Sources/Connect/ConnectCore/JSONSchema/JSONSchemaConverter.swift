@@ -2,13 +2,14 @@ import KafkaConfig
 import KafkaText
 import SchemaLanguages
 
-/// Confluent's converter for JSON Schema: data are JSON, with a schema that a registry knows.
+/// The equivalent of Confluent's JSON Schema converter. Messages are JSON, with a schema stored in
+/// a registry.
 struct JSONSchemaConverter: Converter {
     private let settings: JSONSchemaSettings
     private var link: RegistryLink
     private var texts: RecentItems<ConnectSchema, String>
     private var sources = RecentItems<Int32, RegistryLink.Source>(limit: RegistryLink.limit)
-    /// By id and subject.
+    /// The converted schemas, by schema id and subject.
     private var schemas = RecentItems<UTF8Key, ConnectSchema>(limit: RegistryLink.limit)
 
     static let keys = RegistryKeys.all + RegistryKeys.latest + JSONSchemaSettings.keys
@@ -35,7 +36,7 @@ struct JSONSchemaConverter: Converter {
         let text = try texts.value(schema) { schema throws(DataError) in
             try JSONSchemaForm.text(schema, settings)
         }
-        // Where null is one of several types, nothing has the name of them all.
+        // Optionals and unions become a `oneOf`, which has no title.
         let hasTitle = !schema.isOptional && !JSONSchemaNames.isUnion(schema)
         let subject = try link.subject(topic, record: hasTitle ? schema.name : nil)
         let target = try link.target(of: text, under: subject)

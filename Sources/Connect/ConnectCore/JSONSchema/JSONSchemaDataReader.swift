@@ -1,13 +1,14 @@
 import KafkaSecurity
 import KafkaText
 
-/// Reads JSON as data of the schema that `JSONSchemaStructs` has made.
+/// Converts JSON to Connect data of a schema built by `JSONSchemaStructs`.
 struct JSONSchemaDataReader {
     private var budget: ValueBudget
 
     /// Converts a whole document of `byteCount` bytes.
     ///
-    /// - Throws: `DataError` naming the member that does not fit, and beyond `ValueBudget`.
+    /// - Throws: `DataError` naming the member that does not match its schema, or if `ValueBudget`
+    ///   is exceeded.
     static func read(
         _ json: JSONValue, _ schema: ConnectSchema, byteCount: Int
     ) throws(DataError) -> ConnectValue {
@@ -15,14 +16,14 @@ struct JSONSchemaDataReader {
         return try reader.value(json, schema)
     }
 
-    /// - Parameter json: nil for a member that is not there.
+    /// - Parameter json: nil for a missing member.
     private mutating func value(
         _ json: JSONValue?, _ schema: ConnectSchema
     ) throws(DataError) -> ConnectValue {
         guard let json, json != .null else {
             try budget.charge(schema.defaultWeight)
             if !schema.defaultValue.isNull { return schema.defaultValue }
-            // What is not there is for those to judge who take the data.
+            // A missing member becomes null even if required; downstream code may reject it.
             if json == nil || schema.isOptional { return .null }
             throw DataError("null where \(schema) is required")
         }
@@ -145,7 +146,8 @@ struct JSONSchemaDataReader {
         return ConnectStruct(schema, values)
     }
 
-    /// The first simple type that a value has; of structs, the one that has most of its members.
+    /// Reads a union. Picks the first matching simple type, or else the struct with the most
+    /// matching members.
     private mutating func union(
         _ json: JSONValue, _ schema: ConnectSchema
     ) throws(DataError) -> ConnectStruct {

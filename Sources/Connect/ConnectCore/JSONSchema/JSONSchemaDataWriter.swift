@@ -14,8 +14,8 @@ struct JSONSchemaDataWriter {
 
     /// Appends a value.
     ///
-    /// - Returns: false for a null that its schema does not allow: there is nothing then.
-    /// - Throws: `DataError` naming the field that does not fit.
+    /// - Returns: false, with nothing appended, for a null that the schema does not allow.
+    /// - Throws: `DataError` naming the field that does not match its schema.
     mutating func append(_ given: ConnectValue, _ schema: ConnectSchema) throws(DataError) -> Bool {
         let value = given.isNull && !ignoresDefaults ? schema.defaultValue : given
         switch value {
@@ -64,7 +64,7 @@ struct JSONSchemaDataWriter {
         var isFirst = true
         for field in value.schema.fields {
             let member = member(value, field)
-            // Null where it is not allowed is left out.
+            // Omit a null in a required field.
             if member.isNull, !field.schema.isOptional { continue }
             if !isFirst { writer.append(",") }
             isFirst = false

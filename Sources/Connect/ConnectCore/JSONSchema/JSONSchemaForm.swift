@@ -1,7 +1,7 @@
 import KafkaText
 
-/// Makes the JSON Schema that stands for a schema of Connect, as Confluent's converter does: with
-/// the same members in the same order, which follows Java's hash maps.
+/// Converts a Connect schema to a JSON Schema with the same members as Confluent's converter, in
+/// the same Java `HashMap` order.
 struct JSONSchemaForm {
     private let settings: JSONSchemaSettings
 
@@ -15,8 +15,8 @@ struct JSONSchemaForm {
     }
 
     /// - Parameters:
-    ///   - index: the place of a field in its struct.
-    ///   - isBranch: of a union, which says itself whether null is allowed.
+    ///   - index: the field's index in its struct.
+    ///   - isBranch: whether the schema is a branch of a union, which declares nullability itself.
     private func part(
         _ schema: ConnectSchema, index: Int?, isBranch: Bool = false
     ) throws(DataError) -> JSONValue {
@@ -90,7 +90,7 @@ struct JSONSchemaForm {
         return members
     }
 
-    /// What JSON Schema has no word for.
+    /// Returns the `connect.*` properties for information that JSON Schema has no keyword for.
     private func notes(_ schema: ConnectSchema, _ type: String?) -> Members {
         var members: Members = []
         if let version = schema.version { members.append(("connect.version", .integer(version))) }
@@ -109,7 +109,7 @@ struct JSONSchemaForm {
         return members
     }
 
-    /// Objects have texts as keys; other maps are lists of entries.
+    /// Maps with string keys become objects. Other maps become arrays of entries.
     private func map(_ schema: ConnectSchema) throws(DataError) -> (type: Members, rest: Members) {
         let (keys, values) = (schema.keySchema ?? .string, schema.valueSchema ?? .string)
         if keys.type == .string, !keys.isOptional {
@@ -141,7 +141,7 @@ struct JSONSchemaForm {
 }
 
 extension JSONValue {
-    /// `2` for `2.0`, as Java's libraries write defaults.
+    /// The value with trailing zeros removed (`2` for `2.0`), as Java's libraries write defaults.
     fileprivate var withShortNumbers: JSONValue {
         switch self {
         case .number(let text) where text.contains(".") && !text.contains("E"):

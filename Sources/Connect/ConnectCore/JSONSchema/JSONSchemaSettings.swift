@@ -1,6 +1,7 @@
 import KafkaConfig
 
-/// How Connect's types are those of JSON Schema, as Confluent's converter can be told.
+/// The settings of Confluent's converter that control the mapping between Connect types and JSON
+/// Schema.
 struct JSONSchemaSettings: Sendable {
     /// `generalized.sum.type.support`
     let hasSumTypes: Bool
@@ -41,17 +42,17 @@ struct JSONSchemaSettings: Sendable {
             config.text("decimal.format")?.uppercased() == "NUMERIC" ? .numeric : .base64
     }
 
-    /// The parameter that marks an enum, and begins the names of its values.
+    /// The schema parameter that marks an enum and prefixes the parameters of its values.
     var enumParameter: String {
         hasSumTypes ? SumTypes.enumeration : JSONSchemaNames.enumeration
     }
 }
 
-/// Names by which Confluent's converter remembers what JSON Schema has and Connect has not.
+/// The names under which Confluent's converter preserves JSON Schema features that Connect lacks.
 enum JSONSchemaNames {
     static let namespace = "io.confluent.connect.json"
     static let enumeration = namespace + ".Enum"
-    /// Name of structs that stand for one of several types.
+    /// The name of structs that represent a union.
     static let union = namespace + ".OneOf"
     /// A null among the values of an enum.
     static let null = "<NULL>"
@@ -63,7 +64,7 @@ enum JSONSchemaNames {
 }
 
 extension JavaHashOrder {
-    /// Names with what they stand for, in the map's order.
+    /// Returns name-value pairs in the map's iteration order.
     func sorted<Value>(_ members: [(name: String, value: Value)]) -> [(name: String, value: Value)]
     {
         let entries = members.enumerated().map {

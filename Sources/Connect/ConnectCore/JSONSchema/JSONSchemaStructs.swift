@@ -1,19 +1,19 @@
 import KafkaText
 import SchemaLanguages
 
-/// Makes Connect's schema of a JSON Schema, as Confluent's converter does.
+/// Converts a JSON Schema to a Connect schema, as Confluent's converter does.
 struct JSONSchemaStructs {
     private let nodes: [JSONSchemaNode]
     private let settings: JSONSchemaSettings
-    /// Parts that references are being followed from.
+    /// The stack of nodes being converted, for detecting reference cycles.
     private var open: [Int] = []
     private var unions = 0
     private var budget = SchemaBudget()
 
     private typealias Property = (name: String, node: Int, isRequired: Bool)
 
-    /// - Parameter version: under the data's subject, if it is known.
-    /// - Throws: `DataError` for a schema that Connect has no type for, with its place.
+    /// - Parameter version: the schema's version under the data's subject, if known.
+    /// - Throws: `DataError`, with the location, for a schema that Connect cannot represent.
     static func make(
         _ schema: JSONSchema, _ settings: JSONSchemaSettings, version: Int32?
     ) throws(DataError) -> ConnectSchema {
@@ -27,9 +27,9 @@ struct JSONSchemaStructs {
     }
 
     /// - Parameters:
-    ///   - isOptional: null is allowed in any case.
-    ///   - isBare: a group of keywords of a schema that has several. The words about it all are not
-    ///     the group's.
+    ///   - isOptional: whether to force the schema to be optional.
+    ///   - isBare: whether the node is one of several keyword groups of a schema, whose annotations
+    ///     it must not inherit.
     private mutating func schema(
         _ index: Int, version: Int32? = nil, isOptional: Bool = false, isBare: Bool = false
     ) throws(DataError) -> ConnectSchema {
@@ -85,7 +85,7 @@ struct JSONSchemaStructs {
         if case .null = nodes[index].shape { true } else { false }
     }
 
-    /// Takes over what is said about a schema as a whole.
+    /// Copies a schema's annotations: title, description, version, parameters and default.
     private func note(
         _ json: JSONValue, _ version: Int32?, in builder: inout SchemaBuilder
     ) throws(DataError) {
@@ -210,7 +210,8 @@ struct JSONSchemaStructs {
 
     // MARK: All of several schemas
 
-    /// One struct has the properties of all parts. Without any, the part that says most counts.
+    /// Converts `allOf` to one struct with the properties of all parts. If there are none, uses the
+    /// most specific part.
     private mutating func all(
         _ parts: [Int], of node: JSONSchemaNode, version: Int32?, isOptional: Bool
     ) throws(DataError) -> ConnectSchema {

@@ -1,26 +1,26 @@
 import KafkaText
 
-/// Dates as text by a pattern of Java's SimpleDateFormat, in UTC and English. The calendar is that
-/// of ISO 8601 for all years, where Java changes to the Julian one before October 1582.
+/// Formats and parses dates with a Java `SimpleDateFormat` pattern, in UTC and English. It uses the
+/// ISO 8601 calendar for all years, whereas Java uses the Julian calendar before October 1582.
 struct DateFormat: Sendable {
     private enum Part: Equatable {
         case text(String)
-        /// A letter and how often it stands there.
+        /// A pattern letter and its repeat count.
         case field(UInt8, Int)
 
-        /// A field that is read as digits.
+        /// Whether the field is parsed as digits.
         var isNumber: Bool {
             guard case .field(let letter, let count) = self else { return false }
             return "MLEGazZX".utf8.contains(letter) ? "ML".utf8.contains(letter) && count < 3 : true
         }
     }
 
-    /// What is wrong with a pattern.
+    /// A syntax error in a pattern.
     struct PatternError: Error { let reason: String }
 
     private var parts: [Part] = []
 
-    /// - Throws: `PatternError` for a letter that stands for nothing, or a quote that does not end.
+    /// - Throws: `PatternError` for an unknown pattern letter or an unterminated quote.
     init(_ pattern: String) throws(PatternError) {
         let characters = Array(pattern.unicodeScalars)
         var index = 0
@@ -42,7 +42,7 @@ struct DateFormat: Sendable {
         }
     }
 
-    /// Adds what is between quotes, where two quotes are one; returns where the pattern goes on.
+    /// Adds a quoted literal, in which two quotes stand for one. Returns the index after it.
     private mutating func addQuoted(
         _ characters: [Unicode.Scalar], from start: Int
     ) throws(PatternError) -> Int {
@@ -77,7 +77,7 @@ struct DateFormat: Sendable {
 // MARK: Writing
 
 extension DateFormat {
-    /// The text of a moment, in milliseconds since 1970-01-01 UTC.
+    /// Formats an instant, given in milliseconds since 1970-01-01 UTC.
     func string(_ milliseconds: Int64) -> String {
         let date = CalendarDate(milliseconds: milliseconds)
         var text = ""
@@ -147,8 +147,8 @@ private let days = [
 // MARK: Reading
 
 extension DateFormat {
-    /// The moment that a text names; nil when the text does not begin as the pattern says, or names
-    /// a day or time that there is not. What is not in the pattern is that of 1970-01-01 00:00 UTC.
+    /// Parses an instant. Returns nil if the start of `text` does not match the pattern, or for a
+    /// nonexistent date or time. Fields missing from the pattern default to 1970-01-01 00:00 UTC.
     func milliseconds(_ text: String) -> Int64? {
         var rest = text[...]
         var values = DateValues()
@@ -173,7 +173,7 @@ extension DateFormat {
     }
 }
 
-/// The fields of a date that is being read.
+/// The fields of a date that is being parsed.
 private struct DateValues {
     private var year = 1970
     private var isBeforeChrist = false
@@ -185,13 +185,13 @@ private struct DateValues {
     private var minute = 0
     private var second = 0
     private var millisecond = 0
-    /// Minutes that the clock is ahead of UTC.
+    /// The offset in minutes east of UTC.
     private var offset = 0
 
-    /// Sets a field from a number; weeks and weekdays do not decide the date.
+    /// Sets a numeric field. Weeks and weekdays do not affect the date.
     mutating func set(_ letter: UInt8, _ number: Int, digits: Int) {
         switch letter {
-        // Without a clock: two digits are of the hundred years from 1970 on.
+        // Two-digit years map to 1970 through 2069, independent of the current date.
         case UInt8(ascii: "y"), UInt8(ascii: "Y"):
             year = digits == 2 ? (number < 70 ? 2000 : 1900) + number : number
         case UInt8(ascii: "M"), UInt8(ascii: "L"): month = number
@@ -203,13 +203,14 @@ private struct DateValues {
         case UInt8(ascii: "m"): minute = number
         case UInt8(ascii: "s"): second = number
         case UInt8(ascii: "S"):
-            // Longer ones are a fraction of the second, of which three digits count.
+            // More than three digits are a fraction of a second, truncated to milliseconds.
             millisecond = digits <= 3 ? number : Int(String(number).leftPadded(to: digits)) ?? 0
         default: break
         }
     }
 
-    /// Sets a field from what a text begins with; returns its length, nil when it is no such field.
+    /// Sets a text field from the start of `text`. Returns the length consumed, or nil if it does
+    /// not match.
     mutating func set(_ letter: UInt8, from text: Substring) -> Int? {
         switch letter {
         case UInt8(ascii: "M"), UInt8(ascii: "L"):
@@ -229,7 +230,7 @@ private struct DateValues {
         }
     }
 
-    /// A name or its first three letters, in any case.
+    /// Matches a name or its first three letters, ignoring case.
     private func find(_ names: [String], _ text: Substring) -> (index: Int, length: Int)? {
         for candidates in [names, names.map { String($0.prefix(3)) }] {
             for (index, name) in candidates.enumerated()
@@ -240,7 +241,8 @@ private struct DateValues {
         return nil
     }
 
-    /// `Z`, `UTC`, `GMT`, or hours and minutes as `+01`, `+0100` or `+01:00`, also after GMT.
+    /// Parses a zone: `Z`, `UTC`, `GMT`, or an offset such as `+01`, `+0100` or `+01:00`,
+    /// optionally after `GMT`.
     private mutating func setOffset(from text: Substring) -> Int? {
         var rest = text
         for name in ["UTC", "GMT", "Z"] where rest.hasPrefix(name) {
@@ -283,7 +285,7 @@ private struct DateValues {
 }
 
 extension String {
-    /// The first three of a number's digits, after the zeros that it had at its start.
+    /// Pads the digits with leading zeros to `count`, and returns the first three.
     fileprivate func leftPadded(to count: Int) -> String {
         String((String(repeating: "0", count: max(0, count - self.count)) + self).prefix(3))
     }

@@ -1,22 +1,22 @@
-/// The order in which Java's HashMap gives its entries.
+/// Reproduces the iteration order of Java's `HashMap`.
 ///
-/// Connect reads JSON objects into such maps, and some transforms make them. Their order shows in
-/// the bytes that go to Kafka; those of a key decide its partition and what compaction keeps, so a
-/// connector that moves here from a Java worker must write the same.
+/// Kafka Connect reads JSON objects into such maps, and some transforms create them. Their order
+/// affects the serialized bytes, and a key's bytes determine partitioning and compaction. A
+/// connector migrated from a Java worker must therefore produce the same order.
 struct JavaHashOrder {
-    /// Buckets of the map, a power of two.
+    /// The number of buckets, a power of two.
     private let buckets: Int
 
-    /// A map that was made empty and filled.
+    /// The order of a map created with the default capacity.
     static let filled = JavaHashOrder(buckets: 16)
 
-    /// A map that was made for a number of entries.
+    /// Returns the order of a map created with an initial capacity of `count`.
     static func sized(_ count: Int) -> JavaHashOrder {
         JavaHashOrder(buckets: powerOfTwo(atLeast: count))
     }
 
-    /// A map that was made as a copy of one with a number of entries. From Java 19 on, copies of 3,
-    /// 6, 12 and so on have half as many buckets.
+    /// Returns the order of a copy of a map with `count` entries. Since Java 19, copies with 3, 6,
+    /// 12, … entries have half as many buckets.
     static func copied(_ count: Int) -> JavaHashOrder {
         count == 0 ? filled : sized(count * 4 / 3 + 1)
     }
@@ -29,8 +29,7 @@ struct JavaHashOrder {
         return power
     }
 
-    /// Puts entries with unique keys, given in the order in which they were inserted, into the
-    /// map's order.
+    /// Reorders entries with unique keys from insertion order to the map's iteration order.
     func callAsFunction(_ entries: [ConnectMap.Entry]) -> ConnectMap {
         guard entries.count > 1 else { return ConnectMap(uniqueEntries: entries) }
         var buckets = buckets
@@ -51,8 +50,8 @@ struct JavaHashOrder {
 }
 
 extension ConnectValue {
-    /// `hashCode` of the types that keys of maps have; 0 for others, which Java hashes by where
-    /// they lie in memory or by much arithmetic.
+    /// Java's `hashCode` for the usual key types. It is 0 for other types, whose Java hash is
+    /// identity-based or expensive to compute.
     var javaHash: UInt32 {
         switch self {
         case .string(let text): javaStringHash(text)

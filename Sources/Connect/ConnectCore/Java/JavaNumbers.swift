@@ -1,8 +1,8 @@
-/// Numbers as Java prints and reads them: texts that go through Connect's converters and transforms
-/// must come out with the same bytes.
+/// Formats and parses numbers as Java does, so that converters and transforms produce identical
+/// bytes.
 enum JavaNumbers {
-    /// Appends a double or float as `toString` of Java 19 and later: the fewest digits that read
-    /// back the same, `1.0E7` from ten million on and below a thousandth.
+    /// Appends a double or float like `toString` in Java 19 and later: the shortest digits that
+    /// round-trip, in scientific notation (`1.0E7`) from 10^7 upward and below 10^-3.
     static func append(
         _ value: some BinaryFloatingPoint & CustomStringConvertible, to text: inout [UInt8]
     ) {
@@ -21,14 +21,14 @@ enum JavaNumbers {
         decimal.append(to: &text)
     }
 
-    /// The text of a number, as above.
+    /// Returns a double or float in the format of `append`.
     static func text(_ value: some BinaryFloatingPoint & CustomStringConvertible) -> String {
         var text: [UInt8] = []
         append(value, to: &text)
         return String(decoding: text, as: UTF8.self)
     }
 
-    /// Appends a whole number.
+    /// Appends an integer.
     static func append(_ value: Int64, to text: inout [UInt8]) {
         if value < 0 { text.append(UInt8(ascii: "-")) }
         var rest = value.magnitude
@@ -45,14 +45,14 @@ enum JavaNumbers {
         }
     }
 
-    /// Reads a double as `Double.parseDouble` does, but for hexadecimal: blanks around it, `NaN`,
-    /// `Infinity` and a closing `d` or `f` are allowed.
+    /// Parses a double like `Double.parseDouble`, except for hexadecimal notation. Accepts
+    /// surrounding whitespace, `NaN`, `Infinity` and a trailing `d` or `f`.
     static func double(_ text: String) -> Double? { plain(text).flatMap { Double($0) } }
 
-    /// As above for a float.
+    /// Parses a float with the same syntax as `double`.
     static func float(_ text: String) -> Float? { plain(text).flatMap { Float($0) } }
 
-    /// The text in Swift's spelling.
+    /// Rewrites a Java number in Swift's syntax.
     private static func plain(_ text: String) -> String? {
         let blank: (Character) -> Bool = { $0.unicodeScalars.allSatisfy { $0.value <= 32 } }
         var text = text.drop(while: blank)
@@ -69,11 +69,11 @@ enum JavaNumbers {
     }
 }
 
-/// The digits of a number and where its point is, out of what Swift prints.
+/// A number's digits and decimal point position, parsed from Swift's `description`.
 private struct ShortestDecimal {
     /// Values of the digits, without the sign.
     private var digits: [UInt8] = []
-    /// Digits before the point; negative for zeros after it.
+    /// The number of digits before the point. If negative, the number of leading zeros after it.
     private var point = 0
 
     init(_ text: String) {
@@ -108,8 +108,8 @@ private struct ShortestDecimal {
         while digits.count > 1, digits.last == 0 { digits.removeLast() }
     }
 
-    /// Java prints two digits at least, the nearest ones. The second is other than zero among the
-    /// least numbers only, which are small multiples of the very least.
+    /// Rounds to the nearest two digits, the minimum that Java prints. This matters only for small
+    /// multiples of the least subnormal; otherwise the second digit is zero.
     mutating func refine<Value: BinaryFloatingPoint>(_ value: Value) {
         guard digits.count == 1 else { return }
         let isDouble = Value.exponentBitCount == 11

@@ -1,9 +1,9 @@
 import KafkaConfig
 
-/// The converters, transforms and predicates that come with Connect, and two transforms of Debezium
-/// that most configs add, by the names of their classes in Java.
+/// The built-in converters, transforms and predicates, plus two widely used Debezium transforms, by
+/// Java class name.
 public enum ConnectPlugins {
-    /// For `key.converter` and `value.converter`.
+    /// The plugins for `key.converter` and `value.converter`.
     public static let converters: PluginTable<any Converter> = {
         var plugins: [Plugin<any Converter>] = [
             Plugin(json, keys: JSONConverter.keys, make: JSONConverter.init),
@@ -20,7 +20,7 @@ public enum ConnectPlugins {
         return PluginTable(plugins, suffix: "Converter")
     }()
 
-    /// For `header.converter`.
+    /// The plugins for `header.converter`.
     public static let headerConverters: PluginTable<any HeaderConverter> = {
         var plugins: [Plugin<any HeaderConverter>] = [
             Plugin(simpleHeader, make: SimpleHeaderConverter.init),
@@ -35,7 +35,7 @@ public enum ConnectPlugins {
         return PluginTable(plugins, suffix: "HeaderConverter")
     }()
 
-    /// For `transforms.<name>.type`.
+    /// The plugins for `transforms.<name>.type`.
     public static let transformations: PluginTable<any Transformation> = {
         let ofParts: [[Plugin<any Transformation>]] = [
             both("Cast", Cast.self), both("ExtractField", ExtractField.self),
@@ -57,7 +57,7 @@ public enum ConnectPlugins {
             Plugin(
                 "io.debezium.transforms.ExtractNewRecordState", keys: ExtractNewRecordState.keys,
                 make: ExtractNewRecordState.init),
-            // Its name until Debezium 1.
+            // The transform's name before Debezium 1.
             Plugin(
                 "io.debezium.transforms.UnwrapFromEnvelope", keys: ExtractNewRecordState.keys,
                 make: ExtractNewRecordState.init),
@@ -68,7 +68,7 @@ public enum ConnectPlugins {
         return PluginTable(ofParts.flatMap { $0 } + ofRecords, suffix: "Transformation")
     }()
 
-    /// For `predicates.<name>.type`.
+    /// The plugins for `predicates.<name>.type`.
     public static let predicates = PluginTable<any Predicate>(
         [
             Plugin(
@@ -90,7 +90,7 @@ public enum ConnectPlugins {
     private static let byteArray = primitives + "ByteArrayConverter"
     private static let transforms = "org.apache.kafka.connect.transforms."
 
-    /// The forms of a transform for keys and for values.
+    /// Returns the `$Key` and `$Value` variants of a transform.
     private static func both<Item: PartTransformation>(
         _ name: String, _: Item.Type
     ) -> [Plugin<any Transformation>] {

@@ -1,23 +1,23 @@
-/// Turns records' keys or values into bytes and back. One belongs to one task: it may remember
-/// schemas that it has seen.
+/// Converts record keys or values to and from bytes. Each instance belongs to one task and may
+/// cache schemas.
 ///
-/// It is made from its properties without their prefix (`key.converter.`, `value.converter.`), with
-/// `converter.type` set to `key`, `value` or `header`.
+/// It is created from its properties with the prefix (`key.converter.`, `value.converter.`)
+/// removed, and with `converter.type` set to `key`, `value` or `header`.
 public protocol Converter: Sendable {
-    /// Bytes of a record for Kafka; nil for a tombstone.
+    /// Serializes data for Kafka. Returns nil for a tombstone.
     ///
-    /// - Throws: `DataError` naming the value that does not fit its schema or the format.
+    /// - Throws: `DataError` naming the value that does not match its schema or the format.
     mutating func fromConnect(
         topic: String, _ data: SchemaAndValue
     ) throws(DataError) -> [UInt8]?
 
-    /// Data of the bytes that Kafka has.
+    /// Deserializes bytes from Kafka.
     ///
-    /// - Throws: `DataError` when the bytes are not in the format.
+    /// - Throws: `DataError` if the bytes are not in the expected format.
     mutating func toConnect(topic: String, _ bytes: [UInt8]?) throws(DataError) -> SchemaAndValue
 
-    /// What the last conversion failed for want of; nil where it failed for another reason. Once it
-    /// has learned the answer, the same conversion may go well.
+    /// Returns the schema lookup that the last failed conversion needs, or nil if it failed for
+    /// another reason. Retry the conversion after passing the result to `learn`.
     mutating func takeLookup() -> SchemaLookup?
     mutating func learn(_ lookup: SchemaLookup, _ answer: SchemaAnswer) throws(DataError)
 }
@@ -29,14 +29,14 @@ extension Converter {
     ) throws(DataError) {}
 }
 
-/// Turns the values of headers into bytes and back.
+/// Converts header values to and from bytes.
 public protocol HeaderConverter: Sendable {
-    /// Bytes of a header's value; nil for null.
+    /// Serializes a header value. Returns nil for null.
     mutating func fromConnect(
         topic: String, header: String, _ data: SchemaAndValue
     ) throws(DataError) -> [UInt8]?
 
-    /// The value of a header's bytes.
+    /// Deserializes a header value.
     mutating func toConnect(
         topic: String, header: String, _ bytes: [UInt8]?
     ) throws(DataError) -> SchemaAndValue

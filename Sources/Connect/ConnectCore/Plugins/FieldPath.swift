@@ -1,8 +1,8 @@
 import KafkaConfig
 
-/// A field by its name, or a nested one by the names that lead to it (KIP-821).
+/// A field name, or the path to a nested field (KIP-821).
 struct FieldPath: Sendable {
-    /// As it was written.
+    /// The path as written in the config.
     let text: String
     private let steps: [String]
 
@@ -12,7 +12,7 @@ struct FieldPath: Sendable {
         "V1 takes a name as it is. V2 takes dots as steps into nested fields; a name with dots "
             + "stands between backticks.")
 
-    /// - Throws: `ConfigError` naming the key when a backtick has no counterpart.
+    /// - Throws: `ConfigError` naming the key if a backtick is unmatched.
     init(_ text: String, _ config: PluginConfig, key: String) throws(ConfigError) {
         self.text = text
         guard config.text("field.syntax.version")?.uppercased() == "V2" else {
@@ -27,7 +27,8 @@ struct FieldPath: Sendable {
         self.steps = steps
     }
 
-    /// Names between dots; a backtick at the start of a name ends before a dot or at the end.
+    /// Splits a path at dots. A name that starts with a backtick extends to a backtick before a dot
+    /// or at the end.
     private static func steps(_ path: [Character]) -> [String]? {
         var steps: [String] = []
         var index = 0
@@ -58,7 +59,7 @@ struct FieldPath: Sendable {
         return steps
     }
 
-    /// The field in a struct's schema; nil when it is not there.
+    /// Returns the field in a struct's schema, or nil if it does not exist.
     func field(in schema: ConnectSchema) -> ConnectField? {
         var found: ConnectField?
         for step in steps {
@@ -68,7 +69,8 @@ struct FieldPath: Sendable {
         return found
     }
 
-    /// The field's value in a struct; null when it or a struct around it is not there.
+    /// Returns the field's value in a struct, or null if the field or an enclosing struct is
+    /// missing.
     func value(in value: ConnectStruct, fillsDefault: Bool) throws(DataError) -> ConnectValue {
         var current = value
         for step in steps.dropLast() {
@@ -82,7 +84,7 @@ struct FieldPath: Sendable {
         return current.value(of: field, fillsDefault: fillsDefault)
     }
 
-    /// The value in nested maps, as above.
+    /// Returns the value in nested maps, or null if the entry or an enclosing map is missing.
     func value(in map: ConnectMap) throws(DataError) -> ConnectValue {
         var current = map
         for step in steps.dropLast() {

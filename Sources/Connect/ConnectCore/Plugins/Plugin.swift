@@ -1,14 +1,14 @@
 public import KafkaConfig
 
-/// A native stand-in for a class of Java that configs name.
+/// A native implementation of a Java plugin class that configs refer to.
 public struct Plugin<Instance>: Sendable {
-    /// Makes an instance from properties without prefix. Throws `ConfigError` naming the key that
-    /// cannot be used.
+    /// Creates an instance from properties with their prefix removed. Throws `ConfigError` naming
+    /// the invalid key.
     public typealias Factory = @Sendable ([String: String]) throws(ConfigError) -> Instance
 
-    /// Full name in Java; a nested class follows `$`.
+    /// The fully qualified Java class name, with `$` before a nested class.
     public let className: String
-    /// Keys that it takes, in the order in which they are shown.
+    /// The plugin's config keys, in display order.
     public let keys: [PluginKey]
     public let make: Factory
 
@@ -18,20 +18,20 @@ public struct Plugin<Instance>: Sendable {
         self.make = make
     }
 
-    /// The class's name without package and outer class.
+    /// The class name without its package and outer class.
     public var simpleName: String {
         String(className.split { $0 == "." || $0 == "$" }.last ?? "")
     }
 }
 
-/// The plugins of one kind by all names that Connect takes for them: the full name, the simple one,
-/// and that without the kind at its end, as long as only one class has it.
+/// The plugins of one kind, indexed by every name that Connect accepts: the full name and, if
+/// unambiguous, the simple name with or without the kind's suffix.
 public struct PluginTable<Instance>: Sendable {
-    /// In the order given.
+    /// The plugins, in the order given.
     public let plugins: [Plugin<Instance>]
     private let indexes: [String: Int]
 
-    /// - Parameter suffix: the kind as names end in it: `Connector`, `Converter`,
+    /// - Parameter suffix: the class name suffix of this kind: `Connector`, `Converter`,
     ///   `HeaderConverter`, `Transformation` or `Predicate`.
     public init(_ plugins: [Plugin<Instance>], suffix: String) {
         self.plugins = plugins
@@ -49,6 +49,6 @@ public struct PluginTable<Instance>: Sendable {
         self.indexes = indexes
     }
 
-    /// The plugin under any of its names.
+    /// The plugin with this class name or alias.
     public subscript(name: String) -> Plugin<Instance>? { indexes[name].map { plugins[$0] } }
 }

@@ -1,25 +1,27 @@
 public import KafkaConfig
 
-/// A config key of a connector, converter, transform or predicate, with what tools show of it.
+/// A config key of a connector, converter, transform or predicate, with its display metadata.
 public struct PluginKey: Sendable {
-    /// A check beyond the definition's own; the text says what is allowed. Nil when all is well.
+    /// An additional validator. Returns a message describing the allowed values, or nil if the
+    /// value is valid.
     public typealias Check = @Sendable (ConfigValue) -> String?
 
     /// Name, type, default and allowed values.
     public let definition: ConfigDefinition
-    /// There is no default, not even null.
+    /// Whether the key must be set because it has no default, not even null.
     public let isRequired: Bool
-    /// Heading under which tools show the key.
+    /// The heading under which tools display the key.
     public let group: String?
-    /// Name that tools show; the key itself by default.
+    /// The name that tools display. Defaults to the key.
     public let displayName: String
-    /// Names that it had in older versions of the original; they count where it is not set.
+    /// The key's names in older versions of the original plugin. They apply if the current name is
+    /// not set.
     public let olderNames: [String]
     let check: Check?
 
-    /// A key that needs no value.
+    /// Creates an optional key.
     ///
-    /// - Parameter defaultValue: as it would be written in a config; nil for none.
+    /// - Parameter defaultValue: the default in config syntax, or nil for none.
     public init(
         _ name: String, _ type: ConfigType, default defaultValue: String?,
         allowed: ValidValues = .any, importance: ConfigImportance = .medium,
@@ -35,7 +37,7 @@ public struct PluginKey: Sendable {
         self.check = check
     }
 
-    /// A key that must be set.
+    /// Creates a required key.
     public init(
         required name: String, _ type: ConfigType, allowed: ValidValues = .any,
         importance: ConfigImportance = .high, group: String? = nil, displayName: String? = nil,
@@ -49,9 +51,10 @@ public struct PluginKey: Sendable {
         self.check = check
     }
 
-    /// Reads the key's value out of properties; nil when it has none.
+    /// Parses the key's value from properties. Returns nil if it has none.
     ///
-    /// - Throws: `ConfigError` naming the key, the value and what is allowed, or that it has none.
+    /// - Throws: `ConfigError` for a missing required key, or naming the key, its invalid value and
+    ///   the allowed values.
     public func parse(_ properties: [String: String]) throws(ConfigError) -> ConfigValue? {
         let older = olderNames.lazy.compactMap { properties[$0] }.first
         guard let text = properties[definition.name] ?? older ?? definition.defaultValue else {
@@ -66,12 +69,11 @@ public struct PluginKey: Sendable {
     }
 }
 
-/// The values of a plugin's keys, read and checked.
+/// The parsed and validated values of a plugin's keys.
 public struct PluginConfig: Sendable, ConfigValues {
     private let values: [String: ConfigValue]
 
-    /// - Throws: `ConfigError` for the first key whose value cannot be used. Unknown keys are
-    ///   ignored.
+    /// - Throws: `ConfigError` for the first key with an invalid value. Unknown keys are ignored.
     public init(_ properties: [String: String], _ keys: [PluginKey]) throws(ConfigError) {
         var values: [String: ConfigValue] = [:]
         for key in keys { values[key.definition.name] = try key.parse(properties) }

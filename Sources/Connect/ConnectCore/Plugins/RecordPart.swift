@@ -1,7 +1,7 @@
 import KafkaConfig
 import KafkaText
 
-/// What a transform of the form `$Key` or `$Value` works on.
+/// The part of a record that a `$Key` or `$Value` transform operates on.
 enum RecordPart: String, CaseIterable {
     case key = "Key"
     case value = "Value"
@@ -16,7 +16,7 @@ extension ConnectRecord {
     }
 }
 
-/// A transform that exists for keys and for values.
+/// A transform with a key variant and a value variant.
 protocol PartTransformation: Transformation {
     static var keys: [PluginKey] { get }
 
@@ -24,28 +24,28 @@ protocol PartTransformation: Transformation {
 }
 
 extension PluginKey {
-    /// A key that many transforms have.
+    /// A key shared by many transforms.
     static let replacesNull = PluginKey(
         "replace.null.with.default", .boolean, default: "true",
         "A null field gets its default value, where it has one.")
 }
 
 extension ConnectStruct {
-    /// All values, with defaults for null where that is wanted.
+    /// Returns all values, replacing nulls with defaults if `fillsDefaults` is set.
     func values(fillsDefaults: Bool) -> [ConnectValue] {
         fillsDefaults && schema.hasFieldDefaults ? schema.fields.map { value(of: $0) } : values
     }
 
-    /// One value, as above.
+    /// Returns a field's value, replacing null with the default if `fillsDefault` is set.
     func value(of field: ConnectField, fillsDefault: Bool) -> ConnectValue {
         fillsDefault ? value(of: field) : values[field.index]
     }
 }
 
 extension SchemaAndValue {
-    /// The struct that a transform works on.
+    /// Returns the value as a struct.
     ///
-    /// - Throws: `DataError` naming the transform and what is there instead.
+    /// - Throws: `DataError` naming the transform and the actual type.
     func requireStruct(_ transform: String) throws(DataError) -> ConnectStruct {
         guard case .struct(let value) = value else {
             throw DataError("\(transform) needs a struct, found \(value.typeName)")
@@ -53,7 +53,7 @@ extension SchemaAndValue {
         return value
     }
 
-    /// The map that a transform works on where there is no schema.
+    /// Returns a schemaless value as a map, or throws if it has another type.
     func requireMap(_ transform: String) throws(DataError) -> ConnectMap {
         guard case .map(let value) = value else {
             throw DataError(
@@ -64,7 +64,7 @@ extension SchemaAndValue {
 }
 
 extension ConnectMap {
-    /// The map as Java's transforms make a changed copy: in the order of a HashMap.
+    /// Returns a modified copy in `HashMap` order, as Java's transforms do.
     func changed(_ change: (inout ConnectMap) throws(DataError) -> Void) throws(DataError)
         -> ConnectMap
     {

@@ -1,22 +1,22 @@
-/// What becomes of a record after a transform.
+/// The result of applying a transform to a record.
 public enum TransformOutcome: Sendable {
-    /// It goes on, changed or not.
+    /// The record continues through the pipeline, modified or not.
     case keep
-    /// It goes no further; a sink's offset moves past it all the same.
+    /// The record is discarded. A sink's offset still advances past it.
     case drop
 }
 
-/// A single message transform. One belongs to one task: it may remember schemas that it has seen.
-/// It is made from its properties without their prefix (`transforms.<name>.`).
+/// A single message transform. Each instance belongs to one task and may cache schemas. It is
+/// created from its properties with the prefix (`transforms.<name>.`) removed.
 public protocol Transformation: Sendable {
-    /// Changes a record in place. After an error the record may be changed in part.
+    /// Transforms a record in place. After an error, the record may be partially modified.
     ///
     /// - Throws: `DataError` for a record that the transform cannot be applied to.
     mutating func apply(_ record: inout ConnectRecord) throws(DataError) -> TransformOutcome
 }
 
-/// Decides which records a transform is applied to (KIP-585). It is made from its properties
-/// without their prefix (`predicates.<name>.`). One belongs to one task.
+/// Selects the records that a transform applies to (KIP-585). Each instance belongs to one task. It
+/// is created from its properties with the prefix (`predicates.<name>.`) removed.
 public protocol Predicate: Sendable {
     mutating func test(_ record: ConnectRecord) -> Bool
 }

@@ -1,33 +1,33 @@
 public import KafkaConfig
 
-/// The transforms of a connector, one after the other, each for the records that its predicate
-/// chooses (KIP-66, KIP-585).
+/// A connector's transforms, applied in order to the records that their predicates select (KIP-66,
+/// KIP-585).
 public struct TransformationChain: Sendable {
-    /// One transform as the config has it.
+    /// One configured transform.
     public struct Stage: Sendable {
-        /// Name in the config.
+        /// The transform's name in the config.
         public let alias: String
-        /// Class in Java.
+        /// The Java class name.
         public let className: String
         fileprivate var transformation: any Transformation
         fileprivate var predicate: (any Predicate)?
         fileprivate let isNegated: Bool
     }
 
-    /// A record that a transform could not be applied to.
+    /// A transform's failure on a record.
     public struct Failure: Error, Sendable {
-        /// Class of the transform, which the headers of dead letters name.
+        /// The transform's class name, for the headers of dead letter records.
         public let className: String
         public let cause: DataError
     }
 
-    /// In the order of the config.
+    /// The stages, in config order.
     public private(set) var stages: [Stage] = []
 
-    /// Makes the transforms of a connector's properties: `transforms`, `predicates` and all that
-    /// begins with these words.
+    /// Creates the chain from a connector's `transforms` and `predicates` properties and the keys
+    /// under those prefixes.
     ///
-    /// - Throws: `ConfigError` naming the key, with its prefix, that cannot be used.
+    /// - Throws: `ConfigError` naming the invalid key, including its prefix.
     public init(
         _ properties: [String: String],
         transformations: PluginTable<any Transformation> = ConnectPlugins.transformations,
@@ -51,9 +51,9 @@ public struct TransformationChain: Sendable {
         }
     }
 
-    /// Applies the transforms in turn until one drops the record.
+    /// Applies the transforms in order until one drops the record.
     ///
-    /// - Throws: `Failure`; the record may be changed in part.
+    /// - Throws: `Failure`, in which case the record may be partially modified.
     public mutating func apply(
         _ record: inout ConnectRecord
     ) throws(Failure) -> TransformOutcome {
@@ -72,7 +72,7 @@ public struct TransformationChain: Sendable {
 }
 
 extension PluginTable {
-    /// Makes the plugin that `<prefix>type` names, from the properties with the prefix.
+    /// Creates the plugin that `<prefix>type` names, from the properties under the prefix.
     fileprivate func make(
         _ properties: [String: String], _ prefix: String
     ) throws(ConfigError) -> Instance {
@@ -91,7 +91,7 @@ extension PluginTable {
 }
 
 extension ConfigError {
-    /// The same error of a key whose name begins with a prefix.
+    /// Returns the same error with `prefix` prepended to its key.
     public func under(_ prefix: String) -> ConfigError {
         switch self {
         case .invalidValue(let name, let value, let reason):

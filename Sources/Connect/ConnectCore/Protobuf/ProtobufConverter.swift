@@ -1,9 +1,10 @@
 import KafkaConfig
 import SchemaLanguages
 
-/// Confluent's Protobuf converter: data are messages of a file that a registry knows.
+/// The equivalent of Confluent's Protobuf converter. Messages are defined in a `.proto` file stored
+/// in a registry.
 struct ProtobufConverter: Converter {
-    /// A message of a schema.
+    /// Identifies a message type within a registered schema.
     private struct Message: Hashable {
         let schemaID: Int32
         let indexes: [Int]

@@ -1,15 +1,15 @@
 import KafkaText
 import SchemaLanguages
 
-/// Reads the data of messages, by what `ProtobufStructMaker` makes of their type.
+/// Decodes Protobuf messages, using the mapping that `ProtobufStructMaker` builds for their type.
 struct ProtobufDataReader: Sendable {
     let node: ProtobufStructs.Node
     let schema: ConnectSchema
-    /// Messages that are not set are structs of defaults.
+    /// Whether unset messages are read as structs of default values.
     let fillsMessages: Bool
 
-    /// - Parameter start: where the message begins.
-    /// - Throws: `DataError` naming the field that is damaged.
+    /// - Parameter start: the index of the message's first byte.
+    /// - Throws: `DataError` naming the malformed field.
     func read(_ bytes: [UInt8], from start: Int) throws(DataError) -> SchemaAndValue {
         var decoder = MessageDecoder(
             fillsMessages: fillsMessages, budget: ValueBudget(byteCount: bytes.count))
@@ -27,7 +27,7 @@ private struct MessageDecoder {
 
     // MARK: Messages
 
-    /// A message; the parts of one that comes several times add up.
+    /// Decodes a message. Multiple occurrences, given by `ranges`, are merged.
     mutating func message(
         _ bytes: [UInt8], _ ranges: [Range<Int>], _ node: ProtobufStructs.Node,
         _ schema: ConnectSchema, _ depth: Int
@@ -78,7 +78,7 @@ private struct MessageDecoder {
         return .struct(ConnectStruct(schema, values))
     }
 
-    /// What is there of each field; nil for those that are not.
+    /// Returns the decoded value of each field, or nil for an absent field.
     private mutating func values(
         _ given: ProtobufReader, _ structs: ProtobufStructs, _ depth: Int
     ) throws(DataError) -> [ConnectValue?] {
@@ -94,7 +94,7 @@ private struct MessageDecoder {
             do throws(DataError) {
                 if let union = field.union {
                     try budget.charge(structs.fields.count / 16)
-                    // Only the last of them is set.
+                    // In a oneof, the last member on the wire wins.
                     for (other, field) in structs.fields.enumerated()
                     where other != index && field.union == union {
                         values[other] = nil
@@ -153,9 +153,9 @@ private struct MessageDecoder {
         }
     }
 
-    /// What was found of a field, or what it has where it is not there.
+    /// Returns a field's decoded value, or its default if it is absent.
     ///
-    /// - Parameter isNeeded: null will not do.
+    /// - Parameter isNeeded: whether the value must not be null.
     private mutating func present(
         _ found: ConnectValue?, _ field: Field, _ depth: Int, isNeeded: Bool = false
     ) throws(DataError) -> ConnectValue {
@@ -232,7 +232,7 @@ private struct MessageDecoder {
 
     // MARK: Types that come with Protobuf
 
-    /// The numbers of a message by their fields, and the bytes of its first one.
+    /// Returns a message's varint fields by field number, and the bytes of field 1.
     private static func parts(
         _ given: ProtobufReader
     ) throws(DataError) -> (numbers: [Int: Int64], data: [UInt8]) {
@@ -267,7 +267,7 @@ private struct MessageDecoder {
             else { throw DataError("\(parts[0]):\(parts[1]):\(parts[2]) is no time of day") }
             return ((parts[0] * 60 + parts[1]) * 60 + parts[2]) * 1000 + parts[3] / 1_000_000
         default:
-            // From the year 1 to 9999.
+            // The valid range is the years 1 to 9999.
             guard (-62_135_596_800...253_402_300_799).contains(parts[0]),
                 (0..<1_000_000_000).contains(parts[1])
             else { throw DataError("\(parts[0]) seconds and \(parts[1]) ns are no timestamp") }

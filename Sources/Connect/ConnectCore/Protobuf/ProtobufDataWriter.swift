@@ -2,13 +2,14 @@ import KafkaText
 import KafkaWire
 import SchemaLanguages
 
-/// Writes data as Protobuf messages, by the plan that `ProtobufForm` makes of their schema.
+/// Encodes Connect data as Protobuf messages, using the plan that `ProtobufForm` builds for its
+/// schema.
 struct ProtobufDataWriter {
     let ignoresDefaults: Bool
 
-    /// The message of a value that is not null.
+    /// Encodes a non-null value as a message.
     ///
-    /// - Throws: `DataError` naming the field that does not fit.
+    /// - Throws: `DataError` naming the field that does not match its schema.
     func message(
         _ value: ConnectValue, _ schema: ConnectSchema, _ plan: ProtobufPlan
     ) throws(DataError) -> ProtobufWriter {
@@ -20,7 +21,7 @@ struct ProtobufDataWriter {
             }
             try write(value, parts, to: &writer)
         case (.wrapped(let scalar), _):
-            // Unsigned numbers of 32 bits are in a signed message, too.
+            // Unsigned 32-bit integers also use the signed wrapper's encoding.
             let (value, plain) = Self.signed(value, scalar)
             let part = ProtobufPlan.Part(number: 1, plan: .scalar(plain), hasPresence: false)
             try write(value, schema, part, to: &writer)
@@ -50,7 +51,7 @@ struct ProtobufDataWriter {
         DataError("a value of type \(value.typeName) where \(schema) is expected")
     }
 
-    /// Fields from number 1 on; those that are 0 are left out.
+    /// Writes the numbers as fields 1, 2, …, omitting zeros.
     private static func write(_ numbers: [Int], to writer: inout ProtobufWriter) {
         for (index, number) in numbers.enumerated() where number != 0 {
             writer.varint(index + 1, UInt64(bitPattern: Int64(number)))
@@ -97,7 +98,7 @@ struct ProtobufDataWriter {
         for piece in pieces.sorted(by: { $0.number < $1.number }) { writer.append(piece.writer) }
     }
 
-    /// The member of a union that is set.
+    /// Returns the member of a union that is set.
     private func chosen(
         _ value: ConnectValue, _ members: [ProtobufPlan.Part]
     ) throws(DataError) -> (ProtobufPlan.Part, ConnectSchema, ConnectValue) {

@@ -1,24 +1,24 @@
 import KafkaText
 import SchemaLanguages
 
-/// Makes the Protobuf file that stands for a schema of Connect, as Confluent's converter does.
+/// Converts a Connect schema to a Protobuf file, as Confluent's converter does.
 struct ProtobufForm {
-    /// What is registered, and how data are written.
+    /// The schema text to register, and the plan for encoding data.
     struct Made: Sendable {
         let text: String
         /// The message's full name.
         let name: String
-        /// Its place in the file.
+        /// The message's index path in the file.
         let indexes: [Int]
         let plan: ProtobufPlan
     }
 
     private let settings: ProtobufSettings
     private var imports: [String] = []
-    /// Structs and maps without a name get numbers.
+    /// The counter for naming anonymous structs and maps.
     private var unnamed = 0
 
-    /// - Throws: `DataError` for a type or a name that Protobuf does not have.
+    /// - Throws: `DataError` for a type or name that Protobuf does not support.
     static func make(
         _ schema: ConnectSchema, _ settings: ProtobufSettings
     ) throws(DataError) -> Made {
@@ -53,7 +53,7 @@ struct ProtobufForm {
         return name
     }
 
-    /// Without its package.
+    /// Returns a schema's type name without its package.
     private mutating func typeName(_ schema: ConnectSchema) throws(DataError) -> String {
         try checked(String(fullName(schema).split(separator: ".").last ?? ""), "\(schema)")
     }
@@ -77,7 +77,8 @@ struct ProtobufForm {
         file.imports = imports
         file.messages = [message]
         let text = file.canonicalText
-        // What no registry would take is told with the struct's name.
+        // Validate here, so that a schema that a registry would reject is reported with the
+        // struct's name.
         do throws(DataError) { _ = try ProtobufSchema(text) } catch {
             throw DataError("\(schema) cannot be a message: \(error)")
         }
@@ -149,7 +150,7 @@ struct ProtobufForm {
         return .init(number: 0, plan: .union(members), hasPresence: true)
     }
 
-    /// Adds a field with all that its type takes.
+    /// Adds a field, along with the nested types and imports that it needs.
     private mutating func add(
         _ schema: ConnectSchema, _ name: String, _ number: Int, to message: inout ProtobufMessage,
         isInMap: Bool = false
@@ -192,7 +193,7 @@ struct ProtobufForm {
         if schema.type == .int8 || schema.type == .int16 {
             options = [Self.meta([("connect.type", schema.type.rawValue)])]
         }
-        // A union says itself which of its members is set.
+        // A oneof tracks presence itself, so its members need no wrappers.
         if settings.hasWrappers, schema.isOptional,
             !isMember || schema.parameter(ProtobufNames.wrapper) != nil
         {
@@ -203,7 +204,7 @@ struct ProtobufForm {
         return (scalar.rawValue, options, .scalar(scalar))
     }
 
-    /// The type of a primitive.
+    /// Returns the Protobuf scalar type for a primitive schema.
     private static func scalar(_ schema: ConnectSchema) -> ProtobufScalar? {
         let given = schema.parameter(ProtobufNames.type).flatMap(ProtobufScalar.init(rawValue:))
         return switch schema.type {
@@ -219,7 +220,7 @@ struct ProtobufForm {
         }
     }
 
-    /// There are fewer messages for numbers than types of them.
+    /// Returns the closest scalar type that has a wrapper message.
     private static func wrappable(_ scalar: ProtobufScalar) -> ProtobufScalar {
         switch scalar {
         case .sint32, .sfixed32: .int32
@@ -271,7 +272,7 @@ struct ProtobufForm {
         _ schema: ConnectSchema, _ field: String, in message: inout ProtobufMessage
     ) throws(DataError) -> Typed {
         var name = try typeName(schema)
-        // A message's fields and types share their names.
+        // A message's fields and nested types share one namespace.
         if name == field { name += "Message" }
         var inner = ProtobufMessage(name)
         guard name != message.name else {
@@ -282,7 +283,7 @@ struct ProtobufForm {
         return (name, [], .message(parts))
     }
 
-    /// Adds a type, unless it is there.
+    /// Adds a nested type unless an identical one exists.
     private func add(
         _ inner: ProtobufMessage, to message: inout ProtobufMessage
     ) throws(DataError) {
@@ -336,7 +337,7 @@ extension [String] {
     }
 }
 
-/// `google/protobuf/wrappers.proto`, which is registered for values that are in no struct.
+/// `google/protobuf/wrappers.proto`, which is registered for top-level primitive values.
 private enum WrappersFile {
     static let text: String = {
         var file = ProtobufFile(package: "google.protobuf")

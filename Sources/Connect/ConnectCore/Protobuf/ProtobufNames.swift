@@ -1,7 +1,7 @@
 import KafkaText
 import SchemaLanguages
 
-/// Names by which Confluent's converter remembers what Protobuf has and Connect has not.
+/// The names under which Confluent's converter preserves Protobuf features that Connect lacks.
 enum ProtobufNames {
     private static let namespace = "io.confluent.connect.protobuf"
     static let enumeration = namespace + ".Enum"
@@ -10,24 +10,25 @@ enum ProtobufNames {
     static let tag = namespace + ".Tag"
     /// Marks a member of a union that is a message such as `google.protobuf.StringValue`.
     static let wrapper = namespace + ".Wrapper"
-    /// A number's type where Connect has fewer.
+    /// A number's original Protobuf type, since Connect has fewer numeric types.
     static let type = namespace + ".Type"
 
     static let decimal = "confluent.type.Decimal"
     static let date = "google.type.Date"
     static let time = "google.type.TimeOfDay"
     static let timestamp = "google.protobuf.Timestamp"
-    /// An option of fields, with parameters for what Protobuf has no type for.
+    /// The field option whose parameters describe types that Protobuf lacks.
     static let meta = "(confluent.field_meta)"
 
-    /// The messages that hold one value, in the order of their file.
+    /// The wrapper messages, in the order of `wrappers.proto`.
     static let wrappers: [(name: String, type: ProtobufScalar)] = [
         ("DoubleValue", .double), ("FloatValue", .float), ("Int64Value", .int64),
         ("UInt64Value", .uint64), ("Int32Value", .int32), ("UInt32Value", .uint32),
         ("BoolValue", .bool), ("StringValue", .string), ("BytesValue", .bytes),
     ]
 
-    /// What is in a message such as `google.protobuf.StringValue`; nil for others.
+    /// Returns the type inside a wrapper such as `google.protobuf.StringValue`, or nil for other
+    /// messages.
     static func wrapped(by message: String) -> ProtobufScalar? {
         let prefix = "google.protobuf."
         guard message.hasPrefix(prefix) else { return nil }
@@ -39,8 +40,8 @@ enum ProtobufNames {
         wrappers.first { $0.type == type }.map { "google.protobuf.\($0.name)" }
     }
 
-    /// A name with characters that Protobuf allows: others become their UTF-8 in hexadecimal, and a
-    /// blank or the like a `_`.
+    /// Returns a valid Protobuf name. Spaces and some punctuation become `_`; other invalid
+    /// characters become their UTF-8 bytes in hexadecimal.
     static func scrubbed(_ name: String) -> String {
         guard let first = name.utf8.first else { return name }
         if AvroForm.isName(name), first != UInt8(ascii: "_") { return name }
@@ -49,7 +50,7 @@ enum ProtobufNames {
             let scalar = Unicode.Scalar(byte)
             switch byte {
             case 48...57, 65...90, 97...122, UInt8(ascii: "_"): text.unicodeScalars.append(scalar)
-            // What a form on the web keeps as it is, or writes as a plus.
+            // The characters that URL form encoding leaves unchanged or writes as a plus.
             case UInt8(ascii: " "), UInt8(ascii: "*"), UInt8(ascii: "-"), UInt8(ascii: "."):
                 text += "_"
             default:
@@ -61,7 +62,7 @@ enum ProtobufNames {
         return isFirstAllowed ? text : "x\(text)"
     }
 
-    /// The message of a map's entries: `MyMapEntry` for `my_map`.
+    /// Returns the name of a map's entry message: `MyMapEntry` for `my_map`.
     static func entry(of map: String) -> String {
         guard map.contains("_") else { return "\(map)Entry" }
         return map.split(separator: "_").map {
@@ -70,7 +71,7 @@ enum ProtobufNames {
         .joined() + "Entry"
     }
 
-    /// The map that has entries of a message: `my_map` for `a.MyMapEntry`.
+    /// Returns the map name for an entry message: `a.my_map` for `a.MyMapEntry`.
     static func map(of entry: String) -> String {
         let dot = entry.lastIndex(of: ".").map { entry.index(after: $0) } ?? entry.startIndex
         var name = ""

@@ -1,32 +1,32 @@
 import SchemaLanguages
 
-/// How a value of Connect is written in Protobuf, made once for each schema.
+/// How to encode a Connect value in Protobuf. Built once per schema.
 indirect enum ProtobufPlan: Sendable {
     case scalar(ProtobufScalar)
-    /// A message that holds only the value.
+    /// A wrapper message that holds only the value.
     case wrapped(ProtobufScalar)
-    /// Numbers of names.
+    /// An enum, with its numbers by name.
     case enumeration([String: Int])
     case decimal, date, time, timestamp
     case message(Parts)
     /// Entries are messages of a key and a value.
     case map(Parts)
     case list(ProtobufPlan)
-    /// One of several fields of the message around it.
+    /// A oneof in the enclosing message.
     case union([Part])
 
     /// A field of a message.
     struct Part: Sendable {
         let number: Int
         let plan: ProtobufPlan
-        /// Its default value is written, too.
+        /// Whether the field is written even if it has its default value.
         let hasPresence: Bool
     }
 
-    /// Those of a message, one for each field of the struct.
+    /// The fields of a message, one per field of the struct.
     struct Parts: Sendable {
         let parts: [Part]
-        /// Protobuf writes fields in the order of their numbers.
+        /// Whether the parts are already in field number order, in which Protobuf writes them.
         let isOrdered: Bool
 
         init(_ parts: [Part]) {
@@ -37,7 +37,7 @@ indirect enum ProtobufPlan: Sendable {
         }
     }
 
-    /// Numbers that follow each other in one field.
+    /// Whether repeated values use packed encoding.
     var isPacked: Bool {
         switch self {
         case .scalar(.string), .scalar(.bytes): false

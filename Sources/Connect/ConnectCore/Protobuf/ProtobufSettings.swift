@@ -1,12 +1,13 @@
 import KafkaConfig
 
-/// How Connect's types are those of Protobuf, as Confluent's converter can be told.
+/// The settings of Confluent's converter that control the mapping between Connect types and
+/// Protobuf.
 struct ProtobufSettings: Sendable {
     /// `generalized.sum.type.support`
     let hasSumTypes: Bool
     /// `ignore.default.for.nullables`
     let ignoresDefaults: Bool
-    /// `enhanced.protobuf.schema.support`: names of structs have their package.
+    /// `enhanced.protobuf.schema.support`: struct names include their package.
     let keepsPackages: Bool
     /// `scrub.invalid.names`
     let scrubsNames: Bool
@@ -18,11 +19,11 @@ struct ProtobufSettings: Sendable {
     let hasOptionalsOfProto2: Bool
     /// `wrapper.for.nullables`: nullable fields are `google.protobuf.StringValue` and the like.
     let hasWrappers: Bool
-    /// `wrapper.for.raw.primitives`: such a message on its own is the value in it.
+    /// `wrapper.for.raw.primitives`: a top-level wrapper message is read as its value.
     let unwrapsRoot: Bool
     /// `generate.struct.for.nulls`
     let fillsMessages: Bool
-    /// `generate.index.for.unions`: the field of a union ends in its place, `_0`.
+    /// `generate.index.for.unions`: a union's field name ends in its index, such as `_0`.
     let numbersUnions: Bool
     /// `flatten.unions`
     let flattensUnions: Bool
@@ -70,7 +71,7 @@ struct ProtobufSettings: Sendable {
         flattensUnions = config.flag("flatten.unions")
     }
 
-    /// The parameter that names an enum, and begins the names of its values.
+    /// The schema parameter that names an enum and prefixes the parameters of its values.
     var enumParameter: String {
         hasSumTypes ? SumTypes.enumeration : ProtobufNames.enumeration
     }

@@ -1,13 +1,13 @@
 import KafkaText
 import SchemaLanguages
 
-/// Makes Connect's schemas of Protobuf's messages, as Confluent's converter does.
+/// Converts Protobuf message types to Connect schemas, as Confluent's converter does.
 struct ProtobufStructMaker {
     private let types: ProtobufTypes
     private let settings: ProtobufSettings
-    /// Messages whose structs are being made, the outermost first.
+    /// The stack of messages being converted, outermost first.
     private var open: [String] = []
-    /// Those that are made, with the schema of their first use.
+    /// The messages already converted, with the schema of their first use.
     private var made: [String: (structs: ProtobufStructs, schema: ConnectSchema)] = [:]
     private var budget = SchemaBudget()
 
@@ -16,10 +16,10 @@ struct ProtobufStructMaker {
         self.settings = settings
     }
 
-    /// What stands for a message on its own.
+    /// Converts a top-level message.
     ///
-    /// - Parameter version: of the schema, if it is known.
-    /// - Throws: `DataError` for a message that holds itself, which Connect has no schema for.
+    /// - Parameter version: the schema's version, if known.
+    /// - Throws: `DataError` for a recursive message, which Connect cannot represent.
     mutating func root(
         _ message: String, version: Int32?
     ) throws(DataError) -> (node: ProtobufStructs.Node, schema: ConnectSchema) {
@@ -253,7 +253,7 @@ struct ProtobufStructMaker {
         return builder
     }
 
-    /// What a field has that is not set.
+    /// Returns the value of an unset field.
     private static func defaultValue(
         _ field: ProtobufField, _ node: ProtobufStructs.Node, _ builder: SchemaBuilder
     ) -> ConnectValue {
@@ -285,7 +285,7 @@ struct ProtobufStructMaker {
 }
 
 extension ConnectValue {
-    /// The lowest bits of a whole number, as many as its type has.
+    /// Returns an integer of `type`, truncating `value` to its width.
     static func integer(_ value: Int64, _ type: SchemaType) -> ConnectValue {
         switch type {
         case .int8: .int8(Int8(truncatingIfNeeded: value))
@@ -297,7 +297,7 @@ extension ConnectValue {
 }
 
 extension SchemaBuilder {
-    /// Sets a parameter, in the place that it has.
+    /// Sets a parameter, keeping its position if it exists.
     fileprivate mutating func set(_ name: String, _ value: String) {
         let parameter = ConnectSchema.Parameter(name, value)
         if let index = parameters.firstIndex(where: { $0.name == name }) {
@@ -309,7 +309,7 @@ extension SchemaBuilder {
 }
 
 extension ProtobufMessage {
-    /// Entries of a map, however it is declared.
+    /// Whether the message has the shape of a map entry, however it was declared.
     fileprivate var isMapEntry: Bool {
         name.hasSuffix("Entry") && oneofs.isEmpty && fields.map(\.name) == ["key", "value"]
             && fields.allSatisfy { $0.label != .repeated }
@@ -317,7 +317,7 @@ extension ProtobufMessage {
 }
 
 extension ProtobufField {
-    /// What Connect notes in an option of the field.
+    /// The Connect parameters stored in the field's `confluent.field_meta` option.
     fileprivate var metaParameters: [String: String] {
         guard case .message(let meta)? = option(ProtobufNames.meta) else { return [:] }
         var found: [String: String] = [:]

@@ -2,16 +2,17 @@ import SchemaLanguages
 
 /// How messages of one type are read as structs.
 final class ProtobufStructs: Sendable {
-    /// What a field holds.
+    /// The type of a field's value.
     indirect enum Node: Sendable {
         case scalar(ProtobufScalar)
-        /// Names by number; nil where enums are numbers.
+        /// An enum's type name and its names by number, which are nil if enums are read as
+        /// integers.
         case enumeration(String, [Int: String]?)
-        /// A message that is read as the value in it.
+        /// A wrapper message, which is read as its value.
         case wrapped(ProtobufScalar)
         case decimal, date, time, timestamp
         case message(ProtobufStructs)
-        /// Entries, whose fields are a key and a value.
+        /// A map, whose entries have a key field and a value field.
         case map(ProtobufStructs)
     }
 
@@ -21,15 +22,15 @@ final class ProtobufStructs: Sendable {
         let node: Node
         let schema: ConnectSchema
         let isList: Bool
-        /// Null where it is not set; else it has its default then.
+        /// Whether an unset field is read as null instead of its default.
         let isNullable: Bool
         let defaultValue: ConnectValue
-        /// The union that it is in.
+        /// Identifies the oneof that contains the field.
         let union: Int?
     }
 
     let fields: [Field]
-    /// By the fields' numbers.
+    /// The indexes into `fields`, by field number.
     let indexes: [Int: Int]
 
     init(_ fields: [Field]) {
@@ -41,7 +42,7 @@ final class ProtobufStructs: Sendable {
 }
 
 extension ProtobufStructs.Node {
-    /// As `SchemaLanguages` has it, for numbers that follow each other.
+    /// The `SchemaLanguages` kind for decoding packed values, or nil if the type cannot be packed.
     var packedKind: ProtobufLayout.Kind? {
         switch self {
         case .scalar(.string), .scalar(.bytes): nil

@@ -1,4 +1,4 @@
-/// A header of a record, its value converted.
+/// A record header with its converted value.
 public struct ConnectHeader: Sendable, Hashable {
     public var key: String
     public var content: SchemaAndValue
@@ -9,18 +9,18 @@ public struct ConnectHeader: Sendable, Hashable {
     }
 }
 
-/// What records from a source and records for a sink have in common: all that transforms see.
+/// The fields common to source and sink records, which transforms operate on.
 public struct ConnectRecord: Sendable, Hashable {
     public var topic: String
     /// Nil lets the producer choose.
     public var partition: Int32?
     public var key: SchemaAndValue
     public var value: SchemaAndValue
-    /// Milliseconds since the epoch; nil takes the time of sending.
+    /// Milliseconds since the epoch. Nil uses the time of sending.
     public var timestamp: Int64?
-    /// In order; one key may come several times.
+    /// The headers, in order. Keys may repeat.
     public var headers: [ConnectHeader]
-    /// Place in the partition that a sink's record was read from; nil from a source.
+    /// The offset that a sink record was consumed from. Nil for a source record.
     public let offset: Int64?
 
     public init(
@@ -37,6 +37,7 @@ public struct ConnectRecord: Sendable, Hashable {
         self.offset = offset
     }
 
-    /// Neither a value nor a schema for one: deletes the key in a compacted topic.
+    /// Whether the record has neither a value nor a value schema. It deletes its key in a compacted
+    /// topic.
     public var isTombstone: Bool { value.value.isNull && value.schema == nil }
 }

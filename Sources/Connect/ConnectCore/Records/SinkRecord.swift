@@ -1,17 +1,18 @@
 public import KafkaRecords
 
-/// A record that was read from Kafka, on the way to a sink connector.
+/// A record consumed from Kafka for a sink connector.
 public struct SinkRecord: Sendable, Hashable {
     /// The record's content after all transforms.
     public var record: ConnectRecord
-    /// What `record.timestamp` says; nil when the record has none.
+    /// The type of `record.timestamp`, or nil if the record has none.
     public let timestampType: TimestampType?
-    /// Where the record was read, whatever transforms made of its topic and partition (KIP-793).
+    /// The topic that the record was consumed from, before transforms changed its topic or
+    /// partition (KIP-793).
     public let originalTopic: String
     public let originalPartition: Int32
     public let offset: Int64
 
-    /// A record as it was read, before any transform.
+    /// Creates a record as consumed, before any transform.
     public init(
         _ record: ConnectRecord, partition: Int32, offset: Int64, timestampType: TimestampType?
     ) {

@@ -1,12 +1,12 @@
-/// A record that a source connector has read from its system, on the way into Kafka.
+/// A record that a source connector has read from its external system, to be produced to Kafka.
 public struct SourceRecord: Sendable, Hashable {
-    /// What goes to Kafka; transforms change it.
+    /// The record to produce. Transforms may modify it.
     public var record: ConnectRecord
-    /// What the record was read from, such as a table: key of the stored offset. Schemaless,
-    /// primitive values only.
+    /// The record's origin, such as a table, which is the key of the stored offset. Schemaless,
+    /// with primitive values only.
     public let sourcePartition: ConnectMap
-    /// Where to go on after the record: stored once Kafka has it. Schemaless, primitive values
-    /// only.
+    /// The position to resume from after this record, stored once Kafka acknowledges it.
+    /// Schemaless, with primitive values only.
     public let sourceOffset: ConnectMap
 
     public init(_ record: ConnectRecord, sourcePartition: ConnectMap, sourceOffset: ConnectMap) {

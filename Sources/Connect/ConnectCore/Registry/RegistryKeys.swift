@@ -1,8 +1,8 @@
 import KafkaConfig
 
-/// Config keys that all converters with a schema registry have.
+/// The config keys shared by converters that use a schema registry.
 enum RegistryKeys {
-    /// How the subject of a schema is named.
+    /// The subject naming strategies.
     enum SubjectNames: String, CaseIterable {
         case topic = "TopicNameStrategy"
         case record = "RecordNameStrategy"
@@ -42,7 +42,7 @@ enum RegistryKeys {
             "How those of values are called."),
     ]
 
-    /// Of converters that can write by a schema that is there.
+    /// The keys of converters that can use a subject's latest registered schema.
     static let latest: [PluginKey] = [
         PluginKey(
             "use.latest.version", .boolean, default: "false", importance: .low,
@@ -53,7 +53,7 @@ enum RegistryKeys {
             "Data that the latest schema cannot read are refused."),
     ]
 
-    /// Of converters that make types of their own.
+    /// The keys that control how converters map data types.
     static let data: [PluginKey] = [
         flag(
             "generalized.sum.type.support", false,
@@ -67,7 +67,7 @@ enum RegistryKeys {
         PluginKey(name, .boolean, default: "\(isOn)", importance: .medium, documentation)
     }
 
-    /// What Confluent's converters have and these have not, with the value that changes nothing.
+    /// The keys of Confluent's converters that are not supported here, each with its no-op value.
     private static let missing = [
         "use.schema.id": "-1", "use.schema.guid": "", "use.latest.with.metadata": "",
         "schema.format": "", "propagate.schema.tags": "false", "schema.backup.enabled": "false",
@@ -79,7 +79,7 @@ enum RegistryKeys {
         "preserve.additional.properties": "false",
     ]
 
-    /// - Throws: `ConfigError` for the first key that would have no effect here.
+    /// - Throws: `ConfigError` for the first unsupported key that is not set to its no-op value.
     static func refuseMissing(_ properties: [String: String]) throws(ConfigError) {
         for (key, idle) in missing.sorted(by: { $0.key < $1.key }) {
             guard let value = properties[key], value.lowercased() != idle else { continue }

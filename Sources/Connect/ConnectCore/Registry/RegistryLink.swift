@@ -2,16 +2,16 @@ import KafkaText
 import KafkaConfig
 import SchemaLanguages
 
-/// What a converter asks a schema registry, and what it remembers of the answers.
+/// Tracks a converter's schema registry lookups and caches their results.
 struct RegistryLink: Sendable {
-    /// A schema by which data are written.
+    /// The schema to write data with.
     struct Target: Sendable {
         let id: Int32
-        /// Nil where it is the converter's own.
+        /// The subject's latest schema, or nil if the converter's own schema is used.
         var latest: ParsedSchema?
     }
 
-    /// A schema by which data were written.
+    /// The schema that consumed data was written with.
     struct Source: Sendable {
         let schema: ParsedSchema
         let versions: [String: Int32]
@@ -26,17 +26,17 @@ struct RegistryLink: Sendable {
     private let normalizes: Bool
     private let isStrict: Bool
     private let subjects: RegistryKeys.SubjectNames
-    /// Data are read by the latest schema of their subject, whatever they were written by.
+    /// Whether data is read with its subject's latest schema instead of the writer's schema.
     let readsLatest: Bool
     private var targets = RecentItems<NewSchema, Target>(limit: limit)
     private var latestSchemas = RecentItems<UTF8Key, ParsedSchema>(limit: limit)
     private var lookup: SchemaLookup?
-    /// What the latest schema was asked for.
+    /// The schema whose write triggered the pending lookup of the latest schema.
     private var wanted: NewSchema?
-    /// Answers that are kept; more begin anew.
+    /// The capacity of each cache. A full cache is cleared.
     static let limit = 1000
 
-    /// - Throws: `ConfigError` for a key of Confluent's converters that has no effect here.
+    /// - Throws: `ConfigError` for a key of Confluent's converters that is not supported.
     init(
         _ properties: [String: String], _ config: PluginConfig, _ language: SchemaLanguage
     ) throws(ConfigError) {
@@ -57,10 +57,10 @@ struct RegistryLink: Sendable {
         }
     }
 
-    /// Where schemas of a topic's data are registered.
+    /// Returns the subject for a topic's data.
     ///
-    /// - Parameter record: the schema's own name, if it has one.
-    /// - Throws: `DataError` for a schema without the name that its subject should have.
+    /// - Parameter record: the schema's name, if it has one.
+    /// - Throws: `DataError` if the naming strategy needs a name and the schema has none.
     func subject(_ topic: String, record: String?) throws(DataError) -> String {
         if subjects == .topic { return subject(ofTopic: topic) }
         guard let record else {
@@ -75,7 +75,7 @@ struct RegistryLink: Sendable {
 
     // MARK: Questions
 
-    /// The id to write data of a schema by. Fails until the registry has answered.
+    /// Returns the id to write data of a schema with. Throws until the lookup has completed.
     mutating func target(of text: String, under subject: String) throws(DataError) -> Target {
         let new = NewSchema(
             subject: subject, text: text, language: language.rawValue, isRegistered: registers,
@@ -88,14 +88,14 @@ struct RegistryLink: Sendable {
         throw ask(.id(new))
     }
 
-    /// The latest schema of a subject. Fails until the registry has answered.
+    /// Returns a subject's latest schema. Throws until the lookup has completed.
     mutating func latest(under subject: String) throws(DataError) -> ParsedSchema {
         if let schema = latestSchemas[UTF8Key(subject)] { return schema }
         wanted = nil
         throw ask(.latest(subject: subject))
     }
 
-    /// Notes what has to be asked.
+    /// Records a pending lookup, and returns the error that aborts the conversion.
     mutating func ask(_ question: SchemaLookup.Question) -> DataError {
         lookup = SchemaLookup(registry: address, question: question)
         return DataError("the schema registry was not asked")
@@ -105,10 +105,10 @@ struct RegistryLink: Sendable {
 
     // MARK: Answers
 
-    /// Takes an answer in.
+    /// Applies the result of a lookup.
     ///
-    /// - Returns: the schema of an id, for the converter to remember; nil for other answers.
-    /// - Throws: `DataError` for a schema that is none, or does not fit the data.
+    /// - Returns: the schema fetched by id, for the converter to cache, or nil for other lookups.
+    /// - Throws: `DataError` for a schema that is invalid or incompatible with the data.
     mutating func learn(
         _ lookup: SchemaLookup, _ answer: SchemaAnswer
     ) throws(DataError) -> (id: Int32, source: Source)? {

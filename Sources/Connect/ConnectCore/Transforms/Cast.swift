@@ -4,9 +4,9 @@ import KafkaText
 /// Changes the type of fields, or of a whole key or value.
 struct Cast: PartTransformation {
     private let part: RecordPart
-    /// Types by field, in the order given.
+    /// The target type of each field, in config order.
     private let fields: [(name: String, type: SchemaType)]
-    /// Type of the whole key or value instead.
+    /// The target type of the whole key or value, used instead of `fields`.
     private let whole: SchemaType?
     private let fillsDefaults: Bool
     private var schemas = RecentItems<ConnectSchema, ConnectSchema>(limit: 16)
@@ -95,7 +95,7 @@ struct Cast: PartTransformation {
         if let known = schemas[schema] { return known }
         var builder = SchemaBuilder(whole ?? .struct, basicsOf: schema)
         if whole != nil, schema.logicalType != nil {
-            // The name would give the new type the meaning of the old one.
+            // Drop the schema name, which would mark the new type as the old logical type.
             builder = SchemaBuilder(builder.type)
         }
         for field in schema.fields where whole == nil {

@@ -1,6 +1,6 @@
 import KafkaConfig
 
-/// Replaces key or value by one of its fields.
+/// Replaces the key or value with one of its fields.
 struct ExtractField: PartTransformation {
     private let part: RecordPart
     private let path: FieldPath

@@ -1,14 +1,14 @@
 import KafkaText
 import KafkaConfig
 
-/// Drops each record that its predicate lets through to it.
+/// Drops every record that it is applied to. A predicate selects the records.
 struct Filter: Transformation {
     init(_: [String: String]) {}
 
     func apply(_ record: inout ConnectRecord) -> TransformOutcome { .drop }
 }
 
-/// True for records with a header of a name.
+/// Matches records that have a header with a given name.
 struct HasHeaderKey: Predicate {
     private let name: String
 
@@ -27,14 +27,14 @@ struct HasHeaderKey: Predicate {
     }
 }
 
-/// True for records without a value.
+/// Matches records with a null value.
 struct RecordIsTombstone: Predicate {
     init(_: [String: String]) {}
 
     func test(_ record: ConnectRecord) -> Bool { record.value.value.isNull }
 }
 
-/// True for records whose whole topic matches a regular expression.
+/// Matches records whose entire topic name matches a regular expression.
 struct TopicNameMatches: Predicate {
     private let pattern: JavaPattern
     private var topics = RecentItems<UTF8Key, Bool>(limit: 1000)

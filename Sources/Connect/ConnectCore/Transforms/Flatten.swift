@@ -1,6 +1,6 @@
 import KafkaConfig
 
-/// Turns nested structs or maps into one, whose fields are named by their paths.
+/// Flattens nested structs or maps into one level, naming each field by its path.
 struct Flatten: PartTransformation {
     private let part: RecordPart
     private let delimiter: String
@@ -61,7 +61,7 @@ struct Flatten: PartTransformation {
         }
     }
 
-    /// - Parameter defaults: default value of the struct around the fields.
+    /// - Parameter defaults: the default value of the enclosing struct.
     private func addFields(
         of schema: ConnectSchema, _ prefix: String, _ isOptional: Bool, _ defaults: ConnectStruct?,
         to builder: inout SchemaBuilder
@@ -85,7 +85,7 @@ struct Flatten: PartTransformation {
         }
     }
 
-    /// A struct that is not there has null for each of its fields.
+    /// Appends the flattened values. A null struct yields null for each of its fields.
     private func addValues(
         of value: ConnectStruct?, _ schema: ConnectSchema, to values: inout [ConnectValue]
     ) {

@@ -1,7 +1,7 @@
 import KafkaText
 import KafkaConfig
 
-/// Copies or moves fields of key or value into headers.
+/// Copies or moves fields of the key or value into headers.
 struct HeaderFrom: PartTransformation {
     private let part: RecordPart
     private let fields: [String]

@@ -1,6 +1,6 @@
 import KafkaConfig
 
-/// Wraps key or value into a struct or map with one field.
+/// Wraps the key or value in a struct or map with one field.
 struct HoistField: PartTransformation {
     private let part: RecordPart
     private let field: String

@@ -1,6 +1,6 @@
 import KafkaConfig
 
-/// Adds what is known of the record, or a fixed text, as fields.
+/// Inserts record metadata or a static string as fields.
 struct InsertField: PartTransformation {
     private enum Source: String, CaseIterable {
         case topic = "topic.field"
@@ -120,7 +120,7 @@ struct InsertField: PartTransformation {
 }
 
 extension ConnectValue {
-    /// A date as its number of milliseconds, as data without schemas has it.
+    /// The value with a date converted to milliseconds, as schemaless data represents it.
     fileprivate var withoutLogicalType: ConnectValue {
         if case .date(let milliseconds) = self { .int64(milliseconds) } else { self }
     }

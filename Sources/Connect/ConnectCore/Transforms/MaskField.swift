@@ -1,6 +1,7 @@
 import KafkaConfig
 
-/// Replaces fields by a zero, an empty text or the like, or by a value of one's own.
+/// Masks fields with their type's empty value, such as zero or an empty string, or with a custom
+/// replacement.
 struct MaskField: PartTransformation {
     private let part: RecordPart
     private let fields: [String]

@@ -1,9 +1,9 @@
 import KafkaText
 import KafkaConfig
 
-/// Leaves out and renames fields.
+/// Filters and renames fields.
 struct ReplaceField: PartTransformation {
-    /// What becomes of a struct's schema: the new one, and which old field each of its fields is.
+    /// The output schema, and the index of the input field for each of its fields.
     private struct Plan {
         let schema: ConnectSchema
         let sources: [Int]
@@ -43,7 +43,7 @@ struct ReplaceField: PartTransformation {
         return isValid ? nil : "Must be pairs of an old and a new name, such as old:new,a:b"
     }
 
-    /// The field's name afterwards; nil when it is left out.
+    /// Returns a field's new name, or nil if it is dropped.
     private func name(_ field: String) -> String? {
         guard !excluded.contains(field), included.isEmpty || included.contains(field) else {
             return nil

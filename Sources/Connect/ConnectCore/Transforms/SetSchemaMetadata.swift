@@ -1,6 +1,6 @@
 import KafkaConfig
 
-/// Gives the schema of key or value another name or version.
+/// Sets the name or version of the key's or value's schema.
 struct SetSchemaMetadata: PartTransformation {
     private let part: RecordPart
     private let name: String?

@@ -1,7 +1,7 @@
 import KafkaText
 import KafkaConfig
 
-/// Changes how a moment is written: as text, as a Unix time, or as one of Connect's logical types.
+/// Converts timestamps between strings, Unix time and Connect's logical types.
 struct TimestampConverter: PartTransformation {
     private enum Form: String, CaseIterable {
         case string, unix
@@ -10,13 +10,13 @@ struct TimestampConverter: PartTransformation {
         case timestamp = "Timestamp"
     }
 
-    /// Units of Unix times by name: how many are a second.
+    /// The number of units per second, by precision name.
     private static let units: KeyValuePairs<String, Int64> = [
         "nanoseconds": 1_000_000_000, "microseconds": 1_000_000, "milliseconds": 1000, "seconds": 1,
     ]
 
     private let part: RecordPart
-    /// Empty for the whole key or value.
+    /// The field to convert, or empty for the whole key or value.
     private let field: String
     private let target: Form
     private let format: DateFormat?
@@ -109,7 +109,7 @@ struct TimestampConverter: PartTransformation {
             let values = try convert(value)
             builder.defaultValue = .struct(ConnectStruct(try builder.build(), values))
         }
-        // A default value's schema has no default itself.
+        // Skip validation: the default value's schema differs, since it has no default itself.
         let new = builder.unchecked
         schemas[schema] = new
         return new
@@ -148,14 +148,14 @@ struct TimestampConverter: PartTransformation {
         switch target {
         case .string: return .string(format?.string(moment) ?? "")
         case .unix: return .int64(toUnix(moment))
-        // The first day there is has no beginning.
+        // The start of the earliest representable day underflows, so wrap instead of trapping.
         case .date: return .date(moment &- ofDay)
         case .time: return .date(ofDay)
         case .timestamp: return .date(moment)
         }
     }
 
-    /// Milliseconds since 1970-01-01 UTC.
+    /// Returns the value in milliseconds since 1970-01-01 UTC.
     private func read(_ value: ConnectValue, _ form: Form?) throws(DataError) -> Int64 {
         switch (value, form) {
         case (.date(let moment), nil), (.date(let moment), .date), (.date(let moment), .time),
@@ -174,7 +174,7 @@ struct TimestampConverter: PartTransformation {
         }
     }
 
-    /// Cuts off what is less than a millisecond; stays at the limits of 64 bits.
+    /// Converts Unix time to milliseconds, truncating finer units and saturating on overflow.
     private func fromUnix(_ time: Int64) -> Int64 {
         unitsPerSecond >= 1000 ? time / (unitsPerSecond / 1000) : time.multipliedOrLimit(1000)
     }
@@ -193,7 +193,7 @@ extension Int64 {
 }
 
 extension DateFormat {
-    /// What is wrong with a pattern in a config; nil for a valid one.
+    /// Returns the error of a pattern in a config, or nil for a valid one.
     static func check(_ value: ConfigValue) -> String? {
         do throws(PatternError) {
             _ = try DateFormat(value.text ?? "")
@@ -201,7 +201,7 @@ extension DateFormat {
         } catch { return "No pattern of SimpleDateFormat: \(error.reason)" }
     }
 
-    /// The format of a config key.
+    /// Compiles the pattern that is the value of a config key.
     init(_ pattern: String, of key: String) throws(ConfigError) {
         do throws(PatternError) { self = try DateFormat(pattern) } catch {
             throw .invalidValue(name: key, value: pattern, reason: error.reason)

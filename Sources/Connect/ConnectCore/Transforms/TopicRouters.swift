@@ -1,7 +1,7 @@
 import KafkaText
 import KafkaConfig
 
-/// Gives records whose topic matches a regular expression another topic.
+/// Rewrites the topic of records whose topic matches a regular expression.
 struct RegexRouter: Transformation {
     private let pattern: JavaPattern
     private let replacement: String
@@ -30,9 +30,9 @@ struct RegexRouter: Transformation {
     }
 }
 
-/// Makes the topic out of the old one and the record's timestamp.
+/// Derives a record's topic from its original topic and its timestamp.
 struct TimestampRouter: Transformation {
-    /// The topic's format, cut where the old topic goes, and each piece where the timestamp goes.
+    /// `topic.format` split at `${topic}`, with each piece split at `${timestamp}`.
     private let pieces: [[String]]
     private let timestampFormat: DateFormat
 

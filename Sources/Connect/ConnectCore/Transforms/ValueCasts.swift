@@ -1,9 +1,9 @@
 extension ConnectValue {
-    /// The value as another type, by Java's rules for numbers: a smaller width keeps the lowest
-    /// bits, fractions are cut off, and floats too large for a whole number give the largest.
+    /// Casts the value by Java's rules: narrowing keeps the low bits, fractions are truncated, and
+    /// out-of-range floats saturate.
     ///
-    /// - Throws: `DataError` for text that is no such number, and for bytes, arrays, maps and
-    ///   structs.
+    /// - Throws: `DataError` for a string that is not a valid number of the type, and for bytes,
+    ///   arrays, maps and structs.
     func cast(to type: SchemaType, from schema: ConnectSchema?) throws(DataError) -> ConnectValue {
         if isNull { return .null }
         if type == .string { return .string(try castToString) }
@@ -57,7 +57,7 @@ extension ConnectValue {
             return number
         case .float32, .float64:
             let real = try real()
-            // Java goes by way of a 32-bit number unless 64 bits are wanted.
+            // Java converts through a 32-bit integer unless the target has 64 bits.
             if Number.bitWidth == 64 {
                 return Number(truncatingIfNeeded: saturated(real, Int64.self))
             }
@@ -83,7 +83,7 @@ extension ConnectValue {
         }
     }
 
-    /// Zero is false, text is true when it says so.
+    /// The value as a boolean: a nonzero number or the string `true`, ignoring case.
     private var truth: Bool {
         get throws(DataError) {
             if case .string(let text) = self { return text.lowercased() == "true" }
@@ -92,10 +92,10 @@ extension ConnectValue {
     }
 }
 
-/// The whole part, at the limits of the type where it is beyond them; 0 for NaN.
+/// Returns the integer part, clamped to the type's range. NaN becomes 0.
 private func saturated<Number: FixedWidthInteger>(_ value: Double, _: Number.Type) -> Number {
     if value.isNaN { return 0 }
-    // The largest number itself is no double; one more is.
+    // `Double` may not represent `max` exactly, but it does represent `max + 1`.
     if value >= -Double(Number.min) { return .max }
     return value <= Double(Number.min) ? .min : Number(value)
 }

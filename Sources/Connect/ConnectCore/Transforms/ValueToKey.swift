@@ -1,6 +1,6 @@
 import KafkaConfig
 
-/// Makes the key out of fields of the value.
+/// Builds the key from fields of the value.
 struct ValueToKey: Transformation {
     private let paths: [FieldPath]
     private let fillsDefaults: Bool

@@ -199,7 +199,7 @@ struct JavaPatternParser {
         return isNegated ? .complement(set) : set
     }
 
-    /// Parses `\d`, `\p{Alpha}` and the like, if one comes next.
+    /// Parses a named class such as `\d` or `\p{Alpha}`. Returns nil if none follows.
     private mutating func namedClass() throws(DataError) -> ScalarClass? {
         guard rest.first == "\\", let letter = rest.dropFirst().first,
             "dDsSwWhHvVpP".unicodeScalars.contains(letter)
