@@ -1,48 +1,48 @@
 import KafkaText
 
-/// What makes a worker one of several: it follows the config topic, runs its part of what that has,
-/// and tells the others how it goes.
+/// The state machine of a distributed worker. It applies the config topic, runs its assigned
+/// connectors and tasks, and publishes their statuses.
 ///
 ///     config topic ──► read ──► changes of the worker ◄── assigned ◄── the group
-///     update ──► statuses to write; the number of an assignment whose rest has stopped
+///     update ──► statuses to write; the number of an assignment whose revoked work has stopped
 ///
-/// An assignment is taken up once the config topic was read as far as the leader had read it.
+/// An assignment is applied once the worker has read the config topic up to the leader's offset.
 public struct ClusterCore: Sendable {
-    /// What the shell has to do.
+    /// An action for the I/O shell to perform.
     public enum Effect: Sendable, Equatable {
         /// Write to the status topic.
         case write(StatusRecord)
-        /// Tell the group that all has stopped which the assignment took away.
+        /// Report to the group that everything revoked by the assignment has stopped.
         case released(UInt64)
-        /// Tell the group what there is to share, and how far that was read.
+        /// Pass the current connectors, tasks and config topic offset to the group member.
         case know(ClusterCatalog)
-        /// Have the leader write the configs of a connector's tasks, as long as the start of the
-        /// number waits for them.
+        /// Publish a connector's task configs through the leader, retrying while start `number`
+        /// still awaits them.
         case publish(String, [[String: String]], number: UInt64)
         /// Change the level of a logger.
         case setLevel(String, level: String)
     }
 
-    /// `HOST:PORT`, as statuses name the worker.
+    /// The worker's id in statuses: `HOST:PORT`.
     private let workerID: String
     public private(set) var catalog = ClusterCatalog()
     public private(set) var sessionKey: SessionKey?
-    /// The state of everything, whoever runs it.
+    /// The statuses of all connectors and tasks in the group.
     public var statuses = StatusBoard()
     package private(set) var assignment: GroupAssignment?
-    /// The last one in which the worker was a member.
+    /// The last generation in which the worker was a member.
     private var lastGeneration: Int32 = 0
-    /// The assignment that waits for the config topic.
+    /// The assignment that is waiting for the config topic to catch up.
     private var next: GroupAssignment?
     private var releasing: UInt64?
     private var isStopping = false
-    /// Configs of tasks that were not committed yet.
+    /// Task configs whose commit record has not been read yet.
     private var uncommitted = UTF8Dictionary<[Int: [String: String]]>()
     private var fencings = FencingLedger()
-    /// Also of connectors that are still to come.
+    /// The target states, including those of connectors whose config has not been read yet.
     private var targets = UTF8Dictionary<TargetState>()
     private var isLive = false
-    /// What the group was last told.
+    /// The catalog last passed to the group member.
     private var told: ClusterCatalog?
     private var writtenConnectors = UTF8Dictionary<RunStatus>()
     private var writtenTasks: [TaskID: RunStatus] = [:]
@@ -52,12 +52,12 @@ public struct ClusterCore: Sendable {
 
     // MARK: The config topic
 
-    /// All that was in the topic when the worker began has been read: what comes now is news.
+    /// Marks the end of the initial replay of the config topic. Later records are live changes.
     public mutating func begin() { isLive = true }
 
     /// Applies a record of the config topic.
     ///
-    /// - Parameter record: nil for one that cannot be understood.
+    /// - Parameter record: nil for a record that cannot be parsed.
     public mutating func read(
         _ record: ConfigRecord?, at offset: Int64, _ worker: inout WorkerCore
     ) {
@@ -104,7 +104,8 @@ public struct ClusterCore: Sendable {
             setTasks(name, count)
             worker.apply(.tasks(name, configs))
         } else {
-            // Compaction has left a part: the connector's owner has to write them all again.
+            // Compaction left an incomplete set, so the connector's owner must rewrite all task
+            // configs.
             setTasks(name, 0)
             worker.apply(.tasks(name, []))
             worker.apply(.connector(name, config: config))
@@ -116,13 +117,14 @@ public struct ClusterCore: Sendable {
         for number in 0..<count { catalog.all.tasks.insert(TaskID(name, number)) }
     }
 
-    /// What the leader has to do before the tasks of an exactly-once source may begin; nil for
-    /// nothing.
+    /// Returns the fencing that the leader must do before an exactly-once source's tasks may start,
+    /// or nil if none is needed.
     public func fencing(of name: String) -> FencingRound? {
         fencings.round(for: name, tasks: catalog.all.tasks.count { $0.belongs(to: name) })
     }
 
-    /// The states of a connector and its tasks, wherever they run; nil before anybody has told any.
+    /// Returns the status of a connector and its tasks across the group, or nil if none has been
+    /// published.
     public func status(of name: String) -> ConnectorStatus? {
         guard catalog.all.connectors.contains(name), var status = statuses.status(of: name) else {
             return nil
@@ -133,24 +135,24 @@ public struct ClusterCore: Sendable {
 
     // MARK: The group
 
-    /// Whether this worker decides for all.
+    /// Whether this worker is the group's leader.
     public var isLeader: Bool { assignment?.leadership != nil }
 
-    /// Address of the REST API of the worker that decides for all; nil while there is none.
+    /// The URL of the leader's REST API, or nil while there is no leader.
     public var leaderURL: String? {
         assignment.flatMap { $0.generation < 0 || $0.leaderURL.isEmpty ? nil : $0.leaderURL }
     }
 
-    /// Address of the worker that runs something, as the leader knows it.
+    /// Returns the URL of the worker that runs a connector. Only the leader knows it.
     public func owner(of connector: String) -> String? {
         assignment?.leadership?.connectors[connector]
     }
     public func owner(of task: TaskID) -> String? { assignment?.leadership?.tasks[task] }
 
-    /// Takes in what the worker is to run.
+    /// Accepts a new assignment, which `update` applies.
     package mutating func assigned(_ new: GroupAssignment) { if !isStopping { next = new } }
 
-    /// Has everything stop for good; `released` comes with the number.
+    /// Stops everything permanently. A `released` effect with `number` follows.
     public mutating func stop(number: UInt64) {
         isStopping = true
         next = GroupAssignment(number: number, share: WorkerShare(), generation: -1)
@@ -158,16 +160,16 @@ public struct ClusterCore: Sendable {
 
     // MARK: What the worker has to tell
 
-    /// A connector that was started needs other tasks.
+    /// Publishes the changed task configs of a connector that has started.
     public mutating func publish(_ change: ConfigChange, number: UInt64) {
         if case .tasks(let name, let configs) = change {
             effects.append(.publish(name, configs, number: number))
         }
     }
 
-    /// A task is the first to use a topic, as far as it knows.
+    /// Records that a task uses a topic, unless the topic is already known for its connector.
     ///
-    /// - Parameter atMs: now, in milliseconds since the epoch.
+    /// - Parameter atMs: the current time in milliseconds since the epoch.
     public mutating func noteTopic(_ topic: String, of task: TaskID, atMs: Int64) {
         guard !statuses.topics(of: task.connector).contains(topic) else { return }
         tell(.topic(topic, connector: task.connector, found: (task.number, atMs)))
@@ -175,7 +177,7 @@ public struct ClusterCore: Sendable {
 
     // MARK: What follows
 
-    /// What there is to do after any change of the worker, in order.
+    /// Returns the effects to perform, in order. Call it after every change to the worker.
     public mutating func update(_ worker: inout WorkerCore) -> [Effect] {
         if let new = next, catalog.offset >= new.configOffset || new.share.isEmpty {
             next = nil
@@ -198,7 +200,7 @@ public struct ClusterCore: Sendable {
         return effects
     }
 
-    /// Tidies the statuses, and says what waits for a lost worker.
+    /// Deletes stale statuses, and marks the work that is waiting for a lost worker as unassigned.
     private mutating func lead(_ leadership: WorkerGroup.Leadership, _ new: GroupAssignment) {
         effects += statuses.leftovers(of: catalog.all).map { .write($0) }
         let trace =

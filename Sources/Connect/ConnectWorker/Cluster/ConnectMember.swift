@@ -2,12 +2,12 @@ package import ClientCore
 import KafkaProtocol
 internal import KafkaWire
 
-/// A worker as a member of its group (KIP-415): joins, assigns when it leads, and tells its owner
-/// what to run.
+/// A worker's group membership (KIP-415). It joins the group, computes assignments when it is the
+/// leader, and reports its own assignment to its owner.
 ///
-/// It joins again only once the owner has stopped what it gave up (`released`), so nobody else
-/// starts that before. A worker that does not reach its coordinator for a session gives up
-/// everything: others may run it from then on.
+/// It rejoins only after the owner has stopped the revoked work (`released`), so no other worker
+/// starts that work early. A worker that cannot reach its coordinator for a session timeout revokes
+/// everything, since others may then run it.
 package struct ConnectMember: ClientMachine {
     package struct Settings: Sendable {
         package var group: WorkerGroup.Settings
@@ -15,7 +15,7 @@ package struct ConnectMember: ClientMachine {
         package var sessionTimeout: Duration
         package var rebalanceTimeout: Duration
         package var heartbeatInterval: Duration
-        /// `worker.sync.timeout.ms`: how long a leader waits for the rest of the config topic.
+        /// `worker.sync.timeout.ms`: how long the leader waits to catch up with the config topic.
         package var syncTimeout: Duration
 
         package init(
@@ -33,11 +33,10 @@ package struct ConnectMember: ClientMachine {
     }
 
     package enum Output: Sendable {
-        /// What to run from now on; `released` with the number is to be called once the rest has
-        /// stopped.
+        /// A new assignment. Call `released` with its number once all other work has stopped.
         case assigned(GroupAssignment)
         case left
-        /// A retry would not change it.
+        /// A fatal error, which a retry would not fix.
         case failed(ClientError)
     }
 
@@ -49,13 +48,13 @@ package struct ConnectMember: ClientMachine {
     private var group: WorkerGroup
     private var outputs: [Output] = []
     private var lastNumber: UInt64 = 0
-    /// The assignment whose rest has not stopped yet.
+    /// The number of the assignment whose revoked work has not stopped yet.
     private var releasing: UInt64?
-    /// When the group is to share again what waits for a lost worker.
+    /// The time of the scheduled rebalance that reassigns a lost worker's work.
     private var sharesAgainAt: ClientInstant?
-    /// Since when the leader waits for the rest of the config topic.
+    /// When the leader started waiting to catch up with the config topic.
     private var waitsSince: ClientInstant?
-    /// When the coordinator was last asked something that it has answered.
+    /// The send time of the last request that the coordinator responded to.
     private var lastContact: ClientInstant?
     private var askedAt: ClientInstant?
     private var isReady = false
@@ -77,18 +76,18 @@ package struct ConnectMember: ClientMachine {
 
     // MARK: What the owner does
 
-    /// Says how far the config topic was read, and what it has. The first call has the member join.
+    /// Updates the config topic's contents and read offset. The first call lets the member join.
     package mutating func know(_ catalog: ClusterCatalog) {
         group.catalog = catalog
         isReady = true
     }
 
-    /// All that an assignment has taken away has stopped.
+    /// Records that all connectors and tasks revoked by an assignment have stopped.
     package mutating func released(_ number: UInt64) {
         if releasing == number { releasing = nil }
     }
 
-    /// Leaves the group once nothing runs any more; `left` is told.
+    /// Leaves the group, then outputs `left`. Call it after all tasks have stopped.
     package mutating func leave() { isLeaving = true }
 
     package mutating func shutDown(now: ClientInstant) {
@@ -140,14 +139,14 @@ package struct ConnectMember: ClientMachine {
         }
     }
 
-    /// When the coordinator takes the worker for dead, if it has heard nothing since.
+    /// When the session expires unless the coordinator receives another request.
     private var lostAt: ClientInstant? {
         guard member.isStable, !group.share.isEmpty else { return nil }
         return lastContact.map { $0 + settings.sessionTimeout }
     }
 
     private mutating func join(_ now: ClientInstant) throws(ClientError) {
-        // Whoever knows less than the leader did cannot take part yet.
+        // Do not rejoin before reading the config topic up to the assignment's offset.
         if let assignment = group.assignment, assignment.isOutdated,
             group.catalog.offset < assignment.configOffset
         {
@@ -259,18 +258,18 @@ package struct ConnectMember: ClientMachine {
     package mutating func metrics(now: ClientInstant) -> [ClientMetric] { network.metrics(now) }
 }
 
-/// What a worker is to run as a member of its group.
+/// A worker's assignment in its group.
 package struct GroupAssignment: Sendable, Equatable {
     package var number: UInt64
     package var share: WorkerShare
-    /// -1 outside of the group.
+    /// The generation, or -1 if the worker is not a member.
     package var generation: Int32
     package var leaderURL: String
-    /// How far the config topic has to be read before anything of it is started.
+    /// The config topic offset to reach before starting any of the assigned work.
     package var configOffset: Int64
-    /// Nil for workers that do not lead.
+    /// Nil unless this worker is the leader.
     package var leadership: WorkerGroup.Leadership?
-    /// Milliseconds until others run what waits for a lost worker; 0 without one.
+    /// Milliseconds until a lost worker's work is reassigned, or 0 if there is none.
     package var delayMs: Int32
 
     package init(

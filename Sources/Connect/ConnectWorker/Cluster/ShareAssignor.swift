@@ -1,42 +1,42 @@
 import KafkaText
 internal import ClientCore
 
-/// Decides, as the leader of a group, which worker runs what (KIP-415).
+/// The leader's incremental cooperative assignor of connectors and tasks (KIP-415).
 ///
-/// Workers keep what they have. What one has too much of is revoked in one round and assigned in
-/// the next, once it has stopped. What a lost worker had waits for it up to
-/// `scheduled.rebalance.max.delay.ms`: a worker that comes back under the same address has it again
-/// at once, and when the time is over, others get it.
+/// Assignments are sticky. Excess work is revoked in one rebalance and assigned in the next, after
+/// it has stopped. A lost worker's work stays unassigned for up to
+/// `scheduled.rebalance.max.delay.ms`. If a worker returns with the same URL, it gets that work
+/// back immediately; otherwise others get it after the delay.
 struct ShareAssignor {
     struct Worker {
         let id: String
         let url: String
-        /// What it runs.
+        /// The worker's connectors and tasks.
         var share: WorkerShare
     }
 
     struct Plan {
         var given: [String: WorkerShare] = [:]
         var revoked: [String: WorkerShare] = [:]
-        /// What nobody runs until a worker comes back, or the delay is over.
+        /// The work left unassigned until its worker returns or the delay expires.
         var waiting = WorkerShare()
         var delay = Duration.zero
     }
 
     let longestDelay: Duration
-    /// What each worker had after the last plan.
+    /// The workers and their assignments after the last plan.
     private(set) var workers: [Worker] = []
-    /// What lost workers had, by their addresses.
+    /// The assignments of lost workers, by URL.
     private var lost: [String: WorkerShare] = [:]
     private var waitsUntil: ClientInstant?
 
     init(longestDelay: Duration) { self.longestDelay = longestDelay }
 
-    /// Another worker has led the group: what was known may be wrong.
+    /// Resets the state, which may be stale after another worker has been the leader.
     mutating func forget() { self = ShareAssignor(longestDelay: longestDelay) }
 
     /// - Parameters:
-    ///   - all: what there is to run.
+    ///   - all: all configured connectors and tasks.
     mutating func assign(
         _ members: [Worker], all: WorkerShare, now: ClientInstant
     ) -> Plan {
@@ -63,7 +63,7 @@ struct ShareAssignor {
         return plan
     }
 
-    /// What more than one worker claims to run.
+    /// Returns the work that more than one worker claims.
     private func doubles(_ members: [Worker]) -> WorkerShare {
         var seen = WorkerShare()
         return members.reduce(into: WorkerShare()) { doubles, member in
@@ -107,7 +107,7 @@ struct ShareAssignor {
         plan.revoked[worker.id, default: WorkerShare()].formUnion(share)
     }
 
-    /// Each to the worker that has the fewest.
+    /// Assigns each connector and task to the worker that has the fewest.
     private func assign(_ share: WorkerShare, to next: inout [Worker], _ plan: inout Plan) {
         for name in share.connectors.sortedByBytes() {
             let place = next.indices.min {
@@ -123,7 +123,7 @@ struct ShareAssignor {
         }
     }
 
-    /// Takes from workers that have more than their part.
+    /// Revokes work from workers that have more than their fair share.
     private func balance(_ next: inout [Worker], held: [Worker], _ plan: inout Plan) {
         let old = Dictionary(held.map { ($0.id, $0.share) }, uniquingKeysWith: { $1 })
         for (index, count) in surplus(next.map(\.share.connectors.count)) {
@@ -138,7 +138,7 @@ struct ShareAssignor {
         }
     }
 
-    /// How many each has too many, so that in the end no two differ by more than one.
+    /// Returns each overloaded worker's excess, such that final loads differ by at most one.
     private func surplus(_ loads: [Int]) -> [(index: Int, count: Int)] {
         guard !loads.isEmpty else { return [] }
         let (base, rest) = loads.reduce(0, +).quotientAndRemainder(dividingBy: loads.count)

@@ -2,11 +2,11 @@ import KafkaText
 package import ClientCore
 package import KafkaWire
 
-/// What a worker knows as a member of its group, and what it tells the others: without the requests
-/// that carry it.
+/// A worker's group state and the protocol payloads that it exchanges, independent of the requests
+/// that carry them.
 package struct WorkerGroup: Sendable {
     package struct Settings: Sendable {
-        /// Where the worker's REST API is, `http://HOST:PORT/`.
+        /// The URL of the worker's REST API: `http://HOST:PORT/`.
         package var url: String
         /// `connect.protocol`
         package var kind: WorkerProtocol
@@ -22,21 +22,21 @@ package struct WorkerGroup: Sendable {
         }
     }
 
-    /// What the leader knows of the generation.
+    /// The leader's view of the current generation.
     package struct Leadership: Sendable, Equatable {
-        /// Addresses of the workers, by what they run.
+        /// The URL of each connector's owner.
         package var connectors = UTF8Dictionary<String>()
         package var tasks: [TaskID: String] = [:]
-        /// What waits for a lost worker.
+        /// The work that is waiting for a lost worker to return.
         package var waiting = WorkerShare()
     }
 
     package let settings: Settings
     package var catalog = ClusterCatalog()
-    /// What the worker has, as far as the group is concerned.
+    /// The work that the group has assigned to this worker.
     package private(set) var share = WorkerShare()
     package private(set) var assignment: WorkerAssignment?
-    /// Nil for workers that do not lead.
+    /// Nil unless this worker is the leader.
     package private(set) var leadership: Leadership?
     private var assignor: ShareAssignor
     /// The protocol of the last generation.
@@ -48,7 +48,7 @@ package struct WorkerGroup: Sendable {
         assignor = ShareAssignor(longestDelay: settings.longestDelay)
     }
 
-    /// The protocols that the worker can take part in, with its metadata for each.
+    /// Returns the supported protocols, each with the worker's JoinGroup metadata.
     package func offers() throws(WireError) -> [(name: String, metadata: [UInt8])] {
         var allocation = assignment
         allocation?.isOutdated = false
@@ -62,23 +62,23 @@ package struct WorkerGroup: Sendable {
         }
     }
 
-    /// The worker has nothing any more, or is about to.
+    /// Clears the worker's share, because all of its work has stopped or is about to.
     package mutating func giveUp() { share = WorkerShare() }
 
-    /// Takes in that somebody else leads.
+    /// Records that another worker is the leader.
     package mutating func follow(_ kind: WorkerProtocol) {
         self.kind = kind
         leadership = nil
         assignor.forget()
     }
 
-    /// Decides who runs what, as the leader.
+    /// Computes the assignments as the leader.
     ///
     /// - Parameters:
-    ///   - members: with what they have told.
-    ///   - mayWait: whether more of the config topic may still come.
-    /// - Returns: what to tell each; nil while the leader has read less of the config topic than
-    ///   others.
+    ///   - members: the members with their JoinGroup metadata.
+    ///   - mayWait: whether the leader may still wait to catch up with the config topic.
+    /// - Returns: each member's assignment, or nil while the leader waits because it is behind
+    ///   another member.
     package mutating func assign(
         _ members: [(id: String, metadata: [UInt8])], leaderID: String, _ kind: WorkerProtocol,
         mayWait: Bool, now: ClientInstant
@@ -127,7 +127,7 @@ package struct WorkerGroup: Sendable {
         self.leadership = leadership
     }
 
-    /// Takes up what the leader has decided.
+    /// Applies the assignment received from the leader.
     package mutating func take(_ bytes: [UInt8]) throws(WireError) {
         let new = try WorkerAssignment(bytes)
         assignment = new
@@ -135,8 +135,8 @@ package struct WorkerGroup: Sendable {
         share = kind == .eager ? new.given : share.subtracting(new.revoked).union(new.given)
     }
 
-    /// Whether the group has to share anew: there are connectors or tasks that the leader did not
-    /// know of, or the worker has given something up for others.
+    /// Whether a rebalance is needed, because the leader's assignment missed connectors or tasks,
+    /// or revoked work that others must take over.
     package var isOutdated: Bool {
         guard let assignment else { return true }
         return catalog.changedAt > assignment.configOffset || !assignment.revoked.isEmpty

@@ -1,17 +1,17 @@
 import KafkaText
 package import KafkaWire
 
-/// How workers share connectors: the value of `connect.protocol`, each of which understands those
-/// after it (KIP-415, KIP-507).
+/// The rebalance protocol, `connect.protocol`. Each case also supports those declared after it
+/// (KIP-415, KIP-507).
 package enum WorkerProtocol: String, Sendable, CaseIterable {
-    /// Workers keep what they have through a rebalance, and sign what they tell each other.
+    /// Workers keep their assignments during a rebalance, and sign their requests to each other.
     case sessioned
-    /// The same without signatures.
+    /// Like `sessioned`, but without signatures.
     case compatible
     /// Each rebalance stops everything.
     case eager
 
-    /// By this name the group chooses it.
+    /// The protocol name in JoinGroup.
     var name: String { self == .eager ? "default" : rawValue }
     var version: Int16 {
         switch self {
@@ -20,7 +20,7 @@ package enum WorkerProtocol: String, Sendable, CaseIterable {
         case .sessioned: 2
         }
     }
-    /// What a worker with this setting can take part in, best first.
+    /// The protocols that a worker with this setting supports, in order of preference.
     var offered: [WorkerProtocol] { Self.allCases.filter { $0.version <= version } }
 
     init?(name: String) {
@@ -29,19 +29,19 @@ package enum WorkerProtocol: String, Sendable, CaseIterable {
     }
 }
 
-/// What the leader tells a worker by SyncGroup, in the bytes of Kafka Connect.
+/// The assignment that the leader sends to a worker in SyncGroup, in Kafka Connect's wire format.
 package struct WorkerAssignment: Sendable, Equatable {
-    /// The leader has read less of the config topic than others, and assigns nothing yet.
+    /// Whether the leader is behind other workers in the config topic, and so assigns nothing yet.
     package var isOutdated = false
     package var leaderID = ""
-    /// Where the leader's REST API is.
+    /// The URL of the leader's REST API.
     package var leaderURL = ""
-    /// How far the leader has read the config topic.
+    /// The leader's offset in the config topic.
     package var configOffset: Int64 = -1
-    /// What is new; all that there is with `eager`.
+    /// The newly assigned work, or the complete assignment with `eager`.
     package var given = WorkerShare()
     package var revoked = WorkerShare()
-    /// Milliseconds until the group is to share again; 0 for never.
+    /// Milliseconds until the scheduled rebalance, or 0 for none.
     package var delayMs: Int32 = 0
 
     package init() {}
@@ -77,13 +77,13 @@ package struct WorkerAssignment: Sendable, Equatable {
     }
 }
 
-/// What a worker tells the leader by JoinGroup, in the bytes of Kafka Connect.
+/// The metadata that a worker sends to the leader in JoinGroup, in Kafka Connect's wire format.
 package struct WorkerMetadata: Sendable, Equatable {
-    /// Where its REST API is.
+    /// The URL of the worker's REST API.
     package var url: String
-    /// How far it has read the config topic.
+    /// The worker's offset in the config topic.
     package var configOffset: Int64
-    /// What it has; nil before the first assignment.
+    /// The worker's current assignment, or nil before the first.
     package var allocation: WorkerAssignment?
 
     package init(url: String, configOffset: Int64, allocation: WorkerAssignment?) {
@@ -118,7 +118,7 @@ package struct WorkerMetadata: Sendable, Equatable {
     }
 }
 
-/// In a list of tasks, the connector itself.
+/// The task number that denotes the connector itself.
 private let connectorNumber: Int32 = -1
 
 extension WireWriter {

@@ -1,6 +1,6 @@
 public import KafkaText
 
-/// Connectors and tasks that a worker runs, or is to run.
+/// A set of connectors and tasks, such as a worker's assignment.
 public struct WorkerShare: Sendable, Hashable {
     public var connectors: UTF8Set
     public var tasks: Set<TaskID>
@@ -41,13 +41,14 @@ public struct WorkerShare: Sendable, Hashable {
     }
 }
 
-/// What the config topic has for the workers of a group to share.
+/// The connectors and tasks in the config topic, which the group distributes among its workers.
 public struct ClusterCatalog: Sendable, Equatable {
     /// All connectors and tasks.
     public var all: WorkerShare
-    /// Offset after the last record that was read; -1 before the first.
+    /// The offset after the last record read, or -1 before the first.
     public var offset: Int64
-    /// The same after the last record that changed which connectors and tasks there are.
+    /// The offset after the last record that changed the set of connectors and tasks, or -1 before
+    /// the first.
     public var changedAt: Int64
 
     public init(all: WorkerShare = .init(), offset: Int64 = -1, changedAt: Int64 = -1) {

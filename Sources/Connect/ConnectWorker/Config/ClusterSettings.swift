@@ -88,15 +88,15 @@ extension WorkerSettings.Mode {
     }
 }
 
-/// A topic in which the workers of a group keep what they share.
+/// An internal topic that stores state shared by a group's workers.
 public struct StorageTopic: Sendable, Equatable {
     public var name: String
-    /// Nil for the broker's default, as for copies.
+    /// Nil for the broker's default, as with `replicationFactor`.
     public let partitions: Int32?
     public let replicationFactor: Int16?
-    /// Of the topic, when it is made.
+    /// The topic configs to create it with.
     public let configs: [String: String]
-    /// The key that says how many copies there are.
+    /// The config key that sets the replication factor.
     public let copiesKey: String
 
     public init(
@@ -123,15 +123,16 @@ extension WorkerSettings {
     }
     public var syncTimeout: Duration { .milliseconds(values.number("worker.sync.timeout.ms")) }
     public var keyLifetime: Duration { .milliseconds(values.number("inter.worker.key.ttl.ms")) }
-    /// Length of the key with which workers sign their requests, in bytes.
+    /// The length in bytes of the session key with which workers sign their requests.
     public var keyLength: Int { Int(values.number("inter.worker.key.size") + 7) / 8 }
-    /// Whether workers sign what they tell each other.
+    /// Whether workers sign their requests to each other.
     public var signsRequests: Bool { workerProtocol == .sessioned }
     package var workerProtocol: WorkerProtocol {
         values.text("connect.protocol").flatMap(WorkerProtocol.init(rawValue:)) ?? .sessioned
     }
 
-    /// The topic of `config.storage.*`, `offset.storage.*` or `status.storage.*`.
+    /// Returns the topic configured by `config.storage.*`, `offset.storage.*` or
+    /// `status.storage.*`.
     public func storageTopic(_ kind: String) -> StorageTopic {
         let prefix = "\(kind).storage."
         var configs = properties.under(prefix)

@@ -1,44 +1,44 @@
 public import ConnectCore
 import KafkaConfig
 
-/// A connector's config, checked key by key.
+/// The result of validating each key of a connector's config.
 public struct ConfigCheck: Sendable {
-    /// A key and what was found about its value.
+    /// The validation result for one key.
     public struct Entry: Sendable {
-        /// Nil for a key that only the config has.
+        /// The key's definition, or nil if it appears only in the config.
         public let key: ShownKey?
         public let name: String
-        /// As it counts: the default where none is given. Secrets are hidden.
+        /// The effective value, which is the default if none is set. Secrets are hidden.
         public var value: String?
         public var errors: [String] = []
     }
 
-    /// In the order in which they are shown.
+    /// The entries, in display order.
     public private(set) var entries: [Entry] = []
 
-    /// Headings under which keys are shown, in order.
+    /// The headings under which keys are displayed, in order.
     public var groups: [String] {
         var seen: Set<String> = []
         return entries.compactMap(\.key?.group).filter { seen.insert($0).inserted }
     }
 
-    /// All that is wrong, a sentence each.
+    /// All error messages.
     public var errors: [String] { entries.flatMap(\.errors) }
 
-    /// Keys of the config that nobody reads: mostly spelling mistakes.
+    /// The keys that no component reads, usually misspellings.
     public private(set) var unknown: [String] = []
 
-    /// What a connector says about values that are fine alone: the key to blame, and why.
+    /// A connector's validation of individually valid values. Returns each offending key with its
+    /// error.
     public typealias Together = ([String: String]) -> [(key: String, error: String)]
 
-    /// Checks a config.
+    /// Validates a config.
     ///
     /// - Parameters:
-    ///   - config: as it was given; nil for values that were null.
-    ///   - resolved: with what config providers have in the place of variables. What differs is not
-    ///     shown.
-    ///   - own: keys of the connector itself.
-    ///   - together: called when each value is fine.
+    ///   - config: the config as submitted, with nil for null values.
+    ///   - resolved: the config with its variables resolved. Resolved values are never displayed.
+    ///   - own: the connector's own keys.
+    ///   - together: called only if every value is individually valid.
     public init(
         _ config: [String: String?], resolved: [String: String], _ kind: ConnectorKind,
         own: [PluginKey], catalog: PluginCatalog, worker: [String: String], together: Together
@@ -64,12 +64,12 @@ public struct ConfigCheck: Sendable {
         unknown = config.keys.filter { !known.contains($0) && !Self.isOthers($0) }.sorted()
     }
 
-    /// The keys that all connectors of a kind have.
+    /// Returns the keys common to all connectors of a kind.
     public static func commonKeys(_ kind: ConnectorKind, catalog: PluginCatalog) -> [ShownKey] {
         ConnectorKeys(catalog: catalog, worker: [:]).keys(kind)
     }
 
-    /// Keys whose beginning says who reads them.
+    /// Returns whether a key's prefix assigns it to a client or to topic creation.
     private static func isOthers(_ name: String) -> Bool {
         ["producer.override.", "consumer.override.", "admin.override.", "topic.creation."]
             .contains { name.hasPrefix($0) }
@@ -120,7 +120,7 @@ public struct ConfigCheck: Sendable {
         }
     }
 
-    /// Shows variables in the place of what they stand for, in errors too.
+    /// Replaces resolved values with their variables, also in error messages.
     private mutating func hideResolved(_ config: [String: String?], _ resolved: [String: String]) {
         for index in entries.indices {
             let name = entries[index].name
@@ -138,7 +138,7 @@ public struct ConfigCheck: Sendable {
 }
 
 extension ConfigError {
-    /// The text with the key's name in the connector's config.
+    /// Returns the error message with the key's full name in the connector's config.
     fileprivate func named(_ name: String) -> String {
         switch self {
         case .invalidValue(_, let value, let reason):
@@ -152,7 +152,7 @@ extension ConfigError {
 }
 
 extension PluginCatalog {
-    /// The full name of a class that is named in any way; other names as they are.
+    /// Resolves an alias to its full class name. Unknown names are returned unchanged.
     func className(_ name: String) -> String {
         converters[name]?.className ?? headerConverters[name]?.className
             ?? transformations[name]?.className ?? predicates[name]?.className ?? name

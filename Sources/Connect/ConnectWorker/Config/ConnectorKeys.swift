@@ -1,13 +1,13 @@
 import ConnectCore
 import KafkaConfig
 
-/// The keys that all connectors have, and those of sources and sinks.
+/// The config keys common to all connectors, all sources, or all sinks.
 struct ConnectorKeys {
     private static let common = "Common"
     private static let errors = "Error Handling"
 
     let catalog: PluginCatalog
-    /// Properties of the worker, whose converters are the default.
+    /// The worker's properties, which provide the default converters.
     let worker: [String: String]
 
     func keys(_ kind: ConnectorKind) -> [ShownKey] {

@@ -1,12 +1,12 @@
 public import ConnectCore
 public import KafkaConfig
 
-/// The settings of a connector as Swift values. From the type alone come the keys of its config,
-/// their types, which of them must be set, the checks and the documentation:
+/// A connector's settings as Swift values. The config keys, their types, which are required, their
+/// validation and their documentation are all derived from the type:
 ///
 ///     struct Settings: ConnectorSettings {
-///         var address: String          // must be set
-///         var room: String?            // may be left out
+///         var address: String          // required
+///         var room: String?            // optional
 ///         var interval: Int
 ///
 ///         static let documentation: [SettingText] = [
@@ -16,15 +16,15 @@ public import KafkaConfig
 ///         ]
 ///     }
 ///
-/// Properties are `String`, `Bool`, whole numbers, `Double`, `[String]`, `HiddenText` for secrets,
-/// and enums with texts as raw values, which must be `CaseIterable` and `Codable`. `CodingKeys`
-/// give keys other names than the properties have.
+/// Properties may be `String`, `Bool`, integers, `Double`, `[String]`, `HiddenText` for secrets,
+/// or enums with `String` raw values, which must be `CaseIterable` and `Codable`. Use `CodingKeys`
+/// to give a key a different name from its property.
 public protocol ConnectorSettings: Codable, Sendable {
-    /// What the keys mean. Keys that it leaves out are shown without a text.
+    /// The documentation of the keys. Keys not listed here have no description.
     static var documentation: [SettingText] { get }
-    /// Beginnings of further keys, such as those of clients, which `take` finds.
+    /// The prefixes of additional keys that `take` reads, such as client settings.
     static var prefixes: [String] { get }
-    /// Gets the whole config, for keys that are no properties.
+    /// Receives the complete config, for reading keys that have no property.
     mutating func take(_ config: [String: String])
 }
 
@@ -34,7 +34,7 @@ extension ConnectorSettings {
     public mutating func take(_ config: [String: String]) {}
 }
 
-/// What is to be said of a key beside its type.
+/// The documentation, default and constraints of a config key.
 public struct SettingText: Sendable {
     let name: String
     let defaultValue: String?
@@ -44,11 +44,11 @@ public struct SettingText: Sendable {
     let text: String
 
     /// - Parameters:
-    ///   - name: the key, as configs have it.
-    ///   - defaultValue: as it would be written in a config; without one, properties that are not
-    ///     optional must be set.
-    ///   - allowed: what is allowed beyond what the type says.
-    ///   - olderNames: keys that count where this one is not set, as older configs have.
+    ///   - name: the config key.
+    ///   - defaultValue: the default in config syntax. Without one, a non-optional property is
+    ///     required.
+    ///   - allowed: constraints in addition to those of the property's type.
+    ///   - olderNames: former names of the key, which apply if the current one is not set.
     public init(
         _ name: String, default defaultValue: String? = nil, allowed: ValidValues = .any,
         importance: ConfigImportance = .medium, olderNames: [String] = [], _ text: String
@@ -62,9 +62,9 @@ public struct SettingText: Sendable {
     }
 }
 
-/// A text that is never shown: passwords, keys, tokens.
+/// A secret string that is never displayed, such as a password, key or token.
 public struct HiddenText: Sendable, Hashable, Codable, CustomStringConvertible {
-    /// The text itself.
+    /// The secret in plain text.
     public var text: String
 
     public init(_ text: String) { self.text = text }
@@ -73,18 +73,18 @@ public struct HiddenText: Sendable, Hashable, Codable, CustomStringConvertible {
         text = try decoder.singleValueContainer().decode(String.self)
     }
 
-    /// Writes the text itself.
+    /// Encodes the secret in plain text.
     public func encode(to encoder: any Encoder) throws {
         var container = encoder.singleValueContainer()
         try container.encode(text)
     }
 
-    /// Not the text.
+    /// A placeholder that does not reveal the secret.
     public var description: String { "[hidden]" }
 }
 
 extension ConnectorSettings {
-    /// The keys, in the order of the properties.
+    /// The config keys, in the order of the properties.
     public static var keys: [PluginKey] {
         let shape = SettingsShape()
         do { _ = try Self(from: ShapeDecoder(shape: shape)) } catch {
@@ -105,9 +105,9 @@ extension ConnectorSettings {
         }
     }
 
-    /// The settings that a config has.
+    /// Decodes the settings from a config.
     ///
-    /// - Throws: `ConfigError` naming the first key that cannot be used.
+    /// - Throws: `ConfigError` naming the first invalid key.
     public init(config: [String: String]) throws(ConfigError) {
         let values = try PluginConfig(config, Self.keys)
         do { self = try Self(from: ValuesDecoder(values: values)) } catch {

@@ -26,7 +26,7 @@ struct PluginKeys {
         }
     }
 
-    /// Keys of the converters that the connector names itself.
+    /// The keys of the converters that the connector's own config selects.
     var converters: [ShownKey] {
         let kinds: [(key: String, keys: [PluginKey]?)] = [
             (
@@ -41,7 +41,7 @@ struct PluginKeys {
         }
     }
 
-    /// Mistakes that no single value shows.
+    /// The errors that involve more than one key.
     var errors: [(key: String, error: String)] {
         aliases("transforms").flatMap { alias -> [(key: String, error: String)] in
             let prefix = "transforms.\(alias)."

@@ -1,15 +1,15 @@
 public import KafkaConfig
 
-/// Where the REST API listens, or that of another worker is.
+/// The address of a REST listener of this or another worker.
 public struct RESTAddress: Sendable, Equatable {
-    /// By HTTPS.
+    /// Whether the listener uses HTTPS.
     public let isEncrypted: Bool
-    /// Empty for all interfaces.
+    /// The host, or empty for all interfaces.
     public let host: String
-    /// 0 for a free one.
+    /// The port, or 0 for any free port.
     public let port: Int
 
-    /// Reads `http://HOST:PORT` or `https://HOST:PORT`; a host may be left out.
+    /// Parses `http://HOST:PORT` or `https://HOST:PORT`. The host may be omitted.
     ///
     /// - Throws: `ConfigError` that names `key`.
     public init(_ text: String, of key: String = "listeners") throws(ConfigError) {
@@ -35,18 +35,18 @@ public struct RESTAddress: Sendable, Equatable {
         self.port = port
     }
 
-    /// The same with the port that a listener got, and in a form that people can type.
+    /// Returns the address with the bound port, and with `0.0.0.0` for an empty host.
     public func listening(at port: Int) -> RESTAddress {
         RESTAddress(isEncrypted: isEncrypted, host: host.isEmpty ? "0.0.0.0" : host, port: port)
     }
 
-    /// `HOST:PORT`, as states name a worker.
+    /// `HOST:PORT`, which identifies a worker in statuses.
     public var name: String { "\(host):\(port)" }
     public var url: String { "http\(isEncrypted ? "s" : "")://\(name)" }
 }
 
 extension WorkerSettings {
-    /// Where the REST API listens.
+    /// Returns the addresses of the REST listeners.
     ///
     /// - Throws: `ConfigError` for anything but `http://HOST:PORT` and `https://HOST:PORT`.
     public func listeners() throws(ConfigError) -> [RESTAddress] {
@@ -55,10 +55,10 @@ extension WorkerSettings {
         return addresses
     }
 
-    /// Where other workers reach this one.
+    /// Returns the address to advertise to other workers.
     ///
-    /// - Parameter listeners: with their ports.
-    /// - Throws: `ConfigError` where none has the protocol of `rest.advertised.listener`.
+    /// - Parameter listeners: the listeners with their bound ports.
+    /// - Throws: `ConfigError` if no listener has the protocol of `rest.advertised.listener`.
     public func advertised(_ listeners: [RESTAddress]) throws(ConfigError) -> RESTAddress {
         let key = "rest.advertised.listener"
         let chosen = values.text(key)
@@ -78,8 +78,8 @@ extension WorkerSettings {
             host: host.isEmpty || host == "0.0.0.0" ? "localhost" : host, port: Int(port))
     }
 
-    /// `ssl.*` of the REST API and of requests to other workers. Keys that begin with
-    /// `listeners.https.` stand for all others, as in Kafka (KIP-208).
+    /// The `ssl.*` settings of the REST API and of requests to other workers. Any key under
+    /// `listeners.https.` hides all unprefixed keys, as in Kafka (KIP-208).
     public var restSecurity: [String: String] { tlsProperties(under: "listeners.https.") }
 
     /// Returns the `ssl.*` keys under `prefix`, or the unprefixed ones if no key has the prefix.

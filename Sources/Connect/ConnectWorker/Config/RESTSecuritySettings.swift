@@ -3,7 +3,7 @@ public import KafkaConfig
 
 /// The worker's keys that protect its REST API.
 extension WorkerSettings {
-    /// Their definitions.
+    /// The definitions of those keys.
     static let restSecurityKeys: [PluginKey] = [
         .init(
             "rest.extension.classes", .list, default: "", check: checkExtensions,

@@ -1,20 +1,20 @@
-/// Values of a connector's config that nobody is to see: those that config providers have, and
-/// passwords.
+/// The values in a connector's config that must not be displayed: passwords and values from config
+/// providers.
 public struct Secrets: Sendable {
-    /// What is shown in the place of a password.
+    /// The string displayed in place of a password.
     public static let placeholder = "[hidden]"
 
     private var values: [(secret: String, shown: String)] = []
 
     /// - Parameters:
-    ///   - config: as it was given.
-    ///   - resolved: with what config providers have in the place of variables.
+    ///   - config: the config as submitted.
+    ///   - resolved: the config with its variables resolved.
     public init(_ config: [String: String], resolved: [String: String]) {
         for (name, given) in config {
             guard let value = resolved[name], value.count > 2 else { continue }
             if value != given {
                 values.append((value, given))
-                // The secret may be a part of the value, and be named alone.
+                // The secret may be only part of the value, and may appear in a message on its own.
                 let parts = given.secretParts(in: value)
                 values += parts.filter { $0.secret.count > 2 }
             } else if Self.isPassword(name) {
@@ -24,13 +24,13 @@ public struct Secrets: Sendable {
         values.sort { $0.secret.count > $1.secret.count }
     }
 
-    /// The text without secrets.
+    /// Returns `text` with all secrets redacted.
     public func hide(_ text: String) -> String {
         values.reduce(text) { $0.replacing($1.secret, with: $1.shown) }
     }
 
-    /// Whether a key has a password, by its name: those of clients, and of connectors as they are
-    /// called everywhere.
+    /// Returns whether a key holds a password, judging by the names that clients and connectors
+    /// commonly use.
     static func isPassword(_ name: String) -> Bool {
         let name = name.lowercased()
         return [
@@ -39,7 +39,8 @@ public struct Secrets: Sendable {
         ].contains { name.hasSuffix($0) }
     }
 
-    /// A config with placeholders for passwords. Variables of config providers stay: they are none.
+    /// Returns a config with its passwords redacted. Config provider variables are not secrets and
+    /// are kept.
     public static func shown(_ config: [String: String]) -> [String: String] {
         var shown = config
         for (name, value) in config where isPassword(name) && !value.isEmpty {
@@ -49,8 +50,8 @@ public struct Secrets: Sendable {
         return shown
     }
 
-    /// A new config with the old passwords where it has the placeholder: what was shown may be sent
-    /// back.
+    /// Returns a new config with each placeholder replaced by the old value, so that a displayed
+    /// config can be resubmitted.
     public static func restored(
         _ config: [String: String], from old: [String: String]
     ) -> [String: String] {
@@ -63,7 +64,8 @@ public struct Secrets: Sendable {
 }
 
 extension String {
-    /// For `a${env:X}b` the value of the variable, found in the text that it stands in.
+    /// For a template such as `a${env:X}b`, extracts the variable's value from the resolved
+    /// `value`.
     fileprivate func secretParts(in value: String) -> [(secret: String, shown: String)] {
         guard let start = firstRange(of: "${"), let end = lastIndex(of: "}") else { return [] }
         let before = self[..<start.lowerBound]

@@ -1,12 +1,12 @@
 import KafkaConfig
 
-/// The properties of a type of settings, found by having it decode itself.
+/// The properties of a settings type, discovered by running its `init(from:)`.
 final class SettingsShape {
     struct Field {
         let name: String
         var type = ConfigType.string
         var isOptional = false
-        /// Of an enum.
+        /// The raw values of an enum.
         var words: [String] = []
     }
     var fields: [Field] = []
@@ -17,7 +17,7 @@ final class SettingsShape {
     }
 }
 
-/// Gives each property some value of its type, and notes what was asked for.
+/// A decoder that supplies a dummy value for each property, and records its name and type.
 struct ShapeDecoder: Decoder {
     let shape: SettingsShape
     var codingPath: [any CodingKey] { [] }
@@ -35,7 +35,7 @@ struct ShapeDecoder: Decoder {
         let shape: SettingsShape
         var allKeys: [Key] { [] }
 
-        /// Asked for optional properties only.
+        /// Called only for optional properties.
         func contains(_ key: Key) -> Bool {
             shape.note(key.stringValue) { $0.isOptional = true }
             return true
@@ -72,7 +72,7 @@ struct ShapeDecoder: Decoder {
     }
 }
 
-/// Reads settings from values that were checked.
+/// Decodes settings from validated values.
 struct ValuesDecoder<Values: ConfigValues>: Decoder {
     let values: Values
     var codingPath: [any CodingKey] { [] }
@@ -109,7 +109,7 @@ private func unsuited(_ what: String) -> ConfigError {
     .conflict("settings cannot have \(what): see ConnectorSettings for what they can have")
 }
 
-/// Values of a config by key; what both decoders have in common.
+/// Keyed access to config values, shared by both decoders.
 private protocol KeyedValues: KeyedDecodingContainerProtocol {
     func value(_ key: Key, _ type: ConfigType) throws -> ConfigValue
 }
@@ -151,7 +151,7 @@ extension KeyedValues {
         return fitting
     }
 
-    /// Lists, secrets and enums.
+    /// Decodes lists, secrets and enums.
     func decodeOther<T: Decodable>(_ type: T.Type, _ key: Key) throws -> T {
         if type == [String].self, let list = try value(key, .list).list as? T { return list }
         let isHidden = type == HiddenText.self
@@ -169,7 +169,7 @@ extension KeyedValues {
     func superDecoder(forKey key: Key) throws -> any Decoder { throw unsuited("a superclass") }
 }
 
-/// A text for a type that decodes itself from one.
+/// A decoder for a type that is represented by a single string.
 private struct TextDecoder: Decoder, SingleValueDecodingContainer {
     let text: String
     var codingPath: [any CodingKey] { [] }

@@ -1,14 +1,14 @@
 public import ConnectCore
 import KafkaConfig
 
-/// What a connector does with records.
+/// Whether a connector is a source or a sink.
 public enum ConnectorKind: String, Sendable {
     case source, sink
 }
 
-/// A key with what user interfaces need to lay out a form.
+/// A config key with the metadata that a user interface needs to lay out a form.
 public struct ShownKey: Sendable {
-    /// Room for the value. Raw values are Kafka's.
+    /// The width of the input field. Raw values are Kafka's.
     public enum Width: String, Sendable {
         case none = "NONE"
         case short = "SHORT"
@@ -17,16 +17,16 @@ public struct ShownKey: Sendable {
     }
 
     public let key: PluginKey
-    /// Before the key's own name in a connector's config: `transforms.NAME.`.
+    /// The key's prefix in a connector's config, such as `transforms.NAME.`.
     public let prefix: String
     public let group: String?
-    /// Place in its group; -1 for none.
+    /// The position in its group, or -1 for none.
     public let order: Int
     public let width: Width
-    /// Values to choose from; any other may do as well.
+    /// Suggested values. Others may also be valid.
     public let recommended: [String]
 
-    /// The name in a connector's config.
+    /// The full name in a connector's config.
     public var name: String { prefix + key.definition.name }
 
     public init(
@@ -43,7 +43,7 @@ public struct ShownKey: Sendable {
 }
 
 extension [PluginKey] {
-    /// In the order in which Kafka puts keys below others: what must be set, then by importance and
+    /// The keys in Kafka's order for embedded configs: required keys first, then by importance and
     /// name.
     var inOrder: [PluginKey] {
         func rank(_ key: PluginKey) -> Int {

@@ -1,9 +1,9 @@
 import ConnectCore
 public import KafkaConfig
 
-/// What a worker reads in its properties file.
+/// The settings in a worker's properties file.
 public struct WorkerSettings: Sendable {
-    /// Whether workers share connectors.
+    /// Whether the worker runs alone or shares connectors with a group.
     public enum Mode: Sendable {
         case standalone
         case distributed
@@ -60,7 +60,7 @@ public struct WorkerSettings: Sendable {
             "topic.tracking.allow.reset", .boolean, default: "true",
             "Whether those notes can be reset."),
     ]
-    /// Keys of Kafka that are taken, and change nothing here.
+    /// Kafka keys that are accepted but have no effect in these settings.
     private static let idle: Set<String> = [
         "plugin.path", "plugin.discovery", "client.dns.lookup", "metric.reporters",
         "metrics.num.samples", "metrics.recording.level", "metrics.sample.window.ms",
@@ -73,17 +73,17 @@ public struct WorkerSettings: Sendable {
         "offset.storage.", "status.storage.", "listeners.https.",
     ]
 
-    /// All properties, with what config providers have in the place of variables.
+    /// All properties, with their variables resolved.
     public let properties: [String: String]
     let values: PluginConfig
-    /// Keys that have no effect, in order.
+    /// The unrecognized keys, sorted.
     public let unused: [String]
     /// The client settings that connectors may override.
     public let overridePolicy: ClientOverridePolicy
     /// The headers to add to every REST response.
     public let responseHeaders: [ResponseHeaderRule]
 
-    /// - Throws: `ConfigError` for the first key that cannot be used.
+    /// - Throws: `ConfigError` for the first invalid key.
     public init(
         _ properties: [String: String], _ mode: Mode = .standalone
     ) throws(ConfigError) {

@@ -1,22 +1,22 @@
 import ConnectCore
 
-/// Whether the sources of a group of workers deliver each record once (KIP-618): the value of
-/// `exactly.once.source.support`.
+/// The value of `exactly.once.source.support`, which controls exactly-once delivery for a group's
+/// sources (KIP-618).
 public enum ExactlyOnceSources: String, Sendable, CaseIterable {
     case disabled
-    /// The leader can be fenced; sources work as ever. All workers of a group have to be here
-    /// before the first of them is `enabled`.
+    /// The leader can be fenced, but sources behave as with `disabled`. All workers of a group must
+    /// reach this stage before any is `enabled`.
     case preparing
     /// Each source task writes its records and offsets in transactions.
     case enabled
 
     static let key = "exactly.once.source.support"
 
-    /// What is wrong with a source's config, key by key.
+    /// Returns the exactly-once errors in a source's config, by key.
     ///
     /// - Parameters:
-    ///   - delivers: whether the connector can deliver each record once with this config; nil
-    ///     where it does not say.
+    ///   - delivers: whether the connector supports exactly-once delivery with this config, or nil
+    ///     if unknown.
     public func errors(
         in config: [String: String], delivers: Bool?
     ) -> [(key: String, error: String)] {
@@ -64,6 +64,7 @@ extension WorkerSettings {
 }
 
 extension TaskID {
-    /// The transactional id of the task's producer. A task that begins anew fences the one before.
+    /// Returns the transactional id of the task's producer. It is stable, so a restarted task
+    /// fences its predecessor.
     public func transactionalID(group: String) -> String { "\(group)-\(self)" }
 }

@@ -1,51 +1,52 @@
 import KafkaText
 
-/// Which sources have earlier tasks whose producers may still write (KIP-618).
+/// Tracks which sources have earlier tasks whose producers may still write (KIP-618).
 ///
-/// Another set of tasks is committed → its first task asks the leader → the leader fences as many
-/// producers as the last record counts → it records the new count → the tasks start.
+/// After new task configs are committed, the first task requests fencing from the leader. The
+/// leader fences as many producers as the last task count record lists, then records the new count.
+/// Only then do the tasks start.
 ///
-/// The records outlive their connector: one that comes again under the same name is fenced, too.
+/// The records outlive their connector, so one that is recreated with the same name is also fenced.
 struct FencingLedger: Sendable {
     private struct Entry {
-        /// Tasks whose producers may have begun, by the last record.
+        /// The number of tasks whose producers may have started, from the last task count record.
         var recorded: Int?
-        /// Other tasks were committed after that record.
+        /// Whether new task configs were committed after that record.
         var isDue = false
-        /// Counts the commits.
+        /// The number of task config commits.
         var generation = 0
     }
     private var entries = UTF8Dictionary<Entry>()
 
-    /// A connector has other tasks from now on.
+    /// Records that new task configs were committed for a connector.
     mutating func commit(_ connector: String) {
         entries[connector, default: Entry()].isDue = true
         entries[connector]?.generation += 1
     }
 
-    /// All tasks before these have been fenced.
+    /// Applies a task count record, which means that all earlier tasks are fenced.
     mutating func record(_ connector: String, tasks: Int) {
         entries[connector, default: Entry()].recorded = tasks
         entries[connector]?.isDue = false
     }
 
-    /// What there is to do before the connector's tasks may begin; nil for nothing.
+    /// Returns the fencing needed before the connector's tasks may start, or nil if none is.
     func round(for connector: String, tasks: Int) -> FencingRound? {
         guard let entry = entries[connector], entry.isDue else { return nil }
         let earlier = entry.recorded ?? 0
-        // One task that follows one task fences it by itself.
+        // A single task that replaces a single task fences it implicitly.
         return FencingRound(
             fenced: earlier == 1 && tasks == 1 ? 0 : earlier, recorded: tasks,
             generation: entry.generation)
     }
 }
 
-/// What the leader does before other tasks of a source begin.
+/// The fencing that the leader performs before a source's new tasks start.
 public struct FencingRound: Sendable, Equatable {
-    /// Producers to fence: those of the tasks 0 up to this number.
+    /// The number of producers to fence, starting with that of task 0.
     public var fenced: Int
-    /// The count to record afterwards.
+    /// The task count to record afterwards.
     public var recorded: Int
-    /// Of the tasks. When there is another one after the fencing, the round counts for nothing.
+    /// The generation of the task configs. If it changes during fencing, the round is void.
     public var generation: Int
 }

@@ -1,13 +1,13 @@
 package import ClientCore
 
-/// When the transactions of a source's task end: `transaction.boundary`.
+/// When a source task commits its transactions: `transaction.boundary`.
 package enum TransactionBoundary: Sendable, Equatable {
-    /// With each batch of the source.
+    /// After each batch from the source.
     case poll
-    /// So long after their first record, and not within a batch.
+    /// This long after the transaction's first record, but never within a batch.
     case interval(Duration)
 
-    /// The boundary of a config that was checked.
+    /// Reads the boundary from a validated config.
     package init(_ config: [String: String], worker: WorkerSettings) {
         let given = config["transaction.boundary.interval.ms"].flatMap { Int64($0) }
         let interval = given.map { Duration.milliseconds($0) } ?? worker.flushInterval
@@ -16,25 +16,24 @@ package enum TransactionBoundary: Sendable, Equatable {
     }
 }
 
-/// What is in the open transaction of a source's task: records, and how far the source is read with
-/// them.
+/// The records and source offsets in a source task's open transaction.
 package struct SourceTransaction<
     Partition: Hashable & Sendable, Position: Sendable, Record: Sendable
 >: Sendable {
     private let boundary: TransactionBoundary
-    /// In their order.
+    /// The records, in order.
     package var records: [Record] = []
-    /// The last position of each part of the source.
+    /// The latest offset of each source partition.
     package private(set) var positions: [(partition: Partition, position: Position)] = []
     private var places: [Partition: Int] = [:]
-    /// When it is to end; nil while nothing is in it.
+    /// When the transaction is due to commit, or nil while it is empty.
     package private(set) var end: ClientInstant?
 
     package init(_ boundary: TransactionBoundary) { self.boundary = boundary }
 
-    /// Adds a record, whether Kafka gets it or it is left out on purpose.
+    /// Adds a record, whether it is produced or deliberately dropped.
     ///
-    /// - Returns: its place among the records.
+    /// - Returns: its index in `records`.
     package mutating func add(
         _ record: Record, of partition: Partition, at position: Position, now: ClientInstant
     ) -> Int {
@@ -54,12 +53,12 @@ package struct SourceTransaction<
         return records.count - 1
     }
 
-    /// Whether it is to end, once no batch is under way.
+    /// Returns whether the transaction should commit at the next batch boundary.
     package func isDue(_ now: ClientInstant) -> Bool { end.map { $0 <= now } ?? false }
 
-    /// Begins the next transaction, which is empty.
+    /// Starts a new, empty transaction.
     ///
-    /// - Returns: the records of this one.
+    /// - Returns: the records of the finished one.
     package mutating func finish() -> [Record] {
         defer { self = SourceTransaction(boundary) }
         return records

@@ -1,6 +1,6 @@
 public import KafkaConfig
 
-/// The flows between clusters that a file of MirrorMaker 2 describes:
+/// The replication flows that a MirrorMaker 2 config file defines:
 ///
 ///     clusters = east, west
 ///     east.bootstrap.servers = kafka.east:9092
@@ -8,13 +8,13 @@ public import KafkaConfig
 ///     east->west.enabled = true
 ///     east->west.topics = orders.*
 public struct MirrorFlows: Sendable {
-    /// From one cluster to another: a worker with three connectors.
+    /// The replication from one cluster to another, run by a worker with three connectors.
     public struct Flow: Sendable {
         public let source: String
         public let target: String
-        /// Properties of the worker, which keeps its topics in the target.
+        /// The worker's properties. Its internal topics are in the target cluster.
         public let worker: [String: String]
-        /// Configs of the connectors, each with its name.
+        /// The connector configs, each including its name.
         public let connectors: [[String: String]]
 
         public var name: String { "\(source)->\(target)" }
@@ -23,12 +23,13 @@ public struct MirrorFlows: Sendable {
     private static let package = "org.apache.kafka.connect.mirror."
     private static let bytes = "org.apache.kafka.connect.converters.ByteArrayConverter"
 
-    /// In the order of the file's `clusters`.
+    /// The flows, in the order of the file's `clusters`.
     public private(set) var flows: [Flow] = []
     private let properties: [String: String]
 
-    /// - Parameter targets: only flows into these clusters; empty for all.
-    /// - Throws: `ConfigError` for a file without clusters or flows, and a cluster without servers.
+    /// - Parameter targets: the target clusters whose flows to include, or empty for all.
+    /// - Throws: `ConfigError` if the file has no clusters or flows, or a cluster has no bootstrap
+    ///   servers.
     public init(_ properties: [String: String], targets: [String] = []) throws(ConfigError) {
         self.properties = properties
         let clusters = (properties["clusters"] ?? "").commaSeparated.filter { !$0.isEmpty }
@@ -73,7 +74,7 @@ public struct MirrorFlows: Sendable {
             ].map { connector($0, source, target) })
     }
 
-    /// What is said of a cluster's clients.
+    /// Returns the client properties of a cluster.
     private func cluster(_ name: String) -> [String: String] {
         properties.filter { name, _ in
             ["security.protocol", "ssl.", "sasl."].contains(where: name.hasPrefix)
@@ -93,7 +94,8 @@ public struct MirrorFlows: Sendable {
         return worker
     }
 
-    /// Whether a key without a cluster is the workers', and not the connectors'.
+    /// Returns whether a key without a cluster prefix configures the workers rather than the
+    /// connectors.
     private static func isWorkers(_ name: String) -> Bool {
         [
             "offset.storage.", "offset.flush.", "config.storage.", "config.providers",

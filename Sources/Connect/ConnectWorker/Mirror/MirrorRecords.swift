@@ -1,6 +1,6 @@
 public import KafkaWire
 
-/// An offset of a topic's partition, and the offset that the same record has in the mirror.
+/// Maps a record's offset in the source partition to its offset in the target partition.
 public struct OffsetSync: Sendable, Equatable {
     public var partition: TopicPartition
     public var upstream: Int64
@@ -37,10 +37,10 @@ public struct OffsetSync: Sendable, Equatable {
     }
 }
 
-/// How far a group of one cluster is, in the offsets of the cluster that mirrors it.
+/// A consumer group's committed offset, translated to the target cluster.
 public struct Checkpoint: Sendable, Equatable {
     public var group: String
-    /// As it is called in the mirror.
+    /// The partition, with its topic name in the target cluster.
     public var partition: TopicPartition
     public var upstream: Int64
     public var downstream: Int64
@@ -75,7 +75,7 @@ public struct Checkpoint: Sendable, Equatable {
     }
 }
 
-/// A sign that a flow from one cluster to another is alive.
+/// A record that shows that a replication flow is alive.
 public struct MirrorHeartbeat: Sendable, Equatable {
     public var source: String
     public var target: String

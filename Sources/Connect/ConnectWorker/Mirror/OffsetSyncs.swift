@@ -1,11 +1,11 @@
 public import KafkaWire
 
-/// Decides which of the pairs of offsets are written: one in `offset.lag.max` records, and each
-/// that breaks the rule that both count by one.
+/// Selects the offset syncs to write: one every `offset.lag.max` records, and one whenever the
+/// upstream offset skips or the downstream offset goes back.
 public struct OffsetSyncWriter: Sendable {
     private struct Partition {
         var last: OffsetSync
-        /// Of the last pair that was to be written.
+        /// The downstream offset of the last sync selected for writing.
         var written: Int64
     }
 
@@ -17,7 +17,7 @@ public struct OffsetSyncWriter: Sendable {
     /// - Parameter longestLag: `offset.lag.max`, in records.
     public init(longestLag: Int64) { self.longestLag = longestLag }
 
-    /// A record has arrived in the mirror.
+    /// Records that a record was written to the target cluster.
     public mutating func note(_ sync: OffsetSync) {
         let known = partitions[sync.partition]
         var isDue = true
@@ -37,9 +37,10 @@ public struct OffsetSyncWriter: Sendable {
         }
     }
 
-    /// The pairs to write, in order.
+    /// Returns the syncs to write, in order.
     ///
-    /// - Parameter all: the last pair of each partition, too, for groups that have read all.
+    /// - Parameter all: whether to include each partition's latest sync, for groups that have
+    ///   consumed everything.
     public mutating func take(all: Bool) -> [OffsetSync] {
         if all {
             due += delayed.values.sorted { $0.partition < $1.partition }
@@ -50,29 +51,30 @@ public struct OffsetSyncWriter: Sendable {
     }
 }
 
-/// Finds for an offset of one cluster the offset in the other from which on nothing is missing.
+/// Translates a source cluster offset to a target cluster offset from which a consumer misses no
+/// records.
 ///
-/// Pairs that follow each other without a gap are one run, in which each offset has its own. Of
-/// each partition it keeps the newest run, and of the older ones fewer the older they are.
+/// Consecutive syncs without gaps form a run, within which translation is exact. For each partition
+/// it keeps the newest run, and increasingly sparse older ones.
 public struct OffsetTranslation: Sendable {
     private struct Run {
         var first: OffsetSync
-        /// Pairs after the first.
+        /// The number of syncs after the first.
         var more: Int64 = 0
 
         var upstreamEnd: Int64 { first.upstream + more }
         var downstreamEnd: Int64 { first.downstream + more }
     }
 
-    /// Newest first.
+    /// The runs of each partition, newest first.
     private var runs: [TopicPartition: [Run]] = [:]
 
     public init() {}
 
-    /// Takes in a pair, in the order in which they were written.
+    /// Applies a sync. Syncs must be applied in the order in which they were written.
     public mutating func read(_ sync: OffsetSync) {
         guard let newest = runs[sync.partition]?.first, newest.upstreamEnd < sync.upstream else {
-            // The topic was made again, or is mirrored anew.
+            // The topic was recreated, or replication restarted from an earlier offset.
             runs[sync.partition] = [Run(first: sync)]
             return
         }
@@ -84,7 +86,8 @@ public struct OffsetTranslation: Sendable {
         thin(sync.partition)
     }
 
-    /// Drops each run without which the gap is no longer than the way from there to the newest one.
+    /// Drops each run whose removal leaves a gap no larger than the gap's distance from the newest
+    /// run.
     private mutating func thin(_ partition: TopicPartition) {
         let old = runs[partition] ?? []
         guard let newest = old.first else { return }
@@ -101,13 +104,13 @@ public struct OffsetTranslation: Sendable {
         runs[partition] = kept
     }
 
-    /// The offset in the mirror for a committed offset; nil when nothing is known of it.
+    /// Returns the target cluster offset for a committed offset, or nil if no sync covers it.
     public func downstream(_ offset: Int64, of partition: TopicPartition) -> Int64? {
         guard let run = runs[partition]?.first(where: { $0.first.upstream <= offset }) else {
             return nil
         }
         if offset <= run.upstreamEnd { return run.first.downstream + offset - run.first.upstream }
-        // Records may be missing in between, on either side: one after the run is certain.
+        // Either side may have gaps after the run, so only the next offset is safe.
         return run.downstreamEnd + 1
     }
 }

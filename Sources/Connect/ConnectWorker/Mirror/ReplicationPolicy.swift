@@ -1,9 +1,9 @@
-/// How topics are called in another cluster, and what that tells of where they come from.
+/// Names remote topics, and derives a topic's origin from its name.
 public struct ReplicationPolicy: Sendable, Equatable {
     public enum Kind: Sendable {
-        /// `orders` of the cluster `east` is `east.orders` elsewhere.
+        /// The topic `orders` of cluster `east` is named `east.orders` in other clusters.
         case prefix
-        /// Topics keep their names: only for flows in one direction.
+        /// Topics keep their names. Suitable only for one-way replication.
         case identity
     }
 
@@ -11,12 +11,12 @@ public struct ReplicationPolicy: Sendable, Equatable {
 
     public let kind: Kind
     public let separator: String
-    /// Alias of the cluster that is mirrored, which only `identity` has to know.
+    /// The alias of the source cluster. Only `identity` uses it.
     public let source: String
-    /// What internal topics have between the parts of their names.
+    /// The separator in the names of internal topics.
     private let internalSeparator: String
 
-    /// - Parameter separatesInternal: whether internal topics have the separator, too.
+    /// - Parameter separatesInternal: whether internal topics also use `separator`.
     public init(
         _ kind: Kind = .prefix, separator: String = ".", separatesInternal: Bool = true,
         source: String
@@ -27,7 +27,7 @@ public struct ReplicationPolicy: Sendable, Equatable {
         internalSeparator = separatesInternal ? separator : "."
     }
 
-    /// The kind that a class of Kafka stands for; nil for any other class.
+    /// Returns the kind for one of Kafka's policy classes, or nil for any other class.
     public static func kind(className: String) -> Kind? {
         switch className.split(separator: ".").last {
         case "DefaultReplicationPolicy": .prefix
@@ -40,24 +40,24 @@ public struct ReplicationPolicy: Sendable, Equatable {
         kind == .identity && !topic.hasSuffix(Self.heartbeats)
     }
 
-    /// The name of a cluster's topic in the cluster that mirrors it.
+    /// Returns the name of a cluster's topic in the target cluster.
     public func remoteTopic(_ topic: String, of cluster: String) -> String {
         keepsName(topic) ? topic : cluster + separator + topic
     }
 
-    /// Alias of the cluster that a topic was mirrored from; nil for one that was made here.
+    /// Returns the alias of the cluster that a topic was replicated from, or nil for a local topic.
     public func source(of topic: String) -> String? {
         if keepsName(topic) { return source }
         return topic.firstRange(of: separator).map { String(topic[..<$0.lowerBound]) }
     }
 
-    /// The topic's name in the cluster that it was mirrored from.
+    /// Returns the topic's name in the cluster that it was replicated from.
     public func upstreamTopic(_ topic: String) -> String? {
         if keepsName(topic) { return topic }
         return topic.firstRange(of: separator).map { String(topic[$0.upperBound...]) }
     }
 
-    /// The topic's name where it was made.
+    /// Returns the topic's name in the cluster where it originated.
     public func originalTopic(_ topic: String) -> String {
         guard let upstream = upstreamTopic(topic), upstream != topic else { return topic }
         return originalTopic(upstream)
@@ -65,13 +65,14 @@ public struct ReplicationPolicy: Sendable, Equatable {
 
     public func isHeartbeats(_ topic: String) -> Bool { originalTopic(topic) == Self.heartbeats }
 
-    /// Whether a topic is a program's own: those of Kafka, Connect and mirrors.
+    /// Returns whether a topic is internal to Kafka, Connect or MirrorMaker.
     public func isInternal(_ topic: String) -> Bool {
         topic.hasPrefix("__") || topic.hasPrefix(".") || topic.hasSuffix("-internal")
             || topic.hasSuffix(".internal") || topic.hasSuffix("\(internalSeparator)internal")
     }
 
-    /// Whether a topic has been in the cluster before: mirrored there, it would go round for ever.
+    /// Returns whether a topic has already passed through `cluster`, so that replicating it there
+    /// would create a cycle.
     public func returns(_ topic: String, to cluster: String) -> Bool {
         guard let source = source(of: topic) else { return false }
         if source == cluster { return true }
@@ -79,13 +80,13 @@ public struct ReplicationPolicy: Sendable, Equatable {
         return returns(upstream, to: cluster)
     }
 
-    /// Where it is written which offsets of two clusters belong together.
+    /// Returns the name of the topic that stores the offset syncs with a cluster.
     public func offsetSyncsTopic(_ cluster: String) -> String {
         let separator = internalSeparator
         return "mm2-offset-syncs\(separator)\(cluster)\(separator)internal"
     }
 
-    /// Where it is written how far groups of the cluster are.
+    /// Returns the name of the topic that stores the checkpoints of a cluster's groups.
     public func checkpointsTopic(_ cluster: String) -> String {
         "\(cluster)\(internalSeparator)checkpoints\(internalSeparator)internal"
     }

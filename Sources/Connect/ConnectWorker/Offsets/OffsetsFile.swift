@@ -18,11 +18,11 @@ public enum OffsetsFile {
     fileprivate static let bytesClass = "[B"
     fileprivate static let mapVersion: UInt64 = 0x0507_DAC1_C316_60D1
     fileprivate static let bytesVersion: UInt64 = 0xACF3_17F8_0608_54E0
-    /// What references to earlier objects count from.
+    /// The first handle for back-references to earlier objects.
     fileprivate static let firstHandle: UInt32 = 0x7E_0000
 
-    /// The entries of a file. An empty one has none: Kafka's worker leaves it so when it is killed
-    /// in between.
+    /// Parses a file. An empty file, which Kafka's worker leaves if killed while writing, has no
+    /// entries.
     ///
     /// - Throws: `OffsetsFileError` for anything but a map of byte arrays.
     public static func read(_ bytes: [UInt8]) throws(OffsetsFileError) -> [Entry] {
@@ -31,7 +31,7 @@ public enum OffsetsFile {
         return try reader.map()
     }
 
-    /// The bytes of a file that Kafka's worker reads.
+    /// Serializes entries in the format that Kafka's worker reads.
     public static func write(_ entries: [Entry]) -> [UInt8] {
         var writer = JavaWriter()
         writer.map(entries)
@@ -39,12 +39,12 @@ public enum OffsetsFile {
     }
 }
 
-/// A file that is no map of byte arrays. The description says what is wrong, and where.
+/// The file is not a serialized map of byte arrays. The description has the cause and position.
 public struct OffsetsFileError: Error, Sendable, Equatable, CustomStringConvertible {
     public let description: String
 }
 
-/// Marks of the format.
+/// The type codes of Java's serialization format.
 private enum Mark {
     static let null: UInt8 = 0x70
     static let reference: UInt8 = 0x71
@@ -62,7 +62,7 @@ private struct JavaWriter {
 
     mutating func map(_ entries: [OffsetsFile.Entry]) {
         bytes.append(Mark.object)
-        // Serializable, with more than its fields.
+        // The flags mean serializable, with custom data after the fields.
         beginClass(OffsetsFile.mapClass, OffsetsFile.mapVersion, flags: 3, fields: 2)
         for (type, name) in [("F", "loadFactor"), ("I", "threshold")] {
             bytes += type.utf8
@@ -91,7 +91,7 @@ private struct JavaWriter {
         bytes.append(Mark.array)
         if hasBytesClass {
             bytes.append(Mark.reference)
-            // After the map's class and the map.
+            // The first two handles are the map's class and the map.
             number(OffsetsFile.firstHandle + 2)
         } else {
             beginClass(OffsetsFile.bytesClass, OffsetsFile.bytesVersion, flags: 2, fields: 0)
@@ -125,7 +125,7 @@ private struct JavaWriter {
 }
 
 private struct JavaReader {
-    /// What a reference may lead to.
+    /// An object that a back-reference can point to.
     private enum Known {
         case mapClass, bytesClass, map
         case array([UInt8])

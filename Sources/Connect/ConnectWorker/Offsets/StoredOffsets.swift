@@ -1,11 +1,11 @@
 import KafkaText
 public import ConnectCore
 
-/// Offsets of sources by connector and part of the source, in the bytes that Kafka Connect stores:
+/// Source offsets by connector and source partition, in Kafka Connect's storage format:
 /// `["connector",{"filename":"a.txt"}]` → `{"position":8}`.
 ///
-/// Java finds an offset by the exact bytes of its key, in whatever order its hash map has the
-/// fields: keys are compared by their meaning here, and keep the bytes that they were found with.
+/// Java looks up an offset by the exact bytes of its key, with fields in `HashMap` order. Here keys
+/// are compared by value, and keep the bytes that they were read with.
 public struct StoredOffsets: Sendable {
     private struct Key: Hashable {
         let connector: UTF8Key
@@ -17,16 +17,16 @@ public struct StoredOffsets: Sendable {
         }
     }
 
-    /// In the order in which they came. What cannot be understood stays as it is.
+    /// The entries in insertion order. Unparsable entries are preserved.
     private var stored: [OffsetsFile.Entry] = []
     private var places: [Key: Int] = [:]
 
-    /// Offsets out of a file or topic; of two with one key the later counts.
+    /// Loads the entries of a file or topic. For duplicate keys, the last entry wins.
     public init(_ entries: [OffsetsFile.Entry]) {
         for entry in entries { read(entry) }
     }
 
-    /// Takes in another entry of the file or topic, which counts from now on.
+    /// Applies an entry from the file or topic, replacing any earlier one with the same key.
     public mutating func read(_ entry: OffsetsFile.Entry) {
         if let key = entry.key.flatMap(Self.key) {
             set(key, entry.key, entry.value)
@@ -35,8 +35,8 @@ public struct StoredOffsets: Sendable {
         }
     }
 
-    /// What to write into a topic for an offset, nil to delete it: under the bytes of the key that
-    /// were found there.
+    /// Returns the entry that stores an offset, or a tombstone for nil. It reuses the bytes of an
+    /// existing key.
     public func entry(
         _ connector: String, _ partition: ConnectMap, _ offset: ConnectMap?
     ) -> OffsetsFile.Entry {
@@ -47,10 +47,10 @@ public struct StoredOffsets: Sendable {
             value: offset.map { PlainJSON.bytes(.map($0)) })
     }
 
-    /// All that is to be stored. Deleted offsets are left out.
+    /// All entries to persist, excluding deleted offsets.
     public var entries: [OffsetsFile.Entry] { stored.filter { $0.key == nil || $0.value != nil } }
 
-    /// The offset of a part of a connector's source. Setting nil deletes it.
+    /// The offset of a connector's source partition. Setting nil deletes it.
     public subscript(connector: String, partition: ConnectMap) -> ConnectMap? {
         get {
             let place = places[Key(connector: connector, partition: partition.asStored)]
@@ -63,7 +63,7 @@ public struct StoredOffsets: Sendable {
         }
     }
 
-    /// All offsets of a connector, in the order in which they came.
+    /// Returns all offsets of a connector, in insertion order.
     public func all(of connector: String) -> [(partition: ConnectMap, offset: ConnectMap)] {
         places.filter { $0.key.connector == UTF8Key(connector) }.sorted { $0.value < $1.value }
             .compactMap { key, place in
@@ -91,7 +91,7 @@ public struct StoredOffsets: Sendable {
 }
 
 extension ConnectMap {
-    /// The map as it comes back from a store: with 64 bits in each whole number.
+    /// The map after a round trip through storage, with all integers as int64.
     public var asStored: ConnectMap {
         let isStored = entries.allSatisfy { entry in
             switch entry.value {

@@ -1,33 +1,33 @@
-/// Which positions of a source may be stored: of each of its partitions the last one before the
-/// first record that Kafka has not acknowledged.
+/// Tracks the committable offsets of a source: for each source partition, the last offset before
+/// the first unacknowledged record.
 ///
-/// Positions leave in the order in which records were submitted, however the acknowledgements come.
+/// Offsets become committable in submission order, regardless of the order of acknowledgements.
 public struct SubmittedRecords<Partition: Hashable & Sendable, Position: Sendable>: Sendable {
-    /// A record that was submitted.
+    /// A handle to a submitted record.
     public struct Ticket: Sendable, Hashable {
         fileprivate let queue: Int
         fileprivate let number: UInt64
     }
 
-    /// The records of one source partition that nothing has been stored of.
+    /// The records of one source partition whose offsets have not been stored.
     private struct Queue {
         let partition: Partition
         var positions: [Position] = []
         var isAcknowledged: [Bool] = []
-        /// Entries at the front that have left.
+        /// The number of entries at the front that have been dequeued.
         var taken = 0
-        /// Number of the first entry of the arrays.
+        /// The ticket number of the arrays' first entry.
         var first: UInt64 = 0
-        /// The last position that left and was not taken over.
+        /// The last dequeued offset that `takeCommittable` has not returned yet.
         var committable: Position?
 
-        /// Lets go of what is acknowledged at the front: offsets may be stored minutes apart.
+        /// Dequeues the acknowledged prefix to bound memory, since commits may be minutes apart.
         mutating func shrink() {
             while taken < positions.count, isAcknowledged[taken] {
                 committable = positions[taken]
                 taken += 1
             }
-            // Moving the rest down costs no more than was taken.
+            // Compact only when at least half is dequeued, which amortizes the copy.
             if taken * 2 >= positions.count {
                 positions.removeFirst(taken)
                 isAcknowledged.removeFirst(taken)
@@ -39,15 +39,15 @@ public struct SubmittedRecords<Partition: Hashable & Sendable, Position: Sendabl
 
     private var queues: [Queue] = []
     private var places: [Partition: Int] = [:]
-    /// Where the last record went: most sources have one partition, which need not be hashed.
+    /// The queue of the last record. It avoids hashing, since most sources have one partition.
     private var last: (partition: Partition, queue: Int)?
-    /// Records that Kafka has not acknowledged.
+    /// The number of records that Kafka has not acknowledged.
     public private(set) var unacknowledged = 0
 
-    /// Nothing is submitted.
+    /// Creates an empty tracker.
     public init() {}
 
-    /// Notes a record that is about to be sent.
+    /// Registers a record that is about to be sent.
     public mutating func submit(_ partition: Partition, _ position: Position) -> Ticket {
         let queue = place(of: partition)
         queues[queue].positions.append(position)
@@ -71,7 +71,7 @@ public struct SubmittedRecords<Partition: Hashable & Sendable, Position: Sendabl
         return queues.count - 1
     }
 
-    /// Kafka has the record, or nobody waits for it any more: it was left out on purpose.
+    /// Marks a record as acknowledged by Kafka, or as deliberately dropped.
     public mutating func acknowledge(_ ticket: Ticket) {
         let first = queues[ticket.queue].first
         guard ticket.number >= first else { return }
@@ -82,8 +82,8 @@ public struct SubmittedRecords<Partition: Hashable & Sendable, Position: Sendabl
         if index == queues[ticket.queue].taken { queues[ticket.queue].shrink() }
     }
 
-    /// The newest position of each source partition that may be stored, where there is one that was
-    /// not taken before.
+    /// Returns the newest committable offset of each source partition that has advanced since the
+    /// last call.
     public mutating func takeCommittable() -> [(partition: Partition, position: Position)] {
         var found: [(partition: Partition, position: Position)] = []
         for index in queues.indices {

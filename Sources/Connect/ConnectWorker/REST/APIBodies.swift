@@ -1,13 +1,13 @@
 public import ConnectCore
 
-/// Bodies of the REST API, with the names and shapes of Kafka Connect.
+/// Builds REST response bodies with the same field names and structure as Kafka Connect's.
 public enum APIBody {
-    /// Of any refusal.
+    /// Returns the body of an error response.
     public static func error(_ error: APIError) -> ConnectValue {
         .map(["error_code": .int64(Int64(error.status)), "message": .string(error.message)])
     }
 
-    /// Properties in the order of their names.
+    /// Returns properties as an object, sorted by name.
     public static func properties(_ properties: [String: String]) -> ConnectValue {
         .map(
             ConnectMap(
@@ -18,10 +18,10 @@ public enum APIBody {
 
     static func texts(_ texts: [String]) -> ConnectValue { .array(texts.map { .string($0) }) }
 
-    /// Nil as null.
+    /// Returns a string value, or null for nil.
     static func text(_ text: String?) -> ConnectValue { text.map { .string($0) } ?? .null }
 
-    /// A connector: name, config, tasks and type.
+    /// Returns a connector's name, config, tasks and type.
     public static func connector(
         _ name: String, _ worker: WorkerCore, _ kind: ConnectorKind?
     ) -> ConnectValue {
@@ -38,7 +38,7 @@ public enum APIBody {
         .map(["connector": .string(id.connector), "task": .int64(Int64(id.number))])
     }
 
-    /// The tasks of a connector with their configs.
+    /// Returns a connector's tasks with their configs.
     public static func tasks(_ name: String, _ configs: [[String: String]]) -> ConnectValue {
         .array(
             configs.enumerated().map { number, config in
@@ -49,10 +49,11 @@ public enum APIBody {
             })
     }
 
-    /// The state of a connector and its tasks.
+    /// Returns the status of a connector and its tasks.
     ///
     /// - Parameters:
-    ///   - restarting: which are shown as such, whatever they are by now.
+    ///   - restarting: the connector and tasks to report as RESTARTING, regardless of their current
+    ///     state.
     public static func status(
         _ name: String, _ status: ConnectorStatus, _ kind: ConnectorKind?,
         restarting: (connector: Bool, tasks: [Int]) = (false, [])
@@ -74,7 +75,7 @@ public enum APIBody {
         ])
     }
 
-    /// The state of a task.
+    /// Returns the status of a task.
     public static func taskStatus(_ number: Int, _ status: PlacedStatus) -> ConnectValue {
         taskStatus(number, state(status))
     }
@@ -94,7 +95,7 @@ public enum APIBody {
         return map
     }
 
-    /// Offsets, of sources or sinks.
+    /// Returns the offsets of a source or sink.
     public static func offsets(
         _ offsets: [(partition: ConnectMap, offset: ConnectMap)]
     ) -> ConnectValue {
@@ -106,7 +107,7 @@ public enum APIBody {
 
     // MARK: Validation
 
-    /// What a check of a config has found.
+    /// Returns the result of a config validation.
     public static func check(_ check: ConfigCheck, of plugin: String) -> ConnectValue {
         .map([
             "name": .string(plugin), "error_count": .int64(Int64(check.errors.count)),
@@ -125,7 +126,7 @@ public enum APIBody {
         ])
     }
 
-    /// What a key means.
+    /// Returns the definition of a config key.
     public static func definition(_ shown: ShownKey) -> ConnectValue {
         let key = shown.key.definition
         return .map([

@@ -1,6 +1,6 @@
-/// Why a request of the REST API is refused.
+/// An error response of the REST API.
 public struct APIError: Error, Sendable, Equatable {
-    /// HTTP's, which is also `error_code` in the body.
+    /// The HTTP status, which is also the body's `error_code`.
     public let status: Int
     public let message: String
 
@@ -9,11 +9,11 @@ public struct APIError: Error, Sendable, Equatable {
         self.message = message
     }
 
-    /// 404, with what is not there.
+    /// Returns a 404 error.
     static func notFound(_ message: String) -> APIError { APIError(404, message) }
 }
 
-/// What a request of the REST API asks for.
+/// The operation of a REST request.
 public enum APIRoute: Sendable, Equatable {
     case worker
     case health
@@ -30,9 +30,9 @@ public enum APIRoute: Sendable, Equatable {
     case setTarget(String, TargetState)
     case restart(String, includesTasks: Bool, onlyFailed: Bool)
     case tasks(String)
-    /// From one worker to another: the configs of a connector's tasks.
+    /// An internal request to write a connector's task configs.
     case setTasks(String)
-    /// From one worker to another: fence the producers of a source's earlier tasks.
+    /// An internal request to fence the producers of a source's earlier tasks.
     case fence(String)
     case taskStatus(TaskID)
     case restartTask(TaskID)
@@ -62,7 +62,7 @@ public enum APIRoute: Sendable, Equatable {
         }
     }
 
-    /// Whether the request has a body of JSON.
+    /// Whether the request has a JSON body.
     public var hasBody: Bool {
         switch self {
         case .create, .setTasks, .setConfig, .patchConfig, .setOffsets, .validate, .setLogger: true
@@ -72,13 +72,13 @@ public enum APIRoute: Sendable, Equatable {
 }
 
 extension APIRoute {
-    /// The parameters of a request's URL.
+    /// The query parameters of a request.
     public struct Query: Sendable {
         let pairs: [(name: String, value: String)]
 
         public init(_ pairs: [(name: String, value: String)]) { self.pairs = pairs }
 
-        /// The value of a parameter that is given once, or else the last.
+        /// The value of a parameter. If it is repeated, the last value wins.
         public subscript(name: String) -> String? { pairs.last { $0.name == name }?.value }
         func flag(_ name: String, default value: Bool = false) -> Bool {
             pairs.last { $0.name == name }.map { $0.value.lowercased() == "true" } ?? value
@@ -86,7 +86,8 @@ extension APIRoute {
         func all(_ name: String) -> [String] { pairs.filter { $0.name == name }.map(\.value) }
     }
 
-    /// One row: `*` stands for a name, which `make` gets.
+    /// An entry of the routing table. Each `*` in the path captures a name, which is passed to
+    /// `make`.
     private struct Row: Sendable {
         let method: String
         let path: [Substring]
@@ -101,7 +102,7 @@ extension APIRoute {
             self.make = make
         }
 
-        /// The names at the stars; nil for another path.
+        /// Returns the captured names, or nil if the path does not match.
         func match(_ path: [String]) -> [String]? {
             guard path.count == self.path.count else { return nil }
             var names: [String] = []
@@ -162,11 +163,11 @@ extension APIRoute {
         return TaskID(names[0], number)
     }
 
-    /// What a request asks for.
+    /// Resolves a request to its route.
     ///
     /// - Parameters:
-    ///   - path: parts of the path, decoded.
-    /// - Throws: `APIError` 404 for another path, 405 for another method.
+    ///   - path: the decoded path segments.
+    /// - Throws: `APIError` 404 for an unknown path, 405 for an unsupported method.
     public init(_ method: String, _ path: [String], _ query: Query) throws(APIError) {
         let method = method == "HEAD" ? "GET" : method
         var isPath = false

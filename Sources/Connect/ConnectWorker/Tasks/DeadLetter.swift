@@ -1,14 +1,14 @@
 public import KafkaRecords
 
-/// Headers that say why a record is in a dead letter queue, with the names and texts of Kafka.
+/// The error context headers of a dead letter record, with Kafka's names and values.
 public enum DeadLetter {
     private static let prefix = "__connect.errors."
 
-    /// The headers, in Kafka's order.
+    /// Returns the headers, in Kafka's order.
     ///
     /// - Parameters:
-    ///   - topic: where the record was read, as are `partition` and `offset`.
-    ///   - task: whose work failed.
+    ///   - topic: the topic that the record was consumed from, at `partition` and `offset`.
+    ///   - task: the task that failed to process it.
     public static func contextHeaders(
         topic: String, partition: Int32, offset: Int64, task: TaskID, _ failure: RecordFailure
     ) -> [RecordHeader] {

@@ -1,13 +1,13 @@
 public import ConnectCore
 
-/// What configs can name besides connectors.
+/// The available converters, transforms and predicates.
 public struct PluginCatalog: Sendable {
     public let converters: PluginTable<any Converter>
     public let headerConverters: PluginTable<any HeaderConverter>
     public let transformations: PluginTable<any Transformation>
     public let predicates: PluginTable<any Predicate>
 
-    /// All that comes with Connect.
+    /// The built-in plugins.
     public static let builtIn = PluginCatalog(
         converters: ConnectPlugins.converters, headerConverters: ConnectPlugins.headerConverters,
         transformations: ConnectPlugins.transformations, predicates: ConnectPlugins.predicates)

@@ -1,4 +1,4 @@
-/// Step in which a record failed. Raw values are Kafka's names in the headers of dead letters.
+/// The stage at which a record failed. Raw values are Kafka's names in dead letter headers.
 public enum RecordStage: String, Sendable {
     case transformation = "TRANSFORMATION"
     case keyConverter = "KEY_CONVERTER"
@@ -11,9 +11,9 @@ public enum RecordStage: String, Sendable {
 /// A record that could not be converted, transformed or written.
 public struct RecordFailure: Error, Sendable, Equatable, CustomStringConvertible {
     public let stage: RecordStage
-    /// Class whose work failed, by its name in Java.
+    /// The Java class name of the component that failed.
     public let className: String
-    /// Java's exception for the same.
+    /// The name of the equivalent Java exception.
     public let exceptionName: String
     public let message: String
 
@@ -30,31 +30,32 @@ public struct RecordFailure: Error, Sendable, Equatable, CustomStringConvertible
     public var description: String { "\(stage.rawValue) by \(className): \(message)" }
 }
 
-/// What is done about records that fail: `errors.*` of a connector's config.
+/// A connector's error handling settings, `errors.*`.
 public struct ErrorSettings: Sendable, Equatable {
-    /// Failed records are left out (`errors.tolerance=all`); otherwise the first ends the task.
+    /// Whether failed records are skipped (`errors.tolerance=all`). Otherwise the first one fails
+    /// the task.
     public var toleratesErrors = false
-    /// The longest wait between two attempts, in milliseconds.
+    /// The maximum backoff between attempts, in milliseconds.
     public var longestDelay: Int64 = 60_000
-    /// Tolerated failures are written to the log.
+    /// Whether tolerated failures are logged.
     public var logsFailures = false
-    /// With the coordinates of the record.
+    /// Whether those log entries include the record's coordinates.
     public var logsRecords = false
 
     public init() {}
 }
 
-/// Waits between attempts at what may work later: 300 ms, twice as long each time, with a random
-/// part once the longest wait is reached, so that tasks do not return all at once.
+/// Exponential backoff that starts at 300 ms and doubles. Beyond the maximum it adds jitter, so
+/// that tasks do not all retry at once.
 public struct RetryDelays: Sendable {
     private static let first: Int64 = 300
     private let longest: Int64
     private var next = first
 
-    /// - Parameter longest: in milliseconds.
+    /// - Parameter longest: the maximum delay in milliseconds.
     public init(longest: Int64) { self.longest = max(1, longest) }
 
-    /// Milliseconds to wait before the next attempt.
+    /// Returns the delay before the next attempt, in milliseconds.
     public mutating func delay(using random: inout some RandomNumberGenerator) -> Int64 {
         guard next <= longest else {
             let shortest = (longest + 1) / 2
@@ -64,6 +65,6 @@ public struct RetryDelays: Sendable {
         return next
     }
 
-    /// An attempt went well: the next failure begins with the shortest wait.
+    /// Resets the backoff to its initial delay after a success.
     public mutating func reset() { next = Self.first }
 }

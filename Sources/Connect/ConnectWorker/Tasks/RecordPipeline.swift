@@ -2,7 +2,7 @@ public import ConnectCore
 public import KafkaConfig
 public import KafkaRecords
 
-/// A record as Kafka has it.
+/// A serialized record.
 public struct KafkaRecord: Sendable, Equatable {
     public var topic: String
     /// Nil lets the producer choose.
@@ -10,7 +10,8 @@ public struct KafkaRecord: Sendable, Equatable {
     public var key: [UInt8]?
     public var value: [UInt8]?
     public var headers: [RecordHeader] = []
-    /// Milliseconds since the epoch; nil for none, or for the time of sending.
+    /// Milliseconds since the epoch. Nil means no timestamp when consuming, and the time of sending
+    /// when producing.
     public var timestamp: Int64?
 
     public init(
@@ -26,8 +27,8 @@ public struct KafkaRecord: Sendable, Equatable {
     }
 }
 
-/// What lies between a task and Kafka: the transforms and converters of one connector. It belongs
-/// to one task.
+/// The transforms and converters between a connector's task and Kafka. Each instance belongs to one
+/// task.
 public struct RecordPipeline: Sendable {
     private struct Named<Instance: Sendable>: Sendable {
         let className: String
@@ -40,9 +41,10 @@ public struct RecordPipeline: Sendable {
     private var headers: Named<any HeaderConverter>
 
     /// - Parameters:
-    ///   - config: of the connector.
-    ///   - worker: properties of the worker, whose converters count where the connector names none.
-    /// - Throws: `ConfigError` naming the key that cannot be used.
+    ///   - config: the connector's config.
+    ///   - worker: the worker's properties, whose converters apply unless the connector sets its
+    ///     own.
+    /// - Throws: `ConfigError` naming the invalid key.
     public init(
         _ config: [String: String], worker: [String: String], _ catalog: PluginCatalog
     ) throws(ConfigError) {
@@ -58,7 +60,8 @@ public struct RecordPipeline: Sendable {
         _ table: PluginTable<Instance>
     ) throws(ConfigError) -> Named<Instance> {
         let key = "\(kind).converter"
-        // A connector that names a class brings all of its properties.
+        // A connector that sets the class inherits none of the worker's properties for that
+        // converter.
         let source = config[key] == nil ? worker : config
         let name = source[key] ?? (kind == "header" ? "SimpleHeaderConverter" : nil)
         guard let name else { throw .missing(name: key) }
@@ -70,7 +73,7 @@ public struct RecordPipeline: Sendable {
 
     // MARK: Schemas
 
-    /// What the last conversion failed for want of; once it is learned, the record may pass.
+    /// Returns the schema lookup that the last conversion needs. Retry the record after `learn`.
     public mutating func takeLookup() -> SchemaLookup? {
         let lookups = [keys.instance.takeLookup(), values.instance.takeLookup()]
         return lookups.compactMap { $0 }.first
@@ -90,7 +93,7 @@ public struct RecordPipeline: Sendable {
 
     // MARK: Records
 
-    /// A source's record for Kafka; nil when a transform has dropped it.
+    /// Transforms and serializes a source record. Returns nil if the record is dropped.
     ///
     /// - Throws: `RecordFailure`.
     public mutating func toKafka(_ record: ConnectRecord) throws(RecordFailure) -> KafkaRecord? {
@@ -116,7 +119,7 @@ public struct RecordPipeline: Sendable {
         return converted
     }
 
-    /// A record that was read from Kafka for a sink; nil when a transform has dropped it.
+    /// Deserializes and transforms a record for a sink. Returns nil if a transform drops it.
     ///
     /// - Throws: `RecordFailure`.
     public mutating func fromKafka(
@@ -145,7 +148,7 @@ public struct RecordPipeline: Sendable {
         return sinkRecord
     }
 
-    /// Whether the record goes on.
+    /// Applies the transforms. Returns whether the record is kept.
     private mutating func transform(_ record: inout ConnectRecord) throws(RecordFailure) -> Bool {
         do throws(TransformationChain.Failure) {
             return try transforms.apply(&record) == .keep
@@ -157,7 +160,7 @@ public struct RecordPipeline: Sendable {
     }
 }
 
-/// Names stage and class in the error of `body`.
+/// Runs `body`, adding the stage and class name to its error.
 private func attempt<Value>(
     _ stage: RecordStage, _ className: String, _ body: () throws(DataError) -> Value
 ) throws(RecordFailure) -> Value {
@@ -168,19 +171,19 @@ private func attempt<Value>(
 }
 
 extension PluginTable {
-    /// The error for a class that is not there, with those that are.
+    /// Returns the error for an unknown class, listing the available ones.
     func unknown(_ name: String, _ key: String) -> ConfigError {
         .invalidValue(
             name: key, value: name,
             reason: "There is no such class here; there are \(simpleNames)")
     }
 
-    /// For messages.
+    /// The plugins' simple names, for error messages.
     var simpleNames: String { plugins.map(\.simpleName).sorted().joined(separator: ", ") }
 }
 
 extension [String: String] {
-    /// The properties whose names begin so, without that beginning.
+    /// Returns the properties under `prefix`, with the prefix removed.
     package func under(_ prefix: String) -> [String: String] {
         var found: [String: String] = [:]
         for (name, value) in self where name.hasPrefix(prefix) {

@@ -1,50 +1,50 @@
 public import KafkaWire
 
-/// How far a sink task is with each of its partitions, and what of it may be committed.
+/// Tracks the delivered and committed offsets of a sink task's partitions.
 ///
-/// Offsets are those of the next record to be read. Records that were left out count as delivered.
+/// Each offset is that of the next record to read. Skipped records count as delivered.
 public struct SinkOffsets: Sendable {
     private struct Place {
-        /// After the last record of a finished write; nil before the first.
+        /// The offset after the last record of a completed write, or nil before the first.
         var delivered: Int64?
-        /// Where a restart begins; nil before the first record.
+        /// The offset to resume from after a restart, or nil before the first record.
         var committed: Int64?
     }
 
     private var places: [TopicPartition: Place] = [:]
 
-    /// No partition is assigned.
+    /// Creates a tracker with no assigned partitions.
     public init() {}
 
-    /// The partitions that are the task's own, in order.
+    /// The assigned partitions, sorted.
     public var partitions: [TopicPartition] { places.keys.sorted() }
 
-    /// Whether a partition is the task's own.
+    /// Returns whether a partition is assigned to the task.
     public func contains(_ partition: TopicPartition) -> Bool { places[partition] != nil }
 
-    /// These become the task's own.
+    /// Adds partitions to the assignment.
     public mutating func assign(_ partitions: [TopicPartition]) {
         for partition in partitions where places[partition] == nil { places[partition] = Place() }
     }
 
-    /// These are others' from now on.
+    /// Removes partitions from the assignment.
     public mutating func revoke(_ partitions: [TopicPartition]) {
         for partition in partitions { places.removeValue(forKey: partition) }
     }
 
-    /// A write has ended that had records of the partition.
+    /// Records a completed write of a partition's records.
     ///
     /// - Parameters:
-    ///   - first: offset of the first of them.
-    ///   - next: after the last of them.
+    ///   - first: the offset of the first record.
+    ///   - next: the offset after the last record.
     public mutating func deliver(_ partition: TopicPartition, from first: Int64, to next: Int64) {
         guard let place = places[partition] else { return }
         places[partition] = Place(delivered: next, committed: place.committed ?? first)
     }
 
-    /// What was delivered and not committed.
+    /// Returns the offsets that are delivered but not committed.
     ///
-    /// - Parameter partitions: only of these; nil for all.
+    /// - Parameter partitions: the partitions to include, or nil for all.
     public func uncommitted(of partitions: [TopicPartition]? = nil) -> [TopicPartition: Int64] {
         places.filter { partitions?.contains($0.key) ?? true }.compactMapValues {
             place -> Int64? in
@@ -55,8 +55,8 @@ public struct SinkOffsets: Sendable {
         }
     }
 
-    /// What to commit of what a connector says that it is done with: no more than was delivered to
-    /// it, and nothing of partitions that are not asked for.
+    /// Filters the offsets that a connector reports as committable. Drops those beyond the
+    /// delivered offset, and those of partitions not in `asked`.
     public func committable(
         _ answer: [TopicPartition: Int64], of asked: [TopicPartition: Int64]
     ) -> [TopicPartition: Int64] {
@@ -68,15 +68,14 @@ public struct SinkOffsets: Sendable {
         }
     }
 
-    /// The group has these offsets.
+    /// Records that these offsets were committed.
     public mutating func commit(_ offsets: [TopicPartition: Int64]) {
         for (partition, offset) in offsets { places[partition]?.committed = offset }
     }
 
-    /// Gives up what was delivered since the last commit, for a connector that cannot say what it
-    /// is done with.
+    /// Discards the deliveries since the last commit, for when a connector fails to confirm them.
     ///
-    /// - Returns: where to read again.
+    /// - Returns: the offsets to seek to.
     public mutating func rewind() -> [TopicPartition: Int64] {
         var starts: [TopicPartition: Int64] = [:]
         for partition in uncommitted().keys {

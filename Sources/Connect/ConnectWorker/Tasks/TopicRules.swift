@@ -1,11 +1,11 @@
 import ConnectCore
 public import KafkaConfig
 
-/// Rules by which topics of a source are created: `topic.creation.*` (KIP-158).
+/// The rules for creating a source's topics: `topic.creation.*` (KIP-158).
 public struct TopicRules: Sendable {
-    /// What a topic is created with.
+    /// The settings to create a topic with.
     public struct Rule: Sendable, Equatable {
-        /// Nil for the broker's default, as for copies.
+        /// Nil for the broker's default, as with `replicationFactor`.
         public var partitions: Int32?
         public var replicationFactor: Int16?
         public var configs: [String: String] = [:]
@@ -21,10 +21,10 @@ public struct TopicRules: Sendable {
     private let groups: [Group]
     private let defaults: Rule
 
-    /// The rules of a source's config; nil where it has none.
+    /// Parses the rules in a source's config. Returns nil if it has none.
     ///
-    /// - Throws: `ConfigError` for a number or an expression that is none, and for a default
-    ///   without numbers.
+    /// - Throws: `ConfigError` for an invalid number or pattern, or if the default group lacks its
+    ///   partitions or replication factor.
     public init?(_ config: [String: String]) throws(ConfigError) {
         guard config.keys.contains(where: { $0.hasPrefix(Self.prefix) }) else { return nil }
         for key in ["default.replication.factor", "default.partitions"]
@@ -43,7 +43,7 @@ public struct TopicRules: Sendable {
         self.groups = groups
     }
 
-    /// The rule of the first group that takes the name, or the default.
+    /// Returns the rule of the first group that matches the topic, or the default rule.
     public func rule(for topic: String) -> Rule {
         groups.first { group in
             !group.exclude.contains { $0.matches(topic) }

@@ -1,21 +1,21 @@
 import KafkaText
 import ConnectCore
 
-/// A record of the topic `config.storage.topic`, in the bytes of Kafka Connect.
+/// A record of the `config.storage.topic` topic, in Kafka Connect's format.
 public enum ConfigRecord: Sendable, Equatable {
     /// A connector's config; nil once it is deleted.
     case connector(String, [String: String]?)
-    /// The config of a task, which counts from the next `commit` on.
+    /// A task's config, which takes effect with the next `commit`.
     case task(TaskID, [String: String])
-    /// All tasks of a connector have been written: so many.
+    /// Marks a connector's task configs as complete, and gives their count.
     case commit(String, tasks: Int)
-    /// Nil once the connector is deleted.
+    /// A connector's target state; nil once the connector is deleted.
     case target(String, TargetState?)
-    /// Tasks of a source that were fenced, for exactly-once sources.
+    /// An exactly-once source's task count, written after its earlier tasks were fenced.
     case fencing(String, tasks: Int)
     case sessionKey(SessionKey)
     case restart(String, includesTasks: Bool, onlyFailed: Bool)
-    /// Another level for a logger of all workers.
+    /// A log level change for all workers.
     case logger(String, level: String)
 
     private enum Prefix {
@@ -42,7 +42,8 @@ public enum ConfigRecord: Sendable, Equatable {
         }
     }
 
-    /// Whether only the leader may write it. Others write what a person asks of any worker.
+    /// Whether only the leader may write the record. Any worker writes the others on a user's
+    /// request.
     public var isLeaders: Bool {
         switch self {
         case .target, .logger: false
@@ -50,7 +51,7 @@ public enum ConfigRecord: Sendable, Equatable {
         }
     }
 
-    /// Nil for a tombstone.
+    /// The encoded value, or nil for a tombstone.
     public var value: [UInt8]? {
         switch self {
         case .connector(_, nil), .target(_, nil): nil
@@ -58,7 +59,7 @@ public enum ConfigRecord: Sendable, Equatable {
             PlainJSON.bytes(.map(["properties": APIBody.properties(config)]))
         case .commit(_, let count): PlainJSON.bytes(.map(["tasks": .int64(Int64(count))]))
         case .target(_, let state?):
-            // Workers before Kafka 3.5 know no stopped connectors.
+            // Workers before Kafka 3.5 do not support the STOPPED state.
             PlainJSON.bytes(
                 .map([
                     "state": .string((state == .stopped ? .paused : state).rawValue),
@@ -75,7 +76,7 @@ public enum ConfigRecord: Sendable, Equatable {
         }
     }
 
-    /// Reads a record; nil for one that Kafka's worker would leave out, too.
+    /// Parses a record. Returns nil for one that Kafka's worker would also ignore.
     public init?(key: String, value: [UInt8]?) {
         let map = value.flatMap { PlainJSON.value($0)?.map }
         if let name = key.rest(after: Prefix.target) {
@@ -112,11 +113,12 @@ public enum ConfigRecord: Sendable, Equatable {
 }
 
 extension ConfigChange {
-    /// The records by which all workers learn of the change, in their order.
+    /// The records that publish the change to all workers, in order.
     public var records: [ConfigRecord] {
         switch self {
         case .connector(let name, let config, let target):
-            // A new connector must not start before it is known that it should not.
+            // Write the target state first, so that a new paused or stopped connector does not
+            // start.
             (target == .started ? [] : [.target(name, target)]) + [.connector(name, config)]
         case .tasks(let name, let configs):
             configs.enumerated().map { .task(TaskID(name, $0), $1) }
@@ -128,10 +130,10 @@ extension ConfigChange {
     }
 }
 
-/// With which workers sign what they ask of each other (KIP-507).
+/// The key with which workers sign their requests to each other (KIP-507).
 public struct SessionKey: Sendable, Equatable {
     public var key: [UInt8]
-    /// In Java's words, `HmacSHA256`.
+    /// The algorithm's Java name, such as `HmacSHA256`.
     public var algorithm: String
     /// Milliseconds since the epoch.
     public var createdMs: Int64
@@ -144,7 +146,7 @@ public struct SessionKey: Sendable, Equatable {
 }
 
 extension String {
-    /// What follows a beginning; nil for another beginning, or nothing after it.
+    /// Returns the part after `prefix`, or nil if the prefix does not match or nothing follows it.
     func rest(after prefix: String) -> String? {
         guard hasBytePrefix(prefix), utf8.count > prefix.utf8.count else { return nil }
         return String(decoding: utf8.dropFirst(prefix.utf8.count), as: UTF8.self)
@@ -152,7 +154,7 @@ extension String {
 }
 
 extension TaskID {
-    /// Reads `name-0`.
+    /// Parses a string such as `name-0`.
     init?(text: String) {
         let scalars = text.unicodeScalars
         guard let dash = scalars.lastIndex(of: "-"), dash > scalars.startIndex,
@@ -163,7 +165,7 @@ extension TaskID {
 }
 
 extension ConnectMap {
-    /// The texts under `properties`; null values are left out, as they say nothing.
+    /// The string values under `properties`. Null values are omitted.
     fileprivate var properties: [String: String]? {
         self["properties"]?.map.map { map in
             Dictionary(

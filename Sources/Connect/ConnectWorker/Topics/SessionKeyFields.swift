@@ -1,7 +1,7 @@
 import ConnectCore
 import KafkaSecurity
 
-/// The key as the config topic has it.
+/// The encoding of a session key in the config topic.
 extension SessionKey {
     var fields: ConnectMap {
         [

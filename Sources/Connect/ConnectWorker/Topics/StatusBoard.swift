@@ -1,15 +1,16 @@
 public import KafkaText
 
-/// What the topic `status.storage.topic` says of all connectors and tasks, whoever runs them.
+/// The statuses of all connectors and tasks in a group, read from `status.storage.topic`.
 public struct StatusBoard: Sendable {
     public private(set) var connectors = UTF8Dictionary<PlacedStatus>()
     public private(set) var tasks: [TaskID: PlacedStatus] = [:]
-    /// Topics that connectors use.
+    /// The active topics of each connector.
     private var topics = UTF8Dictionary<UTF8Set>()
 
     public init() {}
 
-    /// Applies a record. A worker that ends late does not hide that another one has begun.
+    /// Applies a record. A late record from a previous owner does not overwrite the new owner's
+    /// status.
     public mutating func read(_ record: StatusRecord) {
         guard !isOutdated(record) else { return }
         switch record {
@@ -24,7 +25,7 @@ public struct StatusBoard: Sendable {
         }
     }
 
-    /// Whether another worker has taken over from the one that the record is of.
+    /// Returns whether another worker has taken over from the record's writer.
     func isOutdated(_ record: StatusRecord) -> Bool {
         switch record {
         case .connector(let name, let status?): status.isLate(after: connectors[name])
@@ -33,7 +34,7 @@ public struct StatusBoard: Sendable {
         }
     }
 
-    /// The states of a connector and its tasks; nil where nobody has told any.
+    /// Returns the status of a connector and its tasks, or nil if none has been published.
     public func status(of name: String) -> ConnectorStatus? {
         connectors[name].map { connector in
             ConnectorStatus(
@@ -47,7 +48,7 @@ public struct StatusBoard: Sendable {
         topics[connector]?.sortedByBytes() ?? []
     }
 
-    /// Records that take away what is not among `all`.
+    /// Returns tombstones for the statuses of connectors and tasks that are not in `all`.
     func leftovers(of all: WorkerShare) -> [StatusRecord] {
         connectors.keys.filter { !all.connectors.contains($0) }.sortedByBytes()
             .map { .connector($0, nil) }
@@ -58,10 +59,10 @@ public struct StatusBoard: Sendable {
     }
 }
 
-/// The states of a connector and its tasks, with who runs them.
+/// The statuses of a connector and its tasks, with their workers.
 public struct ConnectorStatus: Sendable {
     public var connector: PlacedStatus
-    /// In the order of their numbers.
+    /// The task statuses, sorted by task number.
     public var tasks: [(number: Int, status: PlacedStatus)]
 
     public init(connector: PlacedStatus, tasks: [(number: Int, status: PlacedStatus)]) {
@@ -69,7 +70,7 @@ public struct ConnectorStatus: Sendable {
         self.tasks = tasks
     }
 
-    /// What `POST /connectors/NAME/restart` is to restart.
+    /// Returns the connector and tasks that `POST /connectors/NAME/restart` should restart.
     public func restartPlan(
         includesTasks: Bool, onlyFailed: Bool
     ) -> (connector: Bool, tasks: [Int]) {
@@ -86,7 +87,7 @@ extension PlacedStatus {
         guard let known, known.workerID != workerID else { return false }
         return switch status.state {
         case .unassigned: known.status.state == .running && known.generation >= generation
-        // Such as that of a worker which was cut off, and whose producer was fenced.
+        // For example, the failure of a partitioned worker whose producer was fenced.
         case .failed: known.generation > generation
         default: false
         }

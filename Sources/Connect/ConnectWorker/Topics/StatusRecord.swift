@@ -1,14 +1,14 @@
 import KafkaText
 import ConnectCore
 
-/// State of a connector or task, with who runs it.
+/// The status of a connector or task, with the worker that runs it.
 public struct PlacedStatus: Sendable, Equatable {
     public var status: RunStatus
     /// `HOST:PORT` of the worker.
     public var workerID: String
-    /// The group's generation in which the worker got it.
+    /// The group generation in which it was assigned to the worker.
     public var generation: Int32
-    /// Of the connector.
+    /// The connector plugin's version.
     public var version: String?
 
     public init(
@@ -21,12 +21,13 @@ public struct PlacedStatus: Sendable, Equatable {
     }
 }
 
-/// A record of the topic `status.storage.topic`, in the bytes of Kafka Connect. Nil stands for what
-/// is gone.
+/// A record of the `status.storage.topic` topic, in Kafka Connect's format. A nil payload is a
+/// tombstone.
 public enum StatusRecord: Sendable, Equatable {
     case connector(String, PlacedStatus?)
     case task(TaskID, PlacedStatus?)
-    /// A connector uses a topic: which task was the first, and when, in ms since the epoch.
+    /// A connector's active topic, with the task that first used it and the time in ms since the
+    /// epoch.
     case topic(String, connector: String, found: (task: Int, atMs: Int64)?)
 
     private static let connectorPrefix = "status-connector-"
@@ -43,7 +44,7 @@ public enum StatusRecord: Sendable, Equatable {
         }
     }
 
-    /// Nil for a tombstone.
+    /// The encoded value, or nil for a tombstone.
     public var value: [UInt8]? {
         switch self {
         case .connector(_, let status), .task(_, let status):
@@ -62,7 +63,7 @@ public enum StatusRecord: Sendable, Equatable {
         }
     }
 
-    /// Reads a record; nil for one that is none.
+    /// Parses a record. Returns nil if it is malformed or unknown.
     public init?(key: String, value: [UInt8]?) {
         let map = value.flatMap { PlainJSON.value($0)?.map }
         if let name = key.rest(after: Self.connectorPrefix) {

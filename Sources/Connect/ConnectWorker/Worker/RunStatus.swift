@@ -1,31 +1,31 @@
 import KafkaText
 
-/// What a person wants a connector to do.
+/// The state that a user has requested for a connector.
 public enum TargetState: String, Sendable {
     case started = "STARTED"
-    /// Tasks stay, with all that they hold, and move no records.
+    /// Tasks keep their resources but process no records.
     case paused = "PAUSED"
     /// There are no tasks; offsets may be changed.
     case stopped = "STOPPED"
 }
 
-/// What a connector or task does, by the names of the REST API.
+/// The state of a connector or task, with the names used by the REST API.
 public enum RunState: String, Sendable {
-    /// Nobody runs it.
+    /// No worker is running it.
     case unassigned = "UNASSIGNED"
     case running = "RUNNING"
     case paused = "PAUSED"
-    /// It ended by an error, and stays so until a person restarts it.
+    /// It stopped with an error, and stays in this state until a user restarts it.
     case failed = "FAILED"
     case restarting = "RESTARTING"
     /// Connectors only.
     case stopped = "STOPPED"
 }
 
-/// State of a connector or task as the REST API tells it.
+/// The status of a connector or task, as the REST API reports it.
 public struct RunStatus: Sendable, Equatable {
     public var state: RunState
-    /// Why it failed; nil in other states.
+    /// The cause of the failure; nil in other states.
     public var trace: String?
 
     public init(_ state: RunState, trace: String? = nil) {
@@ -34,10 +34,10 @@ public struct RunStatus: Sendable, Equatable {
     }
 }
 
-/// One task of a connector.
+/// Identifies one task of a connector.
 public struct TaskID: Sendable, Hashable, Comparable, CustomStringConvertible {
     public let connector: String
-    /// From 0.
+    /// The zero-based task number.
     public let number: Int
 
     public init(_ connector: String, _ number: Int) {
@@ -65,12 +65,12 @@ public struct TaskID: Sendable, Hashable, Comparable, CustomStringConvertible {
     func belongs(to name: String) -> Bool { connector.hasSameBytes(as: name) }
 }
 
-/// A change of what the worker is to run. In a cluster of workers each is a record of the config
-/// topic, and all workers apply them in its order.
+/// A change to the connectors or tasks. In distributed mode it is written to the config topic, and
+/// all workers apply changes in that topic's order.
 public enum ConfigChange: Sendable, Equatable {
-    /// A connector is new or has another config. The target counts for a new one only.
+    /// Creates or reconfigures a connector. `target` applies only to a new connector.
     case connector(String, config: [String: String], target: TargetState = .started)
-    /// The configs of a connector's tasks, in their order.
+    /// Sets a connector's task configs, in task order.
     case tasks(String, [[String: String]])
     case target(String, TargetState)
     case removed(String)

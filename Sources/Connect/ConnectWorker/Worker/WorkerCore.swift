@@ -1,42 +1,43 @@
 import KafkaText
 
-/// What one worker runs: connectors, their tasks, and the state of each.
+/// The state machine for a worker's connectors and tasks.
 ///
-/// Changes are applied, effects come out, and the shell reports how they went. For each connector:
+/// It applies changes and emits effects; the I/O shell performs them and reports the outcomes. For
+/// each connector:
 ///
 ///     change ──► start ──► started(task configs) ──► tasks that differ stop ──► new tasks start
 ///     pause  ──► tasks pause            stop, removal ──► tasks stop, and are forgotten
 ///
-/// A worker that shares the work with others knows all connectors and tasks, and runs those that it
-/// owns.
+/// A distributed worker tracks all connectors and tasks, but runs only those assigned to it.
 ///
-/// Invariants: of one task at most one run is under way; a run is stopped once, and its end is
-/// awaited before another begins; a failed connector or task does nothing until it is restarted.
+/// Invariants: a task has at most one active run; a run is stopped only once, and must end before
+/// the next one starts; a failed connector or task stays idle until it is restarted.
 public struct WorkerCore: Sendable {
-    /// What the shell has to do.
+    /// An action for the I/O shell to perform.
     public enum Effect: Sendable, Equatable {
-        /// Make the connector of this config, ask it for the configs of its tasks, and call
-        /// `connectorStarted` with the same number.
+        /// Generate the connector's task configs from this config, then call `connectorStarted`
+        /// with the same number.
         case startConnector(String, config: [String: String], number: UInt64)
-        /// Run a task, and call `taskIsRunning` and in the end `taskEnded` with the run.
+        /// Run a task. Call `taskIsRunning` once it has started and `taskEnded` when it ends, both
+        /// with `run`.
         case startTask(TaskID, config: [String: String], run: UInt64, isPaused: Bool)
-        /// Have a run move no more records, or again.
+        /// Pause a run's record processing until `resumeTask`.
         case pauseTask(run: UInt64)
         case resumeTask(run: UInt64)
         case stopTask(run: UInt64)
-        /// The connector has settled: nothing that was asked for is under way any more. The failure
-        /// is that of its start.
+        /// The connector has settled: no requested operation is in progress. `failure` is its
+        /// startup error, if any.
         case settled(waiter: UInt64, failure: String?)
     }
 
     struct TaskState: Sendable {
         var status = RunStatus(.unassigned)
-        /// The run that is under way.
+        /// The active run, if any.
         var run: UInt64?
         var isStopping = false
-        /// It is to be started, once no run is under way.
+        /// Whether the task should start as soon as it has no active run.
         var isDue = true
-        /// What the run was last told.
+        /// Whether the run was last instructed to pause.
         var isPaused = false
     }
 
@@ -44,17 +45,17 @@ public struct WorkerCore: Sendable {
         var config: [String: String]
         var target: TargetState
         var status = RunStatus(.unassigned)
-        /// It is to be started, once its target is that.
+        /// Whether the connector should start as soon as its target state is `started`.
         var isDue = true
-        /// Number of the start that is under way, until the configs of its tasks are applied.
+        /// The number of the start in progress. Cleared when its task configs are applied.
         var start: UInt64?
         var lastStart: UInt64?
-        /// Why the last start failed, until those who wait for it know.
+        /// The error of the last start, kept until the waiters are notified.
         var startFailure: String?
-        /// The config that the tasks were made for.
+        /// The connector config that the task configs were generated from.
         var appliedConfig: [String: String]?
         var taskConfigs: [[String: String]] = []
-        /// The tasks are of other configs than those above.
+        /// Whether the current tasks must be replaced because `taskConfigs` changed.
         var replacesTasks = false
         var tasks: [TaskState] = []
         var isRemoved = false
@@ -63,18 +64,18 @@ public struct WorkerCore: Sendable {
     }
 
     var connectors = UTF8Dictionary<Connector>()
-    /// What this worker is to run; nil for everything.
+    /// This worker's assignment, or nil to run everything.
     private(set) var share: WorkerShare?
     private(set) var runs: [UInt64: TaskID] = [:]
     private var lastNumber: UInt64 = 0
     private var effects: [Effect] = []
 
-    /// A worker with nothing to run.
+    /// Creates a worker with no connectors.
     ///
-    /// - Parameter share: what it is to run of all that it will know; nil for everything.
+    /// - Parameter share: its initial assignment, or nil to run everything.
     public init(share: WorkerShare? = nil) { self.share = share }
 
-    /// What there is to do since the last call, in order.
+    /// Returns the effects emitted since the last call, in order.
     public mutating func takeEffects() -> [Effect] {
         defer { effects = [] }
         return effects
@@ -87,7 +88,7 @@ public struct WorkerCore: Sendable {
 
     // MARK: What is wanted
 
-    /// Applies a change. Those of connectors that are not there have no effect.
+    /// Applies a change. Changes to unknown connectors are ignored.
     public mutating func apply(_ change: ConfigChange) {
         switch change {
         case .connector(let name, let config, let target):
@@ -108,7 +109,7 @@ public struct WorkerCore: Sendable {
             connectors[name]?.replacesTasks = true
             settle(name)
         case .target(let name, let target):
-            // What is stopped has lost its tasks.
+            // A stopped connector has no tasks, so it must start again to regenerate them.
             if connectors[name]?.target == .stopped, target != .stopped {
                 connectors[name]?.isDue = true
             }
@@ -120,7 +121,7 @@ public struct WorkerCore: Sendable {
         }
     }
 
-    /// A connector that was removed comes again before its tasks have ended.
+    /// Recreates a removed connector whose old tasks have not ended yet.
     private mutating func renew(
         _ name: String, _ config: [String: String], _ target: TargetState
     ) {
@@ -132,7 +133,7 @@ public struct WorkerCore: Sendable {
         connectors[name] = new
     }
 
-    /// Changes what this worker is to run: the rest stops, and what is new starts.
+    /// Sets this worker's assignment, stopping revoked work and starting new work.
     public mutating func own(_ share: WorkerShare) {
         self.share = share
         for name in connectors.keys.sortedByBytes() {
@@ -154,15 +155,15 @@ public struct WorkerCore: Sendable {
         }
     }
 
-    /// Whether nothing is under way but what this worker is to run.
+    /// Whether all active runs belong to this worker's assignment.
     public var hasReleasedTheRest: Bool { runs.values.allSatisfy { owns($0) } }
 
-    /// Whether a connector or task is this worker's to run.
+    /// Returns whether a connector is assigned to this worker.
     public func owns(_ connector: String) -> Bool { share?.connectors.contains(connector) ?? true }
     public func owns(_ task: TaskID) -> Bool { share?.tasks.contains(task) ?? true }
 
-    /// Has a connector say again what tasks it needs, unless it was started again since the start
-    /// of this number. Tasks that stay the same go on.
+    /// Regenerates a connector's task configs, unless it has been restarted since start `number`.
+    /// Unchanged tasks keep running.
     public mutating func refresh(_ name: String, after number: UInt64) {
         guard let connector = connectors[name], connector.lastStart == number, owns(name),
             connector.status.state == .running
@@ -171,12 +172,12 @@ public struct WorkerCore: Sendable {
         settle(name)
     }
 
-    /// Whether the answer to a start is still wanted.
+    /// Returns whether start `number` is still waiting for its task configs.
     public func awaitsTasks(_ name: String, number: UInt64) -> Bool {
         connectors[name]?.start == number
     }
 
-    /// Starts a connector, or some of its tasks, anew.
+    /// Restarts a connector, some of its tasks, or both.
     public mutating func restart(_ name: String, connector: Bool, tasks: [Int]) {
         guard connectors[name] != nil else { return }
         if connector, owns(name) {
@@ -194,7 +195,8 @@ public struct WorkerCore: Sendable {
         settle(name)
     }
 
-    /// Has the effect `settled` come with this number, at once where nothing is under way.
+    /// Requests a `settled` effect for `waiter`. It is emitted immediately if no operation is in
+    /// progress.
     public mutating func whenSettled(_ name: String, waiter: UInt64) {
         guard connectors[name] != nil else {
             effects.append(.settled(waiter: waiter, failure: nil))
@@ -206,9 +208,9 @@ public struct WorkerCore: Sendable {
 
     // MARK: What has happened
 
-    /// A connector has said what tasks it needs, or why it cannot start.
+    /// Reports a connector's task configs, or its failure to start.
     ///
-    /// - Returns: a change to be applied, where the tasks have to be others than before.
+    /// - Returns: the change to apply if the tasks must be replaced, otherwise nil.
     public mutating func connectorStarted(
         _ name: String, number: UInt64, _ outcome: Result<[[String: String]], RunFailure>
     ) -> ConfigChange? {
@@ -238,7 +240,7 @@ public struct WorkerCore: Sendable {
         a.mapValues { UTF8Key($0) } == b.mapValues { UTF8Key($0) }
     }
 
-    /// A run moves records, or is paused.
+    /// Reports that a run is processing records or is paused.
     public mutating func taskIsRunning(run: UInt64, isPaused: Bool) {
         guard let id = runs[run], connectors[id.connector]?.tasks[id.number].isStopping == false
         else { return }
@@ -246,17 +248,17 @@ public struct WorkerCore: Sendable {
             RunStatus(isPaused ? .paused : .running)
     }
 
-    /// A run is over: it was stopped, or has failed.
+    /// Reports that a run has stopped or failed.
     public mutating func taskEnded(run: UInt64, failure: RunFailure?) {
         guard let id = runs.removeValue(forKey: run), var task = task(id) else { return }
-        // A failure while it was stopped is of no interest: nobody runs it any more.
+        // Ignore a failure during shutdown, since the task is no longer wanted here.
         if let failure, !task.isStopping {
             task.status = RunStatus(.failed, trace: failure.trace)
         } else if task.status.state != .restarting {
             task.status = RunStatus(.unassigned)
         }
         task.run = nil
-        // Whoever stopped it may want it again by now.
+        // A stopped task may have been requested again in the meantime.
         if task.isStopping { task.isDue = true }
         task.isStopping = false
         connectors[id.connector]?.tasks[id.number] = task
@@ -306,7 +308,7 @@ public struct WorkerCore: Sendable {
         effects += waiters.map { Effect.settled(waiter: $0, failure: failure) }
     }
 
-    /// Whether no run is under way.
+    /// Stops all of a connector's tasks. Returns whether none has an active run.
     private mutating func stopAllTasks(_ name: String) -> Bool {
         let numbers = connectors[name]?.tasks.indices ?? 0..<0
         for number in numbers { stopTask(TaskID(name, number)) }
@@ -329,7 +331,7 @@ public struct WorkerCore: Sendable {
         connectors[name]?.status = RunStatus(.stopped)
     }
 
-    /// Has runs pause or resume as the connector does.
+    /// Pauses or resumes runs to match the connector's target state.
     private mutating func passOnTarget(_ name: String) {
         guard let connector = connectors[name] else { return }
         let isPaused = connector.target == .paused
@@ -343,7 +345,8 @@ public struct WorkerCore: Sendable {
         }
     }
 
-    /// Starts what is due; whether nothing that is due has to wait for a run's end.
+    /// Starts the tasks that are due. Returns false if one must still wait for its previous run to
+    /// end.
     private mutating func startTasks(_ name: String) -> Bool {
         guard let connector = connectors[name] else { return true }
         var isDone = true
@@ -369,9 +372,9 @@ public struct WorkerCore: Sendable {
     }
 }
 
-/// Why a connector or task cannot go on.
+/// A fatal error of a connector or task.
 public struct RunFailure: Error, Sendable, Equatable, CustomStringConvertible {
-    /// What a person reads in the status: the error and where it came from.
+    /// The error and its origin, as shown in the status.
     public let trace: String
 
     public init(_ trace: String) { self.trace = trace }

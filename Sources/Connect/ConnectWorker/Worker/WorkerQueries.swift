@@ -1,32 +1,33 @@
 import KafkaText
 
-/// What the REST API asks of a worker's state.
+/// The queries that the REST API makes on a worker's state.
 extension WorkerCore {
-    /// The connectors, in the order of their names.
+    /// The connector names, sorted.
     public var names: [String] {
         connectors.filter { !$0.value.isRemoved }.map(\.key).sortedByBytes()
     }
 
-    /// A connector's config as it was given, with the places of secrets in it.
+    /// Returns a connector's config as submitted, with its variables unresolved.
     public func config(of name: String) -> [String: String]? { known(name)?.config }
 
-    /// The configs of a connector's tasks.
+    /// Returns a connector's task configs.
     public func taskConfigs(of name: String) -> [[String: String]]? { known(name)?.taskConfigs }
 
-    /// What a person wants of a connector.
+    /// Returns a connector's target state.
     public func target(of name: String) -> TargetState? { known(name)?.target }
 
-    /// The state of a connector, and those of its tasks in their order.
+    /// Returns the status of a connector, and those of its tasks in task order.
     public func status(of name: String) -> (connector: RunStatus, tasks: [RunStatus])? {
         known(name).map { ($0.status, $0.tasks.map(\.status)) }
     }
 
-    /// Whether a connector's offsets can be changed: it is stopped, and no task is left.
+    /// Returns whether a connector is stopped with no tasks left, so that its offsets may be
+    /// changed.
     public func isStopped(_ name: String) -> Bool {
         known(name).map { $0.target == .stopped && $0.tasks.isEmpty } ?? false
     }
 
-    /// Whether a run is still to go on, by all that the worker knows.
+    /// Returns whether a run should continue, according to the worker's current state.
     public func isWanted(run: UInt64) -> Bool {
         guard let id = runs[run], owns(id), let connector = known(id.connector),
             !connector.replacesTasks, connector.tasks.indices.contains(id.number)
@@ -39,7 +40,8 @@ extension WorkerCore {
         connectors[name].flatMap { $0.isRemoved ? nil : $0 }
     }
 
-    /// What `POST /connectors/NAME/restart` is to restart; nil for a connector that is not there.
+    /// Returns the connector and tasks that `POST /connectors/NAME/restart` should restart, or nil
+    /// for an unknown connector.
     public func restartPlan(
         _ name: String, includesTasks: Bool, onlyFailed: Bool
     ) -> (connector: Bool, tasks: [Int])? {
@@ -53,14 +55,14 @@ extension WorkerCore {
 
     // MARK: Topics
 
-    /// Topics that a connector has written to or read from since the last reset.
+    /// Returns the topics that a connector has written to or read from since the last reset.
     public func topics(of name: String) -> [String] { known(name)?.topics.sortedByBytes() ?? [] }
 
-    /// A connector uses a topic.
+    /// Records that a connector uses a topic.
     public mutating func noteTopic(_ topic: String, of name: String) {
         connectors[name]?.topics.insert(topic)
     }
 
-    /// Forgets what topics a connector has used.
+    /// Clears a connector's set of active topics.
     public mutating func resetTopics(of name: String) { connectors[name]?.topics = [] }
 }
