@@ -9,15 +9,15 @@ public struct APIListeners: OptionSet, Sendable {
 }
 
 extension APIKey {
-    /// The version of `RequestHeader` that goes before a request of `version`: 2 with tagged
-    /// fields, else 1. The API version need not be a valid one.
+    /// Returns the `RequestHeader` version for a request of `version`: 2 if it is flexible,
+    /// otherwise 1. The API version need not be valid.
     public func requestHeaderVersion(for version: Int16) -> Int16 {
         isFlexible(version) ? 2 : 1
     }
 
-    /// The version of `ResponseHeader` that goes before a response of `version`: 1 with tagged
-    /// fields, else 0. Always 0 for ApiVersions, whose client does not know yet what the server
-    /// understands (KIP-511).
+    /// Returns the `ResponseHeader` version for a response of `version`: 1 if it is flexible,
+    /// otherwise 0. Always 0 for ApiVersions, since the client does not yet know which versions the
+    /// server supports (KIP-511).
     public func responseHeaderVersion(for version: Int16) -> Int16 {
         self != .apiVersions && isFlexible(version) ? 1 : 0
     }

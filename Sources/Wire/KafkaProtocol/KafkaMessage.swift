@@ -1,25 +1,25 @@
 import KafkaWire
 
-/// A structure of the protocol or of a log that has versions of its own.
+/// An independently versioned structure of the protocol or of a log.
 public protocol KafkaMessage: WireStruct {
     /// Versions that can be read and written; the newest may not be final (see `APIKey`).
     static var validVersions: ClosedRange<Int16> { get }
-    /// All fields at their defaults.
+    /// Creates a message with all fields at their defaults.
     init()
 }
 
-/// What a client sends.
+/// A request from a client.
 public protocol KafkaRequest: KafkaMessage {
     associatedtype Response: KafkaResponse
     static var apiKey: APIKey { get }
 }
 
-/// What a server answers.
+/// A response from a server.
 public protocol KafkaResponse: KafkaMessage {
     static var apiKey: APIKey { get }
 }
 
-/// An answer that says how long the client should keep silent for a quota (KIP-219).
+/// A response that carries the time for which a quota throttles the client (KIP-219).
 public protocol ThrottledResponse: KafkaResponse {
     var throttleTimeMs: Int32 { get set }
 }
@@ -27,13 +27,13 @@ public protocol ThrottledResponse: KafkaResponse {
 /// The key of a record in a coordinator's log (`__consumer_offsets`, `__transaction_state`,
 /// `__share_group_state`): the record type as an int16, then the body in version 0.
 public protocol CoordinatorRecordKey: KafkaMessage {
-    /// The number that tells the type of both key and value; each log counts for itself.
+    /// The number that identifies the type of both key and value. It is unique only within one log.
     static var recordType: Int16 { get }
 }
 
 /// The value of a record in a coordinator's log: the version as an int16, then the body.
 public protocol CoordinatorRecordValue: KafkaMessage {
-    /// The type of the key that goes with it.
+    /// The record type of the corresponding key.
     static var recordType: Int16 { get }
 }
 
@@ -43,20 +43,20 @@ public protocol KafkaRecordBody: KafkaMessage {
 }
 
 extension KafkaMessage {
-    /// Reads a message that takes up all of `bytes`; throws `trailingBytes` if anything follows.
+    /// Decodes a message from all of `bytes`. Throws `trailingBytes` if any remain.
     public init(decoding bytes: RawSpan, version: Int16) throws(WireError) {
         var reader = WireReader(bytes)
         try self.init(from: &reader, version: version)
         try reader.finish()
     }
 
-    /// Reads a message that takes up all of `bytes`; throws `trailingBytes` if anything follows.
+    /// Decodes a message from all of `bytes`. Throws `trailingBytes` if any remain.
     public init(decoding bytes: [UInt8], version: Int16) throws(WireError) {
         // Bytes have no padding, so all of the raw span is initialized.
         try unsafe self.init(decoding: bytes.span.bytes, version: version)
     }
 
-    /// The message's bytes in `version`.
+    /// Returns the message encoded in `version`.
     public func encoded(version: Int16) throws(WireError) -> [UInt8] {
         var writer = WireWriter()
         try encode(to: &writer, version: version)
@@ -69,17 +69,17 @@ extension KafkaMessage {
     }
 }
 
-/// The error for a field that has a value but no place in `version`.
+/// Returns the error for a field that is set but does not exist in `version`.
 @inline(never) func unsupportedField(_ field: StaticString, _ version: Int16) -> WireError {
     .badValue("\(field) cannot be sent in version \(version)")
 }
 
-/// The error for a null that `version` does not allow.
+/// Returns the error for a null field that is not nullable in `version`.
 @inline(never) func nullField(_ field: StaticString, _ version: Int16) -> WireError {
     .badValue("\(field) must not be null in version \(version)")
 }
 
 extension RecordsField {
-    /// No records as an empty field, for versions that have no null.
+    /// The field with null replaced by empty bytes, for versions in which it is not nullable.
     var orEmpty: RecordsField { self == .null ? .bytes([]) : self }
 }

@@ -1,11 +1,11 @@
 import KafkaWire
 
-/// A record that says in its value what it is: frame version, record type and version, each an
+/// A record with a self-describing value: the frame version, record type and version, each an
 /// unsigned varint, then the body (KIP-631).
 public protocol KafkaRecordUnion: Equatable, Sendable {
-    /// What the record holds.
+    /// The record's payload.
     var body: any KafkaRecordBody { get }
-    /// The type of body that goes with a record type; `nil` for an unknown one.
+    /// Returns the body type for a record type, or `nil` if it is unknown.
     static func bodyType(_ type: Int16) -> (any KafkaRecordBody.Type)?
     /// Reads the body of a record.
     init(type: Int16, version: Int16, from reader: inout WireReader) throws(WireError)
@@ -53,7 +53,7 @@ extension KafkaRecordUnion {
         try body.encode(to: &writer, version: version)
     }
 
-    /// A record's value, framing included.
+    /// Returns the record's encoded value, framing included.
     public func encoded(version: Int16) throws(WireError) -> [UInt8] {
         var writer = WireWriter()
         try encode(to: &writer, version: version)
@@ -61,5 +61,5 @@ extension KafkaRecordUnion {
     }
 }
 
-/// The only frame version there is.
+/// The only defined frame version.
 private let recordFrameVersion: UInt32 = 1
