@@ -1,20 +1,20 @@
-/// Why bytes are not a record batch, or not one that can be read.
+/// An error in parsing a record batch.
 ///
-/// All of these are `CORRUPT_MESSAGE` to a client unless a case says otherwise.
+/// Clients receive `CORRUPT_MESSAGE` unless a case documents another code.
 public enum BatchError: Error, Equatable, Sendable {
-    /// The bytes end too early for what they promise.
+    /// The data is shorter than its declared length.
     case truncated(needed: Int, remaining: Int)
-    /// The batch's length is less than its header.
+    /// The batch's length is smaller than its header.
     case badLength(Int32)
-    /// The format (`magic`) is none of 0, 1, 2.
+    /// The format version (`magic`) is not 0, 1 or 2.
     case unsupportedMagic(Int8)
-    /// The stored checksum is not that of the bytes.
+    /// The stored checksum does not match the computed one.
     case badChecksum(stored: UInt32, computed: UInt32)
-    /// The attributes name a compression that does not exist.
+    /// The attributes specify an unknown compression codec.
     case unknownCompression(Int)
-    /// The records could not be decompressed, or to no more than the limit.
+    /// Decompression failed or exceeded the size limit.
     case compression(CompressionError)
-    /// A field or the structure of the records makes no sense (`INVALID_RECORD`).
+    /// A field or the structure of the records is invalid (`INVALID_RECORD`).
     case invalid(String)
 }
 

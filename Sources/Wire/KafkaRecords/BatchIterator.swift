@@ -1,38 +1,38 @@
-/// Walks the batches that lie one after the other in `bytes`, of any format, without copying or
-/// allocating.
+/// Iterates over consecutive batches of any format in `bytes`, without copying or allocating.
 ///
 ///     var batches = BatchIterator(bytes)
 ///     while let batch = try batches.next() { ... batch.header, batch.range ... }
 ///     let rest = batches.trailingBytes
 ///
-/// A batch that is cut off at the end is not an error, since the answer to a fetch may end in one:
-/// it is left in `trailingBytes`. The CRC is not checked.
+/// A truncated final batch is not an error, since a Fetch response may end with one. Its bytes are
+/// counted in `trailingBytes`. The CRC is not checked.
 public struct BatchIterator: ~Escapable {
-    /// One batch: what its header says, and where it lies in the bytes that are walked.
+    /// A batch's header and its byte range in the iterated bytes.
     public struct Element: Equatable, Sendable {
         public var header: RecordBatchHeader
         public var range: Range<Int>
     }
 
     let bytes: RawSpan
-    /// Where the next batch begins.
+    /// The position of the next batch.
     public private(set) var position = 0
 
     @_lifetime(copy bytes)
     public init(_ bytes: RawSpan) { self.bytes = bytes }
 
-    /// Bytes not walked over yet; after `next` gave `nil`, those of a batch that is cut off.
+    /// The number of remaining bytes. After `next` returns `nil`, they belong to a truncated batch.
     public var trailingBytes: Int { bytes.byteCount - position }
 
-    /// The next batch that is all there, or `nil`.
+    /// Returns the next complete batch, or `nil`.
     ///
-    /// - Throws: what `RecordBatchHeader.init` throws for a header that makes no sense; the
-    ///   iterator then stays where it is.
+    /// - Throws: the error of `RecordBatchHeader.init` for an invalid header. The iterator does not
+    ///   advance in that case.
     public mutating func next() throws(BatchError) -> Element? {
         let remaining = trailingBytes
         guard remaining >= BatchLayout.byteCountToMagic else { return nil }
         let length = bytes.load(Int32.self, at: position + BatchLayout.length)
-        // A whole message of the smallest format; `init` has the stricter rule for each.
+        // Require the minimum size of the smallest format. `init` applies each format's stricter
+        // limit.
         guard length >= RecordBatchHeader.byteCountV0 - RecordBatchHeader.logOverhead else {
             throw .badLength(length)
         }

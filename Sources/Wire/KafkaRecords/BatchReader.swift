@@ -1,13 +1,13 @@
 /// Decodes the records of one batch, of any format.
 ///
-/// `limit` is the most bytes that the records may take once decompressed; whatever the batch
-/// declares, no more memory is taken for them. The batch's CRC is not checked here (`verifyCRC`),
-/// that of the messages within a compressed message of format 0 or 1 is.
+/// `limit` is the maximum decompressed size of the records. It bounds their memory regardless of
+/// the size that the batch declares. The batch's CRC is not checked here (see `verifyCRC`), but
+/// those of the inner messages of a compressed format 0 or 1 message are.
 public enum BatchReader {
-    /// All records of the batch at `position`, in order, control records among them.
+    /// Returns all records of the batch at `position` in order, including control records.
     ///
-    /// - Throws: `BatchError` for all that is cut off, does not decompress, decompresses to more
-    ///   than `limit` bytes, or has lengths, counts or left-over bytes that do not fit.
+    /// - Throws: `BatchError` if the batch is truncated, fails to decompress, decompresses to more
+    ///   than `limit` bytes, or has inconsistent lengths, counts or trailing bytes.
     public static func records(
         _ bytes: RawSpan, at position: Int = 0, limit: Int
     ) throws(BatchError) -> [Record] {
@@ -27,11 +27,10 @@ public enum BatchReader {
         }
     }
 
-    /// Calls `body` with what follows the header of a format-2 batch, decompressed if need be: the
-    /// input of a `RecordCursor`. The bytes are those of the batch itself when it is not
-    /// compressed.
+    /// Calls `body` with the decompressed records of a format-2 batch, as input for a
+    /// `RecordCursor`. An uncompressed batch is not copied.
     ///
-    /// A batch of no records, which compaction leaves behind, gives no bytes.
+    /// An empty batch left by compaction yields no bytes.
     public static func withPayload<Result>(
         _ bytes: RawSpan, at position: Int = 0, header: RecordBatchHeader, limit: Int,
         _ body: (RawSpan) throws(BatchError) -> Result

@@ -1,28 +1,28 @@
 import KafkaWire
 
-/// Why a leader refuses a producer's batch.
+/// The reason that a leader rejects a producer's batch.
 public enum BatchRejection: Error, Equatable, Sendable {
-    /// The batch as a whole makes no sense (`INVALID_RECORD`).
+    /// The batch as a whole is invalid (`INVALID_RECORD`).
     case invalidBatch(String)
-    /// The batch's timestamps do (`INVALID_TIMESTAMP`).
+    /// The batch's timestamps are invalid (`INVALID_TIMESTAMP`).
     case invalidTimestamp(String)
-    /// Records are at fault, at most `BatchValidator.rejectionsListed` of them: `INVALID_TIMESTAMP`
-    /// if any of them is for its timestamp, `INVALID_RECORD` otherwise.
+    /// Individual records are invalid; at most `BatchValidator.rejectionsListed` are listed. The
+    /// code is `INVALID_TIMESTAMP` if any has an invalid timestamp, otherwise `INVALID_RECORD`.
     case invalidRecords([RecordRejection])
-    /// The bytes are damaged (`CORRUPT_MESSAGE`), or structured wrongly (`BatchError.invalid`,
-    /// `INVALID_RECORD`), or decompress to too much.
+    /// The bytes are corrupt (`CORRUPT_MESSAGE`), are structurally invalid (`BatchError.invalid`,
+    /// `INVALID_RECORD`), or exceed the decompression limit.
     case unreadable(BatchError)
 }
 
-/// One record that a leader refuses.
+/// A record that a leader rejects.
 public struct RecordRejection: Equatable, Sendable {
     public enum Reason: Equatable, Sendable {
-        /// A compacted topic takes no record without a key.
+        /// A compacted topic requires every record to have a key.
         case missingKey
         /// The timestamp is outside of the topic's bounds, in milliseconds since the epoch.
         case timestampOutOfRange(Int64, ClosedRange<Int64>)
     }
-    /// The record's place in its batch, from 0.
+    /// The record's zero-based index in its batch.
     public var index: Int
     public var reason: Reason
 }
@@ -37,10 +37,10 @@ extension RecordRejection: CustomStringConvertible {
     }
 }
 
-/// What a leader checks of a format-2 batch besides its checksum, in two steps: the header, always,
-/// and the records, which costs decompressing them.
+/// A leader's validation of a format-2 batch, apart from its checksum. It has two steps: the
+/// header, which is always validated, and the records, which requires decompressing them.
 public struct BatchValidator: Sendable {
-    /// Most rejected records that are listed in one answer.
+    /// Maximum number of rejected records listed in one response.
     public static let rejectionsListed = 100
 
     /// The topic's `message.timestamp.type`.
@@ -52,7 +52,7 @@ public struct BatchValidator: Sendable {
     public var requiresKeys: Bool
     /// Whether a client sent the batch; coordinators and the quorum may write control batches.
     public var isFromClient: Bool
-    /// Most bytes that the records may take once decompressed.
+    /// Maximum decompressed size of the records, in bytes.
     public var decompressedLimit: Int
 
     public init(
@@ -68,21 +68,21 @@ public struct BatchValidator: Sendable {
         self.decompressedLimit = decompressedLimit
     }
 
-    /// What the records of a batch turned out to be.
+    /// The statistics collected while validating a batch's records.
     public struct Summary: Equatable, Sendable {
         public var recordCount: Int
-        /// The largest timestamp of a record, -1 for none. A leader puts it in the header
-        /// (`RecordBatchHeader.setMaxTimestamp`), since a producer's may be wrong.
+        /// The largest record timestamp, or -1 for none. The leader writes it to the header
+        /// (`RecordBatchHeader.setMaxTimestamp`), since the producer's value may be wrong.
         public var maxTimestamp: Int64
-        /// The first record that has it.
+        /// The offset delta of the first record with `maxTimestamp`.
         public var offsetDeltaOfMaxTimestamp: Int32
-        /// Bytes of the records once decompressed.
+        /// The decompressed size of the records.
         public var uncompressedBytes: Int
     }
 
-    /// Checks what the header alone can tell: format, record count against offsets, that clients
-    /// write no control batches, set no log-append time, and give a sequence with a producer id;
-    /// and its largest timestamp against the topic's bounds.
+    /// Validates the header: the format, the record count against the offsets, and the maximum
+    /// timestamp against the topic's bounds. A client must not write control batches or set
+    /// log-append time, and must send a sequence with a producer id.
     public func validate(_ header: RecordBatchHeader, now: Int64) throws(BatchRejection) {
         guard header.magic == 2 else { throw .unreadable(.unsupportedMagic(header.magic)) }
         guard isFromClient else { return }
@@ -115,8 +115,8 @@ public struct BatchValidator: Sendable {
         }
     }
 
-    /// Checks every record of the batch at `position`: its structure, that offset deltas run from 0
-    /// without a gap (for clients), its key and its timestamp.
+    /// Validates every record of the batch at `position`: its structure, key and timestamp. For
+    /// clients, offset deltas must be consecutive from 0.
     public func validateRecords(
         _ bytes: RawSpan, at position: Int = 0, header: RecordBatchHeader, now: Int64
     ) throws(BatchRejection) -> Summary {
@@ -176,7 +176,7 @@ public struct BatchValidator: Sendable {
         return nil
     }
 
-    /// The timestamps that the topic takes at `now`.
+    /// Returns the range of timestamps that the topic accepts at `now`.
     private func timestampBounds(now: Int64) -> ClosedRange<Int64> {
         let earliest = now.saturatingDifference(max(0, timestampBeforeMaxMs))
         return earliest...now.saturatingSum(max(0, timestampAfterMaxMs))

@@ -2,26 +2,27 @@ internal import CCompression
 
 /// CRC-32C (Castagnoli), the checksum of record batches of format 2.
 public enum CRC32C {
-    /// The checksum of `bytes`; 0 for none.
+    /// Returns the checksum of `bytes`, which is 0 for empty input.
     ///
-    /// By SSE4.2 in three interleaved streams or by ARMv8's instructions where there are any, by
-    /// tables elsewhere.
+    /// Uses SSE4.2 with three interleaved streams or ARMv8 instructions if available, otherwise
+    /// lookup tables.
     public static func checksum(_ bytes: RawSpan) -> UInt32 {
         update(0, bytes)
     }
 
-    /// The checksum of what `checksum` covers followed by `bytes`.
+    /// Extends `checksum` to also cover `bytes`.
     public static func update(_ checksum: UInt32, _ bytes: RawSpan) -> UInt32 {
-        // The pointer and the count are those of one span; C reads no further.
+        // The pointer and count come from one span, and the C code stays within them.
         unsafe bytes.withUnsafeBytes { buffer in
             guard let start = buffer.baseAddress else { return checksum }
             return unsafe mc_crc32c(checksum, start, buffer.count)
         }
     }
 
-    /// The same by tables alone: the fallback, apart so that tests can compare.
+    /// Returns the checksum using only lookup tables. This fallback is exposed so that tests can
+    /// compare the two.
     static func checksumByTables(_ bytes: RawSpan) -> UInt32 {
-        // As above.
+        // The pointer and count come from one span, and the C code stays within them.
         unsafe bytes.withUnsafeBytes { buffer in
             guard let start = buffer.baseAddress else { return 0 }
             return unsafe mc_crc32c_tables(0, start, buffer.count)
@@ -32,7 +33,7 @@ public enum CRC32C {
 /// CRC-32 of ISO 3309, the checksum of message formats 0 and 1.
 enum CRC32 {
     static func checksum(_ bytes: RawSpan) -> UInt32 {
-        // The pointer and the count are those of one span; C reads no further.
+        // The pointer and count come from one span, and the C code stays within them.
         unsafe bytes.withUnsafeBytes { buffer in
             guard let start = buffer.baseAddress else { return 0 }
             return unsafe mc_crc32(0, start, buffer.count)

@@ -1,6 +1,6 @@
 internal import CCompression
 
-/// Bytes that a codec of the C libraries has produced, freed with this value.
+/// The output buffer of a C codec, freed when this value is destroyed.
 @safe struct CodecBuffer: ~Copyable {
     // Owned by this value alone; only the functions below touch it.
     private var buffer = unsafe mc_buffer(bytes: nil, count: 0, capacity: 0)
@@ -11,7 +11,7 @@ internal import CCompression
         unsafe mc_buffer_free(&last)
     }
 
-    /// What has been produced; valid as long as this value is not changed.
+    /// The output so far, valid until this value is mutated.
     var bytes: RawSpan {
         @_lifetime(borrow self)
         get {
@@ -23,7 +23,7 @@ internal import CCompression
     }
 
     func toArray() -> [UInt8] {
-        // As in `bytes`.
+        // The library has initialised the first `count` bytes.
         unsafe [UInt8](UnsafeRawBufferPointer(start: buffer.bytes, count: buffer.count))
     }
 
@@ -33,7 +33,7 @@ internal import CCompression
         _ codec: (UnsafeRawPointer, Int, UnsafeMutablePointer<mc_buffer>) -> mc_status
     ) -> mc_status {
         unsafe input.withUnsafeBytes { source in
-            // An empty span has no address; the codecs want one even for no bytes.
+            // An empty span has no address, but the codecs require a non-null pointer.
             guard let start = source.baseAddress else {
                 return unsafe withUnsafeBytes(of: 0 as UInt8) { one in
                     guard let start = one.baseAddress else { return MC_FAILED }

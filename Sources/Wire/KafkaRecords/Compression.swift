@@ -1,20 +1,21 @@
 internal import CCompression
 
-/// Compression and decompression as Kafka's clients do it.
+/// Compression and decompression compatible with Kafka's clients.
 ///
-/// - gzip: the gzip wrapper (RFC 1952); several members are read as one.
-/// - snappy: snappy-java's framing is written in blocks of 32 KiB; that and a raw block are read.
-/// - lz4: a frame of independent blocks of 64 KiB is written; any valid frame is read, and what
-///   follows it is ignored.
-/// - zstd: a frame is written; several, one after the other, are read as one.
+/// - gzip: uses the gzip wrapper (RFC 1952), and reads multiple members as one stream.
+/// - snappy: writes snappy-java's framing with 32 KiB blocks; reads that or a raw block.
+/// - lz4: writes a frame of independent 64 KiB blocks; reads any valid frame and ignores trailing
+///   bytes.
+/// - zstd: writes one frame; reads consecutive frames as one stream.
 public enum Compression {
-    /// The largest window of a zstd frame, as a power of two: 128 MiB, zstd's own bound without
-    /// `--long`. A frame that declares more is refused before memory is taken for it.
+    /// The base-2 logarithm of the maximum zstd window: 128 MiB, zstd's own limit without `--long`.
+    /// A frame that declares more is rejected before its window is allocated.
     static let zstdWindowLog: Int32 = 27
 
-    /// Compresses `bytes`; no level means the type's own (`CompressionType.defaultLevel`).
+    /// Compresses `bytes`. A nil level selects `CompressionType.defaultLevel`.
     ///
-    /// - Throws: `badLevel` for a level that the type does not have, `failed` without memory.
+    /// - Throws: `badLevel` for a level that the codec does not support, `failed` if memory
+    ///   allocation fails.
     public static func compress(
         _ bytes: RawSpan, as type: CompressionType, level: Int? = nil
     ) throws(CompressionError) -> [UInt8] {
@@ -23,10 +24,10 @@ public enum Compression {
         return type == .none ? bytes.toArray() : output.toArray()
     }
 
-    /// Decompresses `bytes` to no more than `limit` bytes, whatever size they declare.
+    /// Decompresses `bytes` to at most `limit` bytes, regardless of their declared size.
     ///
-    /// - Throws: `tooLarge` as soon as there is more than `limit`, `corrupt` for all that is not
-    ///   valid or ends early.
+    /// - Throws: `tooLarge` as soon as the output exceeds `limit`, `corrupt` for invalid or
+    ///   truncated input.
     public static func decompress(
         _ bytes: RawSpan, from type: CompressionType, limit: Int
     ) throws(CompressionError) -> [UInt8] {
@@ -39,14 +40,14 @@ public enum Compression {
         return output.toArray()
     }
 
-    /// Appends what `bytes` compress to; nothing for `none`.
+    /// Appends the compressed form of `bytes` to `output`. Appends nothing for `none`.
     static func compress(
         _ bytes: RawSpan, as type: CompressionType, level: Int?, into output: inout CodecBuffer
     ) throws(CompressionError) {
         if let level, !type.accepts(level: level) { throw .badLevel(level) }
         let level = Int32(level ?? type.defaultLevel ?? 0)
         let status: mc_status
-        // The closures hand on the pointers they get, which are those of one span and one buffer.
+        // The closures only forward their pointers, which refer to one span and one buffer.
         switch type {
         case .none: return
         case .gzip:
@@ -62,13 +63,13 @@ public enum Compression {
         guard status == MC_OK else { throw .failed("\(type.name) of \(bytes.byteCount) bytes") }
     }
 
-    /// Appends what `bytes` decompress to, up to `limit` bytes in all.
+    /// Appends the decompressed form of `bytes` to `output`, up to a total of `limit` bytes.
     static func decompress(
         _ bytes: RawSpan, from type: CompressionType, limit: Int, into output: inout CodecBuffer
     ) throws(CompressionError) {
         guard limit >= 0 else { throw .tooLarge(limit: limit) }
         let status: mc_status
-        // As above.
+        // The closures only forward their pointers, which refer to one span and one buffer.
         switch type {
         case .none: return
         case .gzip:
@@ -85,7 +86,7 @@ public enum Compression {
         try check(status, type, limit: limit)
     }
 
-    /// Turns a status of a decompressor into the error it stands for.
+    /// Throws the error that corresponds to a decompressor's status, if any.
     static func check(
         _ status: mc_status, _ type: CompressionType, limit: Int
     ) throws(CompressionError) {
@@ -98,16 +99,17 @@ public enum Compression {
         }
     }
 
-    /// Kafka's default 9 is the fast compressor (0 here), all else the high one, which begins at 3.
+    /// Maps Kafka's default level 9 to the fast compressor (0), and all others to the
+    /// high-compression levels, which start at 3.
     private static func lz4Level(_ level: Int32) -> Int32 {
         level == 9 ? 0 : min(max(level, 3), 12)
     }
 }
 
 extension RawSpan {
-    /// A copy.
+    /// Returns a copy of the bytes.
     func toArray() -> [UInt8] {
-        // The buffer is that of this span.
+        // The buffer covers exactly this span.
         unsafe withUnsafeBytes { unsafe [UInt8]($0) }
     }
 }

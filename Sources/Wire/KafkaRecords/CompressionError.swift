@@ -1,12 +1,12 @@
-/// Why bytes could not be compressed or decompressed.
+/// A compression or decompression error.
 public enum CompressionError: Error, Equatable, Sendable {
-    /// The input is not what its type says; the text says where it went wrong.
+    /// The input is not valid for its codec. The string describes the problem.
     case corrupt(String)
     /// The output would be longer than `limit` bytes.
     case tooLarge(limit: Int)
-    /// The type has no such level.
+    /// The codec does not support the level.
     case badLevel(Int)
-    /// The library had no memory, or refused its own parameters.
+    /// The library ran out of memory or rejected its parameters.
     case failed(String)
 }
 

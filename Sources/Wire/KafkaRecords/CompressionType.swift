@@ -6,7 +6,7 @@ public enum CompressionType: Int8, CaseIterable, Sendable {
     case lz4 = 3
     case zstd = 4
 
-    /// Kafka's name of it, as in `compression.type`.
+    /// The codec's name in Kafka, as in `compression.type`.
     public var name: String {
         switch self {
         case .none: "none"
@@ -17,8 +17,8 @@ public enum CompressionType: Int8, CaseIterable, Sendable {
         }
     }
 
-    /// The type of that name; `uncompressed` (the topic config's word) is `none`. `nil` for any
-    /// other name, `producer` among them.
+    /// Creates the type with a name. The topic config value `uncompressed` means `none`. Returns
+    /// `nil` for any other name, including `producer`.
     public init?(name: String) {
         switch name {
         case "none", "uncompressed": self = .none
@@ -30,8 +30,8 @@ public enum CompressionType: Int8, CaseIterable, Sendable {
         }
     }
 
-    /// The levels that `compression.TYPE.level` takes (KIP-390), gzip's -1 apart; `nil` where there
-    /// are none.
+    /// The valid values of `compression.TYPE.level` (KIP-390), except gzip's -1. It is `nil` for
+    /// codecs without levels.
     public var levels: ClosedRange<Int>? {
         switch self {
         case .none, .snappy: nil
@@ -41,10 +41,10 @@ public enum CompressionType: Int8, CaseIterable, Sendable {
         }
     }
 
-    /// The level that stands where none is given; `nil` where there are none.
+    /// The default level, or `nil` for codecs without levels.
     ///
-    /// Gzip's -1 is zlib's own choice (6). Lz4's 9 means the fast compressor, as in Kafka, and not
-    /// the high compressor that every other level of it selects.
+    /// Gzip's -1 selects zlib's default (6). As in Kafka, lz4's 9 selects the fast compressor, and
+    /// all other lz4 levels select the high-compression one.
     public var defaultLevel: Int? {
         switch self {
         case .none, .snappy: nil
@@ -54,7 +54,7 @@ public enum CompressionType: Int8, CaseIterable, Sendable {
         }
     }
 
-    /// Whether `level` can be used with this type.
+    /// Returns whether `level` is valid for this codec.
     public func accepts(level: Int) -> Bool {
         level == defaultLevel || levels?.contains(level) == true
     }

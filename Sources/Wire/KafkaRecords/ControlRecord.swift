@@ -1,6 +1,6 @@
 public import KafkaWire
 
-/// What a record of a control batch stands for: the second half of its key.
+/// The type of a control record, stored in the second half of its key.
 public enum ControlRecordType: Int16, CaseIterable, Sendable {
     /// End of an aborted transaction (KIP-98).
     case abort = 0
@@ -17,12 +17,12 @@ public enum ControlRecordType: Int16, CaseIterable, Sendable {
     /// The voters of the quorum (KIP-853).
     case kraftVoters = 6
 
-    /// The key of such a record: version 2 (0), type 2.
+    /// The record key: a 2-byte version (0), then the 2-byte type.
     public var key: [UInt8] { [0, 0, 0, UInt8(truncatingIfNeeded: rawValue)] }
 
-    /// The type that `key` names; `nil` for one that is not known, which readers pass over.
+    /// Returns the type in `key`, or `nil` for an unknown type, which readers skip.
     ///
-    /// - Throws: `invalid` for a key of fewer than 4 bytes or of a negative version. Later versions
+    /// - Throws: `invalid` for a key with fewer than 4 bytes or a negative version. Later versions
     ///   are read as version 0.
     public static func parse(key: RawSpan) throws(BatchError) -> ControlRecordType? {
         guard key.byteCount >= 4 else {
@@ -33,7 +33,7 @@ public enum ControlRecordType: Int16, CaseIterable, Sendable {
         return ControlRecordType(rawValue: key.load(Int16.self, at: 2))
     }
 
-    /// The type of a decoded control record.
+    /// Returns the type of a decoded control record.
     public static func parse(_ record: Record) throws(BatchError) -> ControlRecordType? {
         guard let key = record.key else { throw .invalid("a control record's key is null") }
         // Bytes have no padding.
@@ -44,7 +44,7 @@ public enum ControlRecordType: Int16, CaseIterable, Sendable {
 /// The marker that ends a transaction in each of its partitions (KIP-98).
 public struct TransactionMarker: Equatable, Sendable {
     public var isCommit: Bool
-    /// The epoch of the coordinator that wrote it, by which late markers are refused.
+    /// The epoch of the coordinator that wrote the marker, used to fence stale markers.
     public var coordinatorEpoch: Int32
 
     public init(isCommit: Bool, coordinatorEpoch: Int32) {
@@ -54,7 +54,7 @@ public struct TransactionMarker: Equatable, Sendable {
 
     public var type: ControlRecordType { isCommit ? .commit : .abort }
 
-    /// The record's value: version 2 (0), coordinator epoch 4.
+    /// The record value: a 2-byte version (0), then the 4-byte coordinator epoch.
     public var value: [UInt8] {
         var writer = WireWriter(capacity: 16)
         writer.write(Int16(0))
@@ -62,9 +62,9 @@ public struct TransactionMarker: Equatable, Sendable {
         return writer.toArray()
     }
 
-    /// The marker that a record of a control batch is; `nil` when it is of another type.
+    /// Parses a control record. Returns `nil` if it is not a transaction marker.
     ///
-    /// - Throws: `invalid` for a key or a value that is cut off or of a negative version.
+    /// - Throws: `invalid` for a key or value that is truncated or has a negative version.
     public init?(_ record: Record) throws(BatchError) {
         guard let type = try ControlRecordType.parse(record) else { return nil }
         guard type == .commit || type == .abort else { return nil }
@@ -79,7 +79,7 @@ public struct TransactionMarker: Equatable, Sendable {
             isCommit: type == .commit, coordinatorEpoch: bytes.load(Int32.self, at: 2))
     }
 
-    /// A batch of this marker alone.
+    /// Returns a batch that contains only this marker.
     public func batch(
         producerID: ProducerID, producerEpoch: Int16, timestamp: Int64,
         baseOffset: Offset = .zero, partitionLeaderEpoch: LeaderEpoch = .none

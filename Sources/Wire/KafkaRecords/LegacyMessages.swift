@@ -1,15 +1,15 @@
 import KafkaWire
 
-/// One message of format 0 or 1, where it lies.
+/// A message of format 0 or 1, parsed in place.
 ///
-/// Offset 8, size 4, CRC-32 4, magic 1, attributes 1, timestamp 8 (format 1 only), then key and
-/// value, each with a length of 4 bytes, -1 for null.
+/// Layout, with sizes in bytes: offset 8, size 4, CRC-32 4, magic 1, attributes 1, timestamp 8
+/// (format 1 only), then key and value, each with a 4-byte length that is -1 for null.
 struct LegacyMessage {
     var header: RecordBatchHeader
     var key: Range<Int>?
     var value: Range<Int>?
 
-    /// Reads the message at `position`, all of which must be there. The checksum is not checked.
+    /// Parses the message at `position`, which must be complete. Does not verify the checksum.
     init(_ bytes: RawSpan, at position: Int) throws(BatchError) {
         header = try RecordBatchHeader(bytes, at: position)
         guard header.magic < 2 else { throw .unsupportedMagic(header.magic) }
@@ -43,8 +43,8 @@ struct LegacyMessage {
     }
 }
 
-/// The records of a message of format 0 or 1, which may be a wrapper: a message whose value is,
-/// compressed, a set of messages (KIP-31, KIP-32).
+/// Decodes the records of a format 0 or 1 message, which may be a wrapper whose value is a
+/// compressed message set (KIP-31, KIP-32).
 enum LegacyMessageSet {
     static func records(
         _ bytes: RawSpan, at position: Int, limit: Int
@@ -88,7 +88,7 @@ enum LegacyMessageSet {
     ) throws(BatchError) -> [Record] {
         var records: [Record] = []
         var position = 0
-        // A message that is cut off at the end is left out, as Kafka does.
+        // Ignore a truncated final message, as Kafka does.
         while bytes.byteCount - position >= BatchLayout.byteCountToMagic {
             let size = Int(bytes.load(Int32.self, at: position + BatchLayout.length)) + 12
             guard size >= RecordBatchHeader.byteCountV0 else { throw .badLength(Int32(size - 12)) }
@@ -110,8 +110,8 @@ enum LegacyMessageSet {
         return records
     }
 
-    /// In format 1 inner offsets count from the first, and the wrapper has the last one's. Some
-    /// versions of librdkafka left the wrapper's at 0.
+    /// Converts format 1 inner offsets, which are relative to the first message, to absolute ones.
+    /// The wrapper has the last message's offset, but some librdkafka versions left it at 0.
     private static func makeAbsolute(
         _ records: inout [Record], last: Offset, _ wrapper: RecordBatchHeader
     ) throws(BatchError) {

@@ -1,10 +1,11 @@
-/// The descriptor of an lz4 frame: flags 1, block size 1, content size 8 and dictionary id 4 where
-/// the flags say so, and one byte of checksum.
+/// The descriptor of an lz4 frame. Layout, with sizes in bytes: flags 1, block size 1, content size
+/// 8 and dictionary id 4 if their flags are set, checksum 1.
 enum Lz4FrameHeader {
-    /// The frame with the checksum of its descriptor put right, or `nil` if it has no such header.
+    /// Returns the frame with a corrected descriptor checksum, or `nil` if it has no complete
+    /// descriptor.
     ///
-    /// Before format 1, Kafka's clients computed that byte over the frame's magic as well (KIP-57);
-    /// it is therefore not looked at in format 0.
+    /// Before format 1, Kafka's clients wrongly included the frame's magic in that checksum
+    /// (KIP-57), so it is ignored in format 0.
     static func withRightChecksum(_ frame: RawSpan) -> [UInt8]? {
         guard frame.byteCount >= 7 else { return nil }
         let flags = frame.load(UInt8.self, at: 4)
@@ -16,7 +17,8 @@ enum Lz4FrameHeader {
         return bytes
     }
 
-    /// XXH32 with seed 0 of fewer than 16 bytes, which leaves its main loop out.
+    /// Returns the XXH32 hash, with seed 0, of fewer than 16 bytes. Such input does not need the
+    /// main loop.
     static func shortXXH32(_ bytes: [UInt8]) -> UInt32 {
         precondition(bytes.count < 16, "only the short form of XXH32 is here")
         var hash: UInt32 = 374_761_393 &+ UInt32(bytes.count)

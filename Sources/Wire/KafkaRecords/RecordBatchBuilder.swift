@@ -6,12 +6,12 @@ public import KafkaWire
 ///     builder.append(timestamp: now, key: nil, value: value)
 ///     let bytes = try builder.finish()
 public struct RecordBatchBuilder: ~Copyable {
-    /// All that a batch has besides its records.
+    /// The batch's properties other than its records.
     public struct Options: Sendable {
         public var baseOffset: Offset
         public var partitionLeaderEpoch: LeaderEpoch
         public var compression: CompressionType
-        /// `nil` for the compression's own.
+        /// The compression level, or `nil` for the codec's default.
         public var compressionLevel: Int?
         /// When set, the time of every record (log-append time), in milliseconds since the epoch.
         public var logAppendTime: Int64?
@@ -44,8 +44,7 @@ public struct RecordBatchBuilder: ~Copyable {
             self.deleteHorizonMs = deleteHorizonMs
         }
 
-        /// The options that write a batch like that of `header` again, but for its compression
-        /// level.
+        /// Creates options that reproduce the batch of `header`, except for its compression level.
         public init(like header: RecordBatchHeader) {
             self.init(
                 baseOffset: header.baseOffset, partitionLeaderEpoch: header.partitionLeaderEpoch,
@@ -74,20 +73,20 @@ public struct RecordBatchBuilder: ~Copyable {
     private var baseTimestamp = RecordBatchHeader.noTimestamp
     private var maxTimestamp = RecordBatchHeader.noTimestamp
 
-    /// - Parameter capacity: bytes of records that there is room for from the beginning.
+    /// - Parameter capacity: the initial capacity for records, in bytes.
     public init(_ options: Options = Options(), capacity: Int = 512) {
         self.options = options
         payload = WireWriter(capacity: capacity)
         if let horizon = options.deleteHorizonMs { baseTimestamp = horizon }
     }
 
-    /// Bytes of the batch if it were not compressed.
+    /// The size of the batch in bytes before compression.
     public var uncompressedSize: Int { RecordBatchHeader.byteCount + payload.count }
     /// The offset that the next record gets when none is given.
     public var nextOffset: Offset { lastOffset.map { $0 + 1 } ?? options.baseOffset }
 
-    /// Appends a record. `offset` must be past the one before and within `Int32.max` of the base
-    /// offset; without one it is the next.
+    /// Appends a record. `offset` must be greater than the previous one and within `Int32.max` of
+    /// the base offset. It defaults to `nextOffset`.
     public mutating func append(
         offset: Offset? = nil, timestamp: Int64, key: [UInt8]?, value: [UInt8]?,
         headers: [RecordHeader] = []
@@ -116,8 +115,8 @@ public struct RecordBatchBuilder: ~Copyable {
             value: record.value, headers: record.headers)
     }
 
-    /// Appends a record that a `RecordCursor` found in `payload`: key, value and headers are copied
-    /// byte for byte.
+    /// Appends a record that a `RecordCursor` found in `source`, copying its key, value and headers
+    /// verbatim.
     public mutating func append(
         _ fields: RecordFields, of source: RawSpan, offset: Offset, timestamp: Int64
     ) {
@@ -135,12 +134,12 @@ public struct RecordBatchBuilder: ~Copyable {
         payload.writeRaw(source.extracting(fields.headers))
     }
 
-    /// The batch. `lastOffset` is given when the last offset of the batch is not that of its last
-    /// record, which compaction may have dropped.
+    /// Returns the encoded batch. Pass `lastOffset` if the batch ends after its last record, as it
+    /// may after compaction.
     ///
-    /// - Parameter hasCRC: `false` leaves the CRC to `RecordBatchHeader.setProducer`, which is to
-    ///   follow and computes it in any case.
-    /// - Throws: `badLevel`, `failed`; `tooLarge` when the batch passes 2 GiB.
+    /// - Parameter hasCRC: pass `false` only if `RecordBatchHeader.setProducer` will be called,
+    ///   since that recomputes the CRC.
+    /// - Throws: `badLevel`, `failed`, or `tooLarge` if the batch exceeds 2 GiB.
     public consuming func finish(
         lastOffset last: Offset? = nil, hasCRC: Bool = true
     ) throws(CompressionError) -> [UInt8] {
@@ -158,7 +157,7 @@ public struct RecordBatchBuilder: ~Copyable {
         return try batch(of: output.bytes, delta, hasCRC)
     }
 
-    /// The header and the records' bytes, in one array that is written once.
+    /// Returns the header followed by the records, in an array that is written only once.
     private func batch(
         of records: RawSpan, _ lastOffsetDelta: Int32, _ hasCRC: Bool
     ) throws(CompressionError) -> [UInt8] {
@@ -169,7 +168,7 @@ public struct RecordBatchBuilder: ~Copyable {
         var head = WireWriter(capacity: RecordBatchHeader.byteCount)
         header(length: length, lastOffsetDelta: lastOffsetDelta).encode(to: &head)
         let size = head.count + records.byteCount
-        // Both parts are copied in, which makes `size` bytes.
+        // The two copies initialize exactly `size` bytes.
         var batch = unsafe [UInt8](unsafeUninitializedCapacity: size) { buffer, count in
             let raw = UnsafeMutableRawBufferPointer(buffer)
             unsafe head.withUnsafeBytes { unsafe raw.copyMemory(from: $0) }
@@ -181,8 +180,8 @@ public struct RecordBatchBuilder: ~Copyable {
         return batch
     }
 
-    /// A batch without records that keeps the place, the producer's state and the times of one
-    /// whose records compaction has dropped.
+    /// Returns an empty batch that preserves the offsets, producer state and timestamps of a batch
+    /// whose records compaction has removed.
     public static func emptyBatch(like header: RecordBatchHeader) -> [UInt8] {
         var empty = header
         empty.magic = 2
@@ -259,7 +258,7 @@ public struct RecordBatchBuilder: ~Copyable {
 
 /// Zigzag variable-length integers.
 enum Varint {
-    /// Bytes that `value` takes: 1 to 10.
+    /// Returns the encoded size of `value`: 1 to 10 bytes.
     static func size(_ value: Int64) -> Int {
         let raw = UInt64(bitPattern: (value << 1) ^ (value >> 63))
         return (64 - (raw | 1).leadingZeroBitCount + 6) / 7

@@ -1,29 +1,29 @@
 public import KafkaWire
 
-/// What a record's timestamp tells (KIP-32).
+/// The meaning of a record's timestamp (KIP-32).
 public enum TimestampType: Int8, CaseIterable, Sendable {
     /// Set by the producer.
     case createTime = 0
     /// Set by the broker on append.
     case logAppendTime = 1
 
-    /// Kafka's name of it, as in `message.timestamp.type`.
+    /// The type's name in Kafka, as in `message.timestamp.type`.
     public var name: String { self == .createTime ? "CreateTime" : "LogAppendTime" }
 }
 
-/// The header of a record batch of format 2 (KIP-98), or what stands for it in the message formats
-/// 0 and 1.
+/// The header of a format-2 record batch (KIP-98), or its equivalent for message formats 0 and 1.
 ///
-/// Format 2, all big endian: base offset 8, length 4 (of what follows it), partition leader epoch
-/// 4, magic 1, CRC-32C 4 (from the attributes to the end), attributes 2, last offset delta 4, base
-/// timestamp 8, max timestamp 8, producer id 8, producer epoch 2, base sequence 4, record count 4.
+/// The format-2 layout is big endian, with these sizes in bytes: base offset 8, length 4 (of the
+/// bytes after it), partition leader epoch 4, magic 1, CRC-32C 4 (from the attributes to the end),
+/// attributes 2, last offset delta 4, base timestamp 8, max timestamp 8, producer id 8, producer
+/// epoch 2, base sequence 4, record count 4.
 ///
-/// A message of format 0 or 1 gives a header with `baseOffset` the message's offset, a
-/// `lastOffsetDelta` of 0 and a `recordCount` of 1. When it is compressed, its offset is that of
-/// the last record in it, and only `BatchReader` can tell the first and the count.
+/// For a format 0 or 1 message, `baseOffset` is the message's offset, `lastOffsetDelta` is 0 and
+/// `recordCount` is 1. A compressed message has the offset of its last record; only `BatchReader`
+/// can determine the first offset and the count.
 public struct RecordBatchHeader: Equatable, Sendable {
     public var baseOffset: Offset
-    /// Bytes after this field.
+    /// The number of bytes after this field.
     public var batchLength: Int32
     public var partitionLeaderEpoch: LeaderEpoch
     /// The format: 0, 1 or 2.
@@ -31,24 +31,26 @@ public struct RecordBatchHeader: Equatable, Sendable {
     /// CRC-32C in format 2, CRC-32 in the others.
     public var crc: UInt32
     public var attributes: Int16
-    /// The last record's offset less `baseOffset`; stays when compaction removes the last record.
+    /// The last record's offset minus `baseOffset`. It is preserved when compaction removes that
+    /// record.
     public var lastOffsetDelta: Int32
-    /// Milliseconds since the epoch. The delete horizon when the attributes say so (KIP-534).
+    /// Milliseconds since the epoch. Holds the delete horizon if that attribute is set (KIP-534).
     public var baseTimestamp: Int64
-    /// Milliseconds since the epoch, -1 for none. With log-append time, that of all records.
+    /// Milliseconds since the epoch, or -1 for none. With log-append time, it applies to all
+    /// records.
     public var maxTimestamp: Int64
     public var producerID: ProducerID
     public var producerEpoch: Int16
     public var baseSequence: Int32
     public var recordCount: Int32
 
-    /// Bytes of a format-2 header.
+    /// The size of a format-2 header in bytes.
     public static let byteCount = 61
-    /// Bytes before those that `batchLength` counts.
+    /// The number of leading bytes that `batchLength` does not count.
     public static let logOverhead = 12
-    /// A timestamp that is not there.
+    /// The sentinel for a missing timestamp.
     public static let noTimestamp: Int64 = -1
-    /// A sequence number or a producer epoch that is not there.
+    /// The sentinel for a missing sequence number or producer epoch.
     public static let noSequence: Int32 = -1
     public static let noProducerEpoch: Int16 = -1
 
@@ -76,7 +78,7 @@ public struct RecordBatchHeader: Equatable, Sendable {
     }
 }
 
-/// Where the fields lie in a batch.
+/// The byte positions of the fields in a batch.
 enum BatchLayout {
     static let length = 8
     static let partitionLeaderEpoch = 12
@@ -90,7 +92,7 @@ enum BatchLayout {
     static let producerEpoch = 51
     static let baseSequence = 53
     static let recordCount = 57
-    /// Bytes up to and with `magic`: as many as are needed to tell the format.
+    /// The number of bytes up to and including `magic`, the minimum needed to determine the format.
     static let byteCountToMagic = 17
 }
 
@@ -104,15 +106,15 @@ enum BatchAttributes {
 }
 
 extension RecordBatchHeader {
-    /// Bytes of the whole batch, header and all.
+    /// The size of the whole batch, including its header.
     @inlinable public var sizeInBytes: Int { Int(batchLength) + Self.logOverhead }
     /// The offset of the last record (also after compaction has removed it).
     @inlinable public var lastOffset: Offset { baseOffset + Int64(lastOffsetDelta) }
-    /// The offset of the batch that follows.
+    /// The offset immediately after this batch.
     @inlinable public var nextOffset: Offset { lastOffset + 1 }
 
-    /// How the records are compressed. Traps for a header that was not read from bytes and whose
-    /// attributes name no compression.
+    /// The compression codec. Traps if the attributes specify an unknown codec, which is possible
+    /// only for a header not parsed from bytes.
     public var compression: CompressionType {
         let id = Int8(attributes & BatchAttributes.compressionMask)
         guard let type = CompressionType(rawValue: id) else {
@@ -124,12 +126,12 @@ extension RecordBatchHeader {
         attributes & BatchAttributes.logAppendTime == 0 ? .createTime : .logAppendTime
     }
     public var isTransactional: Bool { attributes & BatchAttributes.transactional != 0 }
-    /// Whether the batch at `position`, whose header must be all there, says that it is
-    /// transactional. Nothing else of it is looked at.
+    /// Returns whether the batch at `position` is transactional, reading only its attributes. Its
+    /// header must be complete.
     public static func isTransactional(_ bytes: RawSpan, at position: Int) -> Bool {
         bytes.load(Int16.self, at: position + 21) & BatchAttributes.transactional != 0
     }
-    /// Whether the records are markers of Kafka's own and not for consumers.
+    /// Whether the batch contains control records, which are not for consumers.
     public var isControl: Bool { attributes & BatchAttributes.control != 0 }
     /// When the cleaner may drop the tombstones and markers in the batch, in milliseconds since the
     /// epoch; `nil` until it has been set (KIP-534).
@@ -144,7 +146,8 @@ extension RecordBatchHeader {
             ? Self.noSequence : Self.sequence(baseSequence, plus: lastOffsetDelta)
     }
 
-    /// `sequence` advanced by `count` (both 0 or more): after `Int32.max` comes 0.
+    /// Returns `sequence` advanced by `count`, wrapping from `Int32.max` to 0. Both must be
+    /// non-negative.
     public static func sequence(_ sequence: Int32, plus count: Int32) -> Int32 {
         Int32(truncatingIfNeeded: (Int64(sequence) + Int64(count)) & 0x7FFF_FFFF)
     }

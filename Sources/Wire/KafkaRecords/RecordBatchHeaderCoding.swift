@@ -1,7 +1,7 @@
 public import KafkaWire
 
 extension RawSpan {
-    /// A big-endian integer at `offset`, which must lie within the span.
+    /// Loads a big-endian integer at `offset`, which must lie within the span.
     func load<T: FixedWidthInteger & BitwiseCopyable>(_: T.Type, at offset: Int) -> T {
         // `unsafeLoadUnaligned` checks the range; every bit pattern is a valid integer.
         unsafe T(bigEndian: unsafeLoadUnaligned(fromByteOffset: offset, as: T.self))
@@ -14,12 +14,11 @@ extension RecordBatchHeader {
     /// Bytes of the fixed part of a message of format 1 (offset and size included).
     static let byteCountV1 = 34
 
-    /// Reads the header of the batch that begins at `position`, of any format.
+    /// Parses the header of the batch at `position`, of any format.
     ///
-    /// The batch itself need not be there: only its header. Checked: the format, that the length
-    /// covers at least the header, the compression, and that no offset of the batch overflows. Not
-    /// checked: the CRC (`verifyCRC`), and all that a leader checks of a producer's batch
-    /// (`BatchValidator`).
+    /// Only the header needs to be present. This validates the format, the compression codec, that
+    /// the length covers the header, and that no offset overflows. It does not verify the CRC
+    /// (`verifyCRC`) or apply a leader's checks (`BatchValidator`).
     public init(_ bytes: RawSpan, at position: Int = 0) throws(BatchError) {
         precondition(position >= 0, "a batch at a negative position")
         let remaining = bytes.byteCount - position
@@ -52,9 +51,9 @@ extension RecordBatchHeader {
         else { throw .invalid("the batch's base offset \(baseOffset) is out of range") }
     }
 
-    /// The caller has checked that the header's 61 bytes are there.
+    /// Parses a format-2 header. The caller has checked that all 61 bytes are present.
     private init(version2 batches: RawSpan, at start: Int) {
-        // Of a span of known size, the fields need no checks of their own.
+        // With a span of known size, the fields need no individual bounds checks.
         let bytes = batches.extracting(start..<start + Self.byteCount)
         self.init(
             baseOffset: Offset(bytes.load(Int64.self, at: 0)),
@@ -73,8 +72,8 @@ extension RecordBatchHeader {
             recordCount: bytes.load(Int32.self, at: BatchLayout.recordCount))
     }
 
-    /// A message of format 0 or 1: offset 8, size 4, CRC-32 4 (from the magic to the end), magic 1,
-    /// attributes 1, timestamp 8 (format 1 only), key, value.
+    /// Parses a format 0 or 1 message. Layout, with sizes in bytes: offset 8, size 4, CRC-32 4
+    /// (from the magic to the end), magic 1, attributes 1, timestamp 8 (format 1 only), key, value.
     private init(message bytes: RawSpan, at position: Int, magic: Int8) {
         let flags = Int16(bytes.load(Int8.self, at: position + 17))
         let known = BatchAttributes.compressionMask | BatchAttributes.logAppendTime
@@ -89,9 +88,9 @@ extension RecordBatchHeader {
             baseTimestamp: timestamp, maxTimestamp: timestamp, recordCount: 1)
     }
 
-    /// Checks the checksum of the batch at `position`, which `header` was read from.
+    /// Verifies the checksum of the batch at `position`, which `header` was read from.
     ///
-    /// - Throws: `truncated` when the batch is not all there, `badChecksum` when it differs.
+    /// - Throws: `truncated` if the batch is incomplete, `badChecksum` on a mismatch.
     public static func verifyCRC(
         _ bytes: RawSpan, at position: Int = 0, header: RecordBatchHeader
     ) throws(BatchError) {

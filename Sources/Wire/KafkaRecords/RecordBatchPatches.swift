@@ -1,7 +1,7 @@
 public import KafkaWire
 
-/// Changes of a format-2 batch where it lies. Each takes the position at which the batch begins;
-/// all of its bytes must be there, which `RecordBatchHeader.init` and `verifyCRC` have established.
+/// In-place updates of a format-2 batch. Each takes the batch's start position. The batch must be
+/// complete, as `RecordBatchHeader.init` and `verifyCRC` establish.
 extension RecordBatchHeader {
     /// Sets the base offset, which the CRC does not cover.
     public static func setBaseOffset(
@@ -17,14 +17,14 @@ extension RecordBatchHeader {
         bytes.storeBigEndian(epoch.rawValue, at: position + BatchLayout.partitionLeaderEpoch)
     }
 
-    /// Makes `ms` the time of every record (log-append time, KIP-32) and renews the CRC.
+    /// Sets `ms` as the log-append time of all records (KIP-32) and recomputes the CRC.
     public static func setLogAppendTime(
         _ ms: Int64, in bytes: inout MutableRawSpan, at position: Int = 0
     ) {
         setMaxTimestamp(ms, type: .logAppendTime, in: &bytes, at: position)
     }
 
-    /// Sets the largest timestamp and what timestamps mean; renews the CRC if either changes.
+    /// Sets the maximum timestamp and the timestamp type. Recomputes the CRC if either changes.
     public static func setMaxTimestamp(
         _ ms: Int64, type: TimestampType, in bytes: inout MutableRawSpan, at position: Int = 0
     ) {
@@ -41,12 +41,11 @@ extension RecordBatchHeader {
         renewCRC(in: &bytes, at: position)
     }
 
-    /// Marks the batch with the time from which the cleaner may drop its tombstones and markers
-    /// (KIP-534), and renews the CRC.
+    /// Sets the time after which the cleaner may drop the batch's tombstones and markers (KIP-534),
+    /// and recomputes the CRC.
     ///
-    /// The horizon takes the place of the base timestamp, from which the records' timestamps count:
-    /// only for batches whose records were written with that in mind (`RecordBatchBuilder`), or
-    /// that have none.
+    /// The horizon replaces the base timestamp, to which record timestamps are relative. Use this
+    /// only for empty batches, or those that `RecordBatchBuilder` encoded relative to the horizon.
     public static func setDeleteHorizon(
         _ ms: Int64, in bytes: inout MutableRawSpan, at position: Int = 0
     ) {
@@ -57,7 +56,7 @@ extension RecordBatchHeader {
         renewCRC(in: &bytes, at: position)
     }
 
-    /// Makes the batch one of an idempotent or transactional producer (KIP-98), and renews the CRC.
+    /// Sets the fields of an idempotent or transactional producer (KIP-98), and recomputes the CRC.
     public static func setProducer(
         _ id: ProducerID, epoch: Int16, baseSequence: Int32, isTransactional: Bool,
         in bytes: inout MutableRawSpan, at position: Int = 0
@@ -73,7 +72,7 @@ extension RecordBatchHeader {
         renewCRC(in: &bytes, at: position)
     }
 
-    /// Computes the CRC anew.
+    /// Recomputes the CRC.
     static func renewCRC(in bytes: inout MutableRawSpan, at position: Int) {
         let length = Int(bytes.bytes.load(Int32.self, at: position + BatchLayout.length))
         precondition(

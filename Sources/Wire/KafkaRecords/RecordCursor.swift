@@ -1,8 +1,8 @@
 public import KafkaWire
 
-/// Where the parts of one format-2 record lie in the records of its batch; nothing is copied.
+/// The fields of one format-2 record, as ranges into its batch's payload. Nothing is copied.
 public struct RecordFields: Equatable, Sendable {
-    /// The whole record, with the length before it.
+    /// The range of the whole record, including its length prefix.
     public var range: Range<Int>
     public var attributes: Int8
     public var timestampDelta: Int64
@@ -15,30 +15,32 @@ public struct RecordFields: Equatable, Sendable {
     /// The headers, without their count.
     public var headers: Range<Int>
 
-    /// The record's offset in the batch of `header`.
+    /// Returns the record's absolute offset, given its batch's header.
     public func offset(in header: RecordBatchHeader) -> Offset {
         header.baseOffset + Int64(offsetDelta)
     }
-    /// The record's timestamp in the batch of `header`: with log-append time, that of the batch.
+    /// Returns the record's timestamp, given its batch's header. With log-append time it is the
+    /// batch's timestamp.
     public func timestamp(in header: RecordBatchHeader) -> Int64 {
         header.timestampType == .logAppendTime
             ? header.maxTimestamp : header.baseTimestamp &+ timestampDelta
     }
 }
 
-/// Walks the records of a format-2 batch, decompressed, without allocating.
+/// Iterates over the decompressed records of a format-2 batch without allocating.
 ///
-/// A record is: length, attributes 1, timestamp delta, offset delta, key, value, header count,
-/// headers; all lengths, deltas and counts are zigzag varints, a negative length is null.
+/// A record consists of: length, attributes (1 byte), timestamp delta, offset delta, key, value,
+/// header count, headers. All lengths, deltas and counts are zigzag varints, and a negative length
+/// means null.
 public struct RecordCursor: ~Escapable {
     let payload: RawSpan
     private var reader: WireReader
-    /// Records not read yet, by the header's count.
+    /// The number of unread records, according to the header's count.
     public private(set) var remainingCount: Int
 
-    /// `payload` is all that follows the batch's header, decompressed.
+    /// Creates a cursor over `payload`, the decompressed bytes after the batch's header.
     ///
-    /// - Throws: `invalid` for a count that is negative or that so few bytes cannot hold.
+    /// - Throws: `invalid` for a record count that is negative or too large for the payload.
     @_lifetime(copy payload)
     public init(_ payload: RawSpan, header: RecordBatchHeader) throws(BatchError) {
         let count = Int(header.recordCount)
@@ -51,10 +53,10 @@ public struct RecordCursor: ~Escapable {
         self.remainingCount = count
     }
 
-    /// The next record, or `nil` after the last of the count.
+    /// Returns the next record, or `nil` after the last.
     ///
-    /// - Throws: `invalid` when the record is not what its lengths say, or when bytes are left over
-    ///   after the last.
+    /// - Throws: `invalid` if the record's lengths are inconsistent, or if bytes remain after the
+    ///   last record.
     public mutating func next() throws(BatchError) -> RecordFields? {
         guard remainingCount > 0 else { return nil }
         let fields: RecordFields
@@ -98,7 +100,7 @@ public struct RecordCursor: ~Escapable {
             headers: headersStart..<end)
     }
 
-    /// A length and as many bytes, none at or after `end`; `nil` for null.
+    /// Reads a length-prefixed field that must not extend past `end`. Returns `nil` for null.
     private mutating func readField(before end: Int) throws(WireError) -> Range<Int>? {
         let length = Int(try reader.readVarint())
         guard length >= 0 else { return nil }
@@ -109,9 +111,9 @@ public struct RecordCursor: ~Escapable {
         return start..<start + length
     }
 
-    /// A record with its key, value and headers copied.
+    /// Returns a record with its key, value and headers copied.
     ///
-    /// Header keys that are not UTF-8 are repaired with U+FFFD, as by Kafka's Java client.
+    /// Invalid UTF-8 in header keys is replaced with U+FFFD, as in Kafka's Java client.
     public func record(
         _ fields: RecordFields, in header: RecordBatchHeader
     ) throws(BatchError) -> Record {
@@ -122,14 +124,14 @@ public struct RecordCursor: ~Escapable {
             headers: fields.headerCount == 0 ? [] : try headers(of: fields))
     }
 
-    /// The headers of a record, copied.
+    /// Returns a copy of a record's headers.
     public func headers(of fields: RecordFields) throws(BatchError) -> [RecordHeader] {
         try Self.headers(payload.extracting(fields.headers), count: fields.headerCount)
     }
 
-    /// `count` headers of a record, copied from where they lie.
+    /// Decodes and copies `count` record headers.
     ///
-    /// - Throws: `invalid` for bytes that `next` has not found to be headers.
+    /// - Throws: `invalid` for malformed bytes, which cannot happen if `next` has validated them.
     public static func headers(
         _ bytes: RawSpan, count: Int
     ) throws(BatchError) -> [RecordHeader] {

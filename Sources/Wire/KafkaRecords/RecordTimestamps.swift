@@ -1,11 +1,11 @@
 import KafkaWire
 
 extension RecordBatchHeader {
-    /// The largest timestamp of this batch's records, whatever `maxTimestamp` says, by walking over
-    /// their lengths and timestamps alone: about 5 ns a record. -1 when none has a timestamp.
+    /// Returns the largest record timestamp in this batch, ignoring `maxTimestamp`, or -1 if no
+    /// record has one. It reads only lengths and timestamps, at about 5 ns per record.
     ///
-    /// `payload` is all that follows the header, not compressed. `nil` when it is not as many
-    /// records as the header counts.
+    /// `payload` is the uncompressed bytes after the header. Returns `nil` if it does not match the
+    /// header's record count.
     public func largestTimestamp(in payload: RawSpan) -> Int64? {
         var largest = Self.noTimestamp
         var position = 0
@@ -15,7 +15,7 @@ extension RecordBatchHeader {
                 length >= Self.leastRecordLength, length <= payload.byteCount - position
             else { return nil }
             let next = position + Int(length)
-            // The attributes come first.
+            // Skip the attributes.
             position += 1
             guard let delta = Self.readVarlong(payload, &position) else { return nil }
             largest = max(largest, baseTimestamp &+ delta)
@@ -25,16 +25,16 @@ extension RecordBatchHeader {
         return remaining == 0 && position == payload.byteCount ? largest : nil
     }
 
-    /// A byte for each part of a record but its length.
+    /// One byte for each field of a record except its length.
     private static let leastRecordLength: Int64 = 6
 
-    /// `WireReader` does the same and throws; here a record takes no call.
+    /// Reads a varlong like `WireReader`, but inlined and non-throwing to avoid a call per record.
     @inline(__always)
     private static func readVarlong(_ bytes: RawSpan, _ position: inout Int) -> Int64? {
         var value: UInt64 = 0
         var shift: UInt64 = 0
         while position < bytes.byteCount, shift < 64 {
-            // The position has been compared.
+            // The loop condition has checked the bounds.
             let byte = unsafe bytes.unsafeLoad(fromUncheckedByteOffset: position, as: UInt8.self)
             position += 1
             value |= UInt64(byte & 0x7F) &<< shift
@@ -44,13 +44,14 @@ extension RecordBatchHeader {
         return nil
     }
 
-    /// The largest timestamp as far as the header tells it: that of the first record at least, for
-    /// logs hold batches whose writer left `maxTimestamp` at -1.
+    /// The largest timestamp known from the header. It is at least the first record's, because logs
+    /// contain batches whose writer left `maxTimestamp` at -1.
     public var latestKnownTimestamp: Int64 {
-        // With log-append time the base is the producer's, with a delete horizon no record's.
+        // With log-append time the base timestamp is the producer's, and a delete horizon is not a
+        // record's timestamp.
         timestampType == .logAppendTime || deleteHorizonMs != nil
             ? maxTimestamp : max(maxTimestamp, baseTimestamp)
     }
-    /// Whether `maxTimestamp` cannot be that of the records: the first one's is larger.
+    /// Whether `maxTimestamp` is evidently wrong, because the first record's timestamp is larger.
     public var isSilentOnTime: Bool { maxTimestamp < latestKnownTimestamp }
 }

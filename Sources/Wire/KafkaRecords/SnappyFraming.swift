@@ -1,18 +1,18 @@
 internal import CCompression
 
-/// The stream format of snappy-java, which Kafka's Java client writes: a header of 16 bytes (magic
-/// 8, version 4, least compatible version 4), then blocks, each with its length in 4 bytes.
+/// The stream format of snappy-java, which Kafka's Java client writes: a 16-byte header (magic 8,
+/// version 4, minimum compatible version 4), then blocks, each with a 4-byte length prefix.
 enum SnappyFraming {
     static let magic: [UInt8] = [0x82, 0x53, 0x4E, 0x41, 0x50, 0x50, 0x59, 0x00]
     static let headerByteCount = 16
-    /// Input bytes of one block.
+    /// The uncompressed size of one block.
     static let blockByteCount = 32 * 1024
 
     static func compress(
         _ bytes: RawSpan, into output: inout CodecBuffer
     ) throws(CompressionError) {
         let header = magic + [0, 0, 0, 1, 0, 0, 0, 1]
-        // The pointers below are those of one span and one buffer.
+        // The pointers below refer to one span and one buffer, both valid during the call.
         var status = unsafe output.append(header.span.bytes) { unsafe mc_buffer_append($0, $1, $2) }
         var position = 0
         while status == MC_OK, position < bytes.byteCount {
@@ -25,7 +25,7 @@ enum SnappyFraming {
         guard status == MC_OK else { throw .failed("snappy of \(bytes.byteCount) bytes") }
     }
 
-    /// Reads the framing when its magic is there, and one raw block otherwise.
+    /// Decompresses a framed stream if the magic is present, otherwise one raw block.
     static func decompress(
         _ bytes: RawSpan, limit: Int, into output: inout CodecBuffer
     ) throws(CompressionError) {
@@ -35,7 +35,7 @@ enum SnappyFraming {
         var position = headerByteCount
         while position < bytes.byteCount {
             guard bytes.byteCount - position >= 4 else { throw .corrupt("snappy ends early") }
-            // Streams that were joined repeat the header.
+            // Concatenated streams repeat the header.
             if isFramed(bytes, at: position) {
                 position += headerByteCount
                 continue
@@ -54,13 +54,13 @@ enum SnappyFraming {
         _ block: RawSpan, limit: Int, into output: inout CodecBuffer
     ) throws(CompressionError) {
         let status = unsafe output.append(block) {
-            // The pointers are those of one span and one buffer.
+            // The pointers refer to one span and one buffer, both valid during the call.
             unsafe mc_snappy_decompress($0, $1, limit, $2)
         }
         try Compression.check(status, .snappy, limit: limit)
     }
 
-    /// Whether a whole header begins at `position`.
+    /// Returns whether a complete header starts at `position`.
     private static func isFramed(_ bytes: RawSpan, at position: Int) -> Bool {
         bytes.byteCount - position >= headerByteCount
             && bytes.load(UInt64.self, at: position) == 0x8253_4E41_5050_5900
