@@ -1,8 +1,8 @@
-/// A moment in the calendar of ISO 8601, in UTC.
+/// An instant in the ISO 8601 calendar, in UTC.
 package struct CalendarDate {
-    /// 1 is the first year after Christ, 0 the one before it.
+    /// The year, where 1 is AD 1 and 0 is 1 BC.
     package let year: Int
-    /// From 1.
+    /// The month, from 1 to 12.
     package let month: Int
     package let day: Int
     package let hour: Int
@@ -34,7 +34,8 @@ package struct CalendarDate {
         year = yearOfEra + era * 400 + (month <= 2 ? 1 : 0)
     }
 
-    /// Days from 1970-01-01 to a date; a day past the end of its month is one of the next.
+    /// Returns the number of days from 1970-01-01 to a date. A day past the end of its month rolls
+    /// over into the next.
     package static func days(_ year: Int, _ month: Int, _ day: Int) -> Int {
         let year = month <= 2 ? year - 1 : year
         let era = (year >= 0 ? year : year - 399) / 400
@@ -44,7 +45,7 @@ package struct CalendarDate {
             - 719_468
     }
 
-    /// From 1, Sunday.
+    /// The day of the week, where 1 is Sunday.
     package var weekday: Int { Self.weekday(epochDay) }
 
     /// Weekday of the month's first day.
@@ -52,7 +53,7 @@ package struct CalendarDate {
 
     package var dayOfYear: Int { epochDay - Self.days(year, 1, 1) + 1 }
 
-    /// Weeks begin on Sunday, the first is that of January 1st.
+    /// The week of the year. Weeks start on Sunday, and week 1 contains January 1.
     package var week: Int {
         let start = Self.days(weekYear, 1, 1)
         return (epochDay - start + Self.weekday(start) - 1) / 7 + 1

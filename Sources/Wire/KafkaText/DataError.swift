@@ -1,9 +1,9 @@
-/// Data that is not what it has to be: text that does not parse, a value that does not fit its
-/// schema or cannot be converted. The description names the value or place and what was expected.
+/// Invalid data: unparsable text, or a value that does not match its schema or cannot be converted.
+/// The description names the value or location and the expected form.
 public struct DataError: Error, Sendable, Equatable, CustomStringConvertible {
-    /// What did not fit, and where.
+    /// The problem and its location.
     public let description: String
 
-    /// An error with its whole text.
+    /// Creates an error from its complete message.
     public init(_ description: String) { self.description = description }
 }

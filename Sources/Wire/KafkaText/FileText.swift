@@ -1,9 +1,9 @@
 extension String {
-    /// The text of a file, in whichever encoding it was saved.
+    /// Decodes a file's contents, detecting the encoding.
     ///
-    /// A byte order mark says UTF-8 or UTF-16, and is no part of the text. Without one it is UTF-8
-    /// where all of it is valid, else ISO-8859-1, as Java reads properties: there every byte is a
-    /// character.
+    /// A byte order mark selects UTF-8 or UTF-16 and is removed. Without one, the file is UTF-8 if
+    /// it is entirely valid. Otherwise it is ISO-8859-1, which Java uses for properties and in
+    /// which every byte is valid.
     public init(fileBytes bytes: [UInt8]) {
         if bytes.starts(with: [0xEF, 0xBB, 0xBF]) {
             self.init(decoding: bytes.dropFirst(3), as: UTF8.self)
@@ -19,8 +19,8 @@ extension String {
     }
 }
 
-/// The code units after the byte order mark; `high` is where the higher byte of each stands. Half a
-/// unit at the end is dropped.
+/// Returns the code units after the byte order mark. `high` is the index of each unit's high byte.
+/// A trailing odd byte is dropped.
 private func utf16Units(_ bytes: [UInt8], high: Int) -> [UInt16] {
     stride(from: 2, to: bytes.count - 1, by: 2).map { index in
         UInt16(bytes[index + high]) << 8 | UInt16(bytes[index + 1 - high])

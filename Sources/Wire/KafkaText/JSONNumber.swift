@@ -1,22 +1,22 @@
-/// A number as it stands in JSON.
+/// A scanned JSON number.
 package struct JSONNumber {
-    /// Where its text is.
+    /// The range of its text in the input.
     package let range: Range<Int>
-    /// Its value, when it has neither point nor exponent and fits.
+    /// Its value, if it has no fraction or exponent and fits in `Int64`.
     package let small: Int64?
-    /// It has neither point nor exponent.
+    /// Whether it has no fraction or exponent.
     package let isWhole: Bool
-    /// Its digits as one number, right while there are at most 18.
+    /// Its digits as one integer, valid for up to 18 digits.
     fileprivate let digits: UInt64
     fileprivate let digitCount: Int
     fileprivate let scale: Int
 }
 
 extension JSONReader {
-    /// Most characters of a number, the same as in Jackson.
+    /// Maximum length of a number in characters, as in Jackson.
     package static let maxNumberLength = 1000
 
-    /// A number, of at most 1,000 characters.
+    /// Reads a number of at most 1,000 characters.
     package mutating func number() throws(DataError) -> JSONNumber {
         let isNegative = peek() == UInt8(ascii: "-")
         let start = position
@@ -55,7 +55,7 @@ extension JSONReader {
             digitCount: hasExponent ? .max : count, scale: fraction)
     }
 
-    /// Consumes digits; returns how many.
+    /// Consumes digits and returns their count.
     private mutating func takeDigits(_ value: inout UInt64) -> Int {
         let start = position
         while position < bytes.count {
@@ -71,7 +71,7 @@ extension JSONReader {
         String(decoding: bytes.extracting(range).copied, as: UTF8.self)
     }
 
-    /// The nearest double.
+    /// Returns the nearest double.
     package func double(_ number: JSONNumber) -> Double {
         // Both are exact, so their quotient is rounded once.
         if number.digitCount <= 15, number.scale < tens.count {
@@ -81,10 +81,10 @@ extension JSONReader {
         return Double(numberText(number.range)) ?? .nan
     }
 
-    /// The nearest float.
+    /// Returns the nearest float.
     package func float(_ number: JSONNumber) -> Float { Float(numberText(number.range)) ?? .nan }
 
-    /// The characters of the number.
+    /// Returns the number's original text.
     package func text(_ number: JSONNumber) -> String { numberText(number.range) }
 }
 

@@ -1,7 +1,7 @@
-/// A cursor over JSON text that nobody vouches for: every read is bounds-checked and throws
-/// `DataError` with the place. Leading zeros are allowed, as Connect's JSON converter allows them.
+/// A cursor over untrusted JSON. Every read is bounds-checked and throws `DataError` with the
+/// position. Leading zeros are allowed, as in Connect's JSON converter.
 package struct JSONReader: ~Escapable {
-    /// Deepest nesting of arrays and objects, the same as in Jackson, which Java's converter uses.
+    /// Maximum nesting depth of arrays and objects, as in Jackson, which Java's converter uses.
     package static let maxDepth = 1000
 
     private static let nullWord = Array("null".utf8)
@@ -12,15 +12,15 @@ package struct JSONReader: ~Escapable {
     package let bytes: Span<UInt8>
     /// Bytes consumed so far.
     package var position = 0
-    /// For who makes maps of objects: whether they keep the order of the members.
+    /// Whether code that converts objects to maps should preserve the member order.
     package var keepsOrder = false
     @usableFromInline var depth = 0
 
-    /// A cursor at the beginning of `bytes`.
+    /// Creates a cursor at the start of `bytes`.
     @_lifetime(copy bytes)
     package init(_ bytes: Span<UInt8>) { self.bytes = bytes }
 
-    /// An error at the current place.
+    /// Returns an error at the current position.
     package func failure(_ problem: String) -> DataError {
         DataError("JSON, byte \(position): \(problem)")
     }
@@ -31,7 +31,7 @@ package struct JSONReader: ~Escapable {
         return failure("expected \(expected), found '\(found)'")
     }
 
-    /// The next byte that is no white space, not consumed; 0 at the end.
+    /// Skips whitespace and returns the next byte without consuming it, or 0 at the end.
     @inlinable package mutating func peek() -> UInt8 {
         while position < bytes.count {
             let byte = bytes[position]
@@ -43,12 +43,12 @@ package struct JSONReader: ~Escapable {
         return 0
     }
 
-    /// Checks that nothing but white space follows.
+    /// Throws unless only whitespace remains.
     package mutating func end() throws(DataError) {
         if peek() != 0 || position < bytes.count { throw unexpected("the end") }
     }
 
-    /// Consumes a piece of punctuation.
+    /// Consumes a punctuation character, or throws if another byte is next.
     @inlinable package mutating func expect(_ character: UInt8) throws(DataError) {
         guard peek() == character, position < bytes.count else {
             throw unexpected("'\(Unicode.Scalar(character))'")
@@ -63,8 +63,8 @@ package struct JSONReader: ~Escapable {
         if depth > Self.maxDepth { throw failure("nested deeper than \(Self.maxDepth) levels") }
     }
 
-    /// Whether another element or member follows in an array or object; consumes the comma before
-    /// it, or the closing bracket.
+    /// Returns whether another element or member follows. Consumes the comma before it, or the
+    /// closing bracket.
     @inlinable package mutating func next(until bracket: UInt8, isFirst: inout Bool)
         throws(DataError) -> Bool
     {
@@ -83,7 +83,7 @@ package struct JSONReader: ~Escapable {
         return true
     }
 
-    /// Name of an object's member, with the colon after it.
+    /// Reads a member's name and the colon after it.
     package mutating func name() throws(DataError) -> String {
         let name = try string()
         try expect(.colon)
@@ -93,7 +93,7 @@ package struct JSONReader: ~Escapable {
     /// Consumes `null` if it is next.
     package mutating func null() -> Bool { peek() == UInt8(ascii: "n") && take(Self.nullWord) }
 
-    /// `true` or `false`.
+    /// Reads `true` or `false`.
     package mutating func boolean() throws(DataError) -> Bool {
         _ = peek()
         if take(Self.trueWord) { return true }
@@ -107,7 +107,7 @@ package struct JSONReader: ~Escapable {
         return true
     }
 
-    /// Whether these bytes come next.
+    /// Returns whether the remaining input starts with these bytes.
     package func starts(with other: [UInt8]) -> Bool {
         guard other.count <= bytes.count - position else { return false }
         for index in other.indices where bytes[position + index] != other[index] { return false }
@@ -139,7 +139,7 @@ package struct JSONReader: ~Escapable {
 // MARK: Strings
 
 extension JSONReader {
-    /// The text of a string.
+    /// Reads a string and resolves its escapes.
     package mutating func string() throws(DataError) -> String {
         guard peek() == .quote else { throw unexpected("a string") }
         position += 1
@@ -181,7 +181,7 @@ extension JSONReader {
         }
     }
 
-    /// Reads what follows a backslash.
+    /// Reads the escape sequence after a backslash.
     private mutating func escape(into content: inout [UInt8]) throws(DataError) {
         guard position < bytes.count else { throw failure("a string does not end") }
         let byte = bytes[position]
@@ -198,7 +198,7 @@ extension JSONReader {
         }
     }
 
-    /// A character written as one or two groups of four digits; half a pair becomes U+FFFD.
+    /// Reads a `\u` escape or a surrogate pair of them. A lone surrogate becomes U+FFFD.
     private mutating func scalar() throws(DataError) -> Unicode.Scalar {
         let first = try unit()
         if let scalar = Unicode.Scalar(first) { return scalar }
@@ -216,7 +216,7 @@ extension JSONReader {
         return Unicode.Scalar(0x10000 + (first - 0xd800) << 10 + (second - 0xdc00)) ?? "\u{fffd}"
     }
 
-    /// Four hexadecimal digits.
+    /// Reads four hexadecimal digits.
     private mutating func unit() throws(DataError) -> UInt32 {
         var value: UInt32 = 0
         for _ in 0..<4 {

@@ -1,8 +1,8 @@
-/// Which characters are written as `\u` escapes though JSON does not ask for it.
+/// The characters to write as `\u` escapes beyond those that JSON requires.
 package enum JSONEscapes {
-    /// Those beyond U+FFFF, as Jackson does where it writes bytes.
+    /// Characters above U+FFFF, as Jackson does when writing bytes.
     case beyondBMP
-    /// None, as Jackson does where it writes strings.
+    /// None, as Jackson does when writing strings.
     case none
 }
 
@@ -40,7 +40,7 @@ extension [UInt8] {
         }
     }
 
-    /// Appends a value without blanks, members in their order.
+    /// Appends a value as compact JSON, preserving member order.
     package mutating func append(_ value: JSONValue, _ escapes: JSONEscapes = .beyondBMP) {
         switch value {
         case .null: self += "null".utf8
@@ -68,14 +68,14 @@ extension [UInt8] {
 }
 
 extension JSONValue: CustomStringConvertible {
-    /// Without blanks, members in their order.
+    /// The value as compact JSON, preserving member order.
     package var description: String {
         var bytes: [UInt8] = []
         bytes.append(self, .none)
         return String(decoding: bytes, as: UTF8.self)
     }
 
-    /// The same as UTF-8, for a body or a record.
+    /// The value as compact UTF-8 JSON, for an HTTP body or a record.
     package var bytes: [UInt8] {
         var bytes: [UInt8] = []
         bytes.append(self)

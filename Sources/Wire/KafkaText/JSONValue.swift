@@ -1,18 +1,18 @@
-/// JSON as it was written: members keep their order, numbers their characters. Strings and member
+/// A JSON value that preserves member order and the original text of numbers. Strings and member
 /// names are compared by their UTF-8 bytes.
 package indirect enum JSONValue: Sendable {
     case null
     case boolean(Bool)
-    /// Its text, which is a number as JSON has them: `1.50`, `2e3`.
+    /// A number as its JSON text, such as `1.50` or `2e3`.
     case number(String)
     case string(String)
     case array([JSONValue])
     case object(JSONObject)
 
-    /// A whole number.
+    /// Returns the number for an integer.
     package static func integer(_ value: some BinaryInteger) -> JSONValue { .number("\(value)") }
 
-    /// An object of members that all have names of their own; those without a value are left out.
+    /// Returns an object from members with unique names, omitting those with a nil value.
     package static func members(_ members: KeyValuePairs<String, JSONValue?>) -> JSONValue {
         .object(JSONObject(members.compactMap { name, value in value.map { (name, $0) } }))
     }
@@ -23,7 +23,7 @@ package indirect enum JSONValue: Sendable {
         if case .array(let elements) = self { elements } else { nil }
     }
     package var boolean: Bool? { if case .boolean(let value) = self { value } else { nil } }
-    /// The value of a whole number that fits; `1.0` and `1e3` are none.
+    /// The value if it is an integer literal that fits in `Int`. It is nil for `1.0` and `1e3`.
     package var integer: Int? { if case .number(let text) = self { Int(text) } else { nil } }
     /// The nearest double of a number.
     package var double: Double? { if case .number(let text) = self { Double(text) } else { nil } }
@@ -31,7 +31,7 @@ package indirect enum JSONValue: Sendable {
     /// The member of an object; nil for other values.
     package subscript(_ name: String) -> JSONValue? { object?[name] }
 
-    /// What messages call it: `a string`, `an object`.
+    /// The value's type for error messages, such as `a string` or `an object`.
     package var kind: String {
         switch self {
         case .null: "null"
@@ -43,7 +43,7 @@ package indirect enum JSONValue: Sendable {
         }
     }
 
-    /// The same with the members of all objects in the order of their names.
+    /// The value with the members of all objects sorted by name.
     package var sorted: JSONValue {
         switch self {
         case .array(let elements): .array(elements.map(\.sorted))
@@ -90,7 +90,7 @@ extension JSONValue: Hashable {
     }
 }
 
-/// Members of an object in their order; no name stands twice.
+/// An ordered JSON object with unique member names.
 package struct JSONObject: Sendable {
     /// A name with its value.
     package struct Member: Sendable, Hashable {
@@ -108,12 +108,12 @@ package struct JSONObject: Sendable {
     }
 
     package private(set) var members: [Member] = []
-    /// Only for objects of many members; a few are faster compared one by one.
+    /// Member indexes by name. Empty for small objects, where a linear search is faster.
     private var indexes: UTF8Dictionary<Int> = [:]
 
     package init() {}
 
-    /// Of a name that comes again, the last value counts, at the place of the first.
+    /// Creates an object. A duplicate name keeps its first position and its last value.
     package init(_ members: some Sequence<(String, JSONValue)>) {
         for (name, value) in members { self[name] = value }
     }
@@ -162,7 +162,7 @@ package struct JSONObject: Sendable {
     }
 }
 
-/// Order does not count.
+/// Equality ignores the order of members.
 extension JSONObject: Hashable {
     package static func == (a: JSONObject, b: JSONObject) -> Bool {
         // Each value is compared once: a second pass would double the work at every level.
@@ -175,23 +175,23 @@ extension JSONObject: Hashable {
 }
 
 extension JSONValue {
-    /// Reads a text that is one value.
+    /// Parses a document with exactly one value.
     ///
-    /// - Throws: `DataError` with the place of the mistake.
+    /// - Throws: `DataError` with the position of the syntax error.
     package init(parsing bytes: [UInt8]) throws(DataError) {
         var reader = JSONReader(bytes.span)
         self = try reader.anyValue()
         try reader.end()
     }
 
-    /// The same for a string.
+    /// Parses a string with exactly one value.
     package init(parsing text: String) throws(DataError) {
         try self.init(parsing: Array(text.utf8))
     }
 }
 
 extension JSONReader {
-    /// A value of any kind, as it stands.
+    /// Reads a value of any type.
     package mutating func anyValue() throws(DataError) -> JSONValue {
         switch peek() {
         case .brace:

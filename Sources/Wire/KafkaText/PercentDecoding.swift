@@ -1,11 +1,11 @@
 extension String {
-    /// The same as of a `Substring`.
+    /// The percent-decoded string. See `Substring.percentDecoded`.
     public var percentDecoded: String? { self[...].percentDecoded }
 }
 
 extension Substring {
-    /// The text of a part of a URL: each `%` and the two hexadecimal digits behind it stand for a
-    /// byte (RFC 3986). `nil` when digits are missing or the bytes are not UTF-8.
+    /// The decoded URL component, in which `%` and two hexadecimal digits encode one byte (RFC
+    /// 3986). It is `nil` if digits are missing or the result is not UTF-8.
     public var percentDecoded: String? {
         guard utf8.contains(UInt8(ascii: "%")) else { return String(self) }
         var decoded: [UInt8] = []

@@ -1,24 +1,25 @@
-/// Reads and writes `.properties` text by the rules of Java, for the node's file and for those of
-/// its data directory, of clients and of tools.
+/// Reads and writes Java's `.properties` format, used for the node's config and data directory
+/// files, and for client and tool configs.
 ///
-/// Comments begin with `#` or `!`, a key ends at `=`, `:` or a blank, a backslash at the end of a
-/// line joins the next one to it, and `\uXXXX`, `\t`, `\n`, `\r`, `\f` stand for characters.
+/// Comments start with `#` or `!`. A key ends at `=`, `:` or whitespace. A trailing backslash
+/// continues the line. The escapes are `\uXXXX`, `\t`, `\n`, `\r` and `\f`.
 public enum PropertiesFile {
     /// A key and its value.
     public struct Entry: Sendable, Equatable {
         public var key: String
         public var value: String
 
-        /// Makes one.
+        /// Creates an entry.
         public init(key: String, value: String) {
             self.key = key
             self.value = value
         }
     }
 
-    /// The entries in the order of the text; of a key given twice the last one counts.
+    /// Returns the entries in file order. For a duplicate key, the last entry takes precedence.
     ///
-    /// - Throws: for a `\u` without four hexadecimal digits behind it, as Java does.
+    /// - Throws: `PropertiesError` for a `\u` not followed by four hexadecimal digits, which Java
+    ///   also rejects.
     public static func parse(_ text: String) throws(PropertiesError) -> [Entry] {
         var entries: [Entry] = []
         for line in logicalLines(text) {
@@ -27,8 +28,8 @@ public enum PropertiesFile {
         return entries
     }
 
-    /// Text that `parse` reads back as the entries. Everything outside of printable ASCII is
-    /// escaped, as Java does.
+    /// Serializes entries so that `parse` restores them. Characters outside printable ASCII are
+    /// escaped, as in Java.
     public static func write(_ entries: [Entry]) -> String {
         var text = ""
         for entry in entries {
@@ -38,9 +39,9 @@ public enum PropertiesFile {
     }
 }
 
-/// Why a text is no properties file.
+/// A syntax error in a properties file.
 public struct PropertiesError: Error, Equatable, CustomStringConvertible {
-    /// Counted from 1.
+    /// The one-based line number.
     public let line: Int
     /// The cause.
     public let reason: String
@@ -50,7 +51,7 @@ public struct PropertiesError: Error, Equatable, CustomStringConvertible {
 }
 
 extension [PropertiesFile.Entry] {
-    /// The values by key; of a key given twice the last one counts.
+    /// The values by key. For a duplicate key, the last value wins.
     public var valuesByKey: [String: String] {
         Dictionary(lazy.map { ($0.key, $0.value) }, uniquingKeysWith: { $1 })
     }
@@ -58,7 +59,7 @@ extension [PropertiesFile.Entry] {
 
 private let backslash = UInt16(0x5C)
 
-/// A line without what continues it, and where it began, counted from 1.
+/// A line with its continuations joined, and the one-based number of its first line.
 private struct LogicalLine {
     var units: [UInt16]
     let number: Int
@@ -66,7 +67,7 @@ private struct LogicalLine {
 
 private func isBlank(_ unit: UInt16) -> Bool { unit == 0x20 || unit == 0x09 || unit == 0x0C }
 
-/// Joins continued lines, drops comments, empty lines and blanks at the front.
+/// Joins continued lines, and drops comments, empty lines and leading whitespace.
 private func logicalLines(_ text: String) -> [LogicalLine] {
     var lines: [LogicalLine] = []
     var open: LogicalLine?

@@ -1,6 +1,6 @@
 extension StringProtocol where SubSequence == Substring {
-    /// The lines, without their ends: LF, CR LF or CR. A line end at the end of the text begins no
-    /// further line.
+    /// The lines without their terminators: LF, CR LF or CR. A final terminator does not start
+    /// another line.
     public var textLines: [Substring] {
         var lines: [Substring] = []
         var start = startIndex
@@ -21,14 +21,14 @@ extension StringProtocol where SubSequence == Substring {
         return lines
     }
 
-    /// The parts of a list, as Java's `split` gives them to Kafka's tools: empty parts at the end
-    /// do not count, so a separator may end the list. Empty parts before others do. An empty text
-    /// has one part, which is empty.
+    /// Splits a list like Java's `split`, which Kafka's tools use. Trailing empty parts are
+    /// dropped, so the list may end with a separator; other empty parts are kept. An empty string
+    /// yields one empty part.
     public func listParts(separator: Unicode.Scalar = ",") -> [Substring] {
         listParts { $0 == separator }
     }
 
-    /// The same, with separators that `isSeparator` tells, which is asked of each scalar in turn.
+    /// Splits a list like `listParts(separator:)`, calling `isSeparator` on each scalar in order.
     public func listParts(where isSeparator: (Unicode.Scalar) -> Bool) -> [Substring] {
         guard !isEmpty else { return [self[...]] }
         var parts: [Substring] = []
@@ -47,7 +47,7 @@ extension StringProtocol where SubSequence == Substring {
         return parts
     }
 
-    /// Without the blanks and control characters at both ends: what Java's `trim` leaves.
+    /// The string without leading and trailing spaces and control characters, like Java's `trim`.
     public var javaTrimmed: String {
         let scalars = unicodeScalars
         guard let first = scalars.firstIndex(where: { $0.value > 0x20 }),

@@ -1,4 +1,4 @@
-/// Reads a pattern's characters, and what several of them stand for together.
+/// Reads a pattern's characters and multi-character tokens.
 struct PatternScanner {
     private let scalars: [Unicode.Scalar]
     private var position = 0
@@ -14,7 +14,7 @@ struct PatternScanner {
         return scalar
     }
 
-    /// Passes over `text` if it comes next.
+    /// Consumes `text` if it is next.
     @discardableResult
     mutating func skip(_ text: String) -> Bool {
         guard peek == text.unicodeScalars.first,
@@ -24,14 +24,14 @@ struct PatternScanner {
         return true
     }
 
-    /// Whether `-` and the end of a range come next in a class.
+    /// Whether a `-` and the upper bound of a class range are next.
     var isAtRange: Bool {
         position + 1 < scalars.count && scalars[position] == "-" && scalars[position + 1] != "]"
     }
 
     // MARK: Characters
 
-    /// A character, written plainly or with a backslash.
+    /// Reads a literal or escaped character.
     mutating func takeCharacter() throws(PatternSyntaxError) -> Unicode.Scalar {
         guard let first = next() else { throw PatternSyntaxError("missing argument") }
         guard first == "\\" else { return first }
@@ -48,7 +48,7 @@ struct PatternScanner {
         case "x": return try takeHexadecimal()
         case "0"..."7": return try takeOctal(from: escaped)
         default:
-            // Punctuation stands for itself; letters and digits are kept for meanings to come.
+            // Escaped punctuation is literal. Other escaped letters and digits are reserved.
             guard escaped.isASCII, !PatternClass.word.contains(UInt8(ascii: escaped)) else {
                 throw PatternSyntaxError("invalid escape sequence")
             }
@@ -56,7 +56,8 @@ struct PatternScanner {
         }
     }
 
-    /// `\0` to `\377`; `\1` to `\7` alone would be references to groups.
+    /// Reads an octal escape from `\0` to `\377`. A single digit from `\1` to `\7` would be a
+    /// backreference.
     private mutating func takeOctal(
         from first: Unicode.Scalar
     ) throws(PatternSyntaxError) -> Unicode.Scalar {
@@ -71,7 +72,7 @@ struct PatternScanner {
         return scalar
     }
 
-    /// `7F` or `{10FFFF}`.
+    /// Reads the digits of a hexadecimal escape, such as `7F` or `{10FFFF}`.
     private mutating func takeHexadecimal() throws(PatternSyntaxError) -> Unicode.Scalar {
         var digits: [Unicode.Scalar] = []
         if skip("{") {
@@ -150,7 +151,7 @@ struct PatternScanner {
         }
     }
 
-    /// Everything up to `\E` or the end, taken as it stands.
+    /// Reads literal characters up to `\E` or the end of the pattern.
     mutating func takeLiteral() -> [Unicode.Scalar] {
         var literal: [Unicode.Scalar] = []
         while !skip("\\E"), let scalar = next() { literal.append(scalar) }
@@ -159,7 +160,8 @@ struct PatternScanner {
 
     // MARK: Repetitions and names
 
-    /// `{n}`, `{n,}` or `{n,m}`; anything else that begins with a brace is no repetition.
+    /// Reads `{n}`, `{n,}` or `{n,m}`. Returns nil for any other text, even if it starts with a
+    /// brace.
     mutating func takeBounds() -> (min: Int, max: Int?)? {
         let start = position
         guard skip("{"), let min = takeNumber() else {
@@ -173,7 +175,7 @@ struct PatternScanner {
         return nil
     }
 
-    /// A number; a longer one than any limit reads as one that is over all of them.
+    /// Reads a number, saturating at a value above every limit.
     private mutating func takeNumber() -> Int? {
         var value: Int?
         while let digit = peek, ("0"..."9").contains(digit) {
@@ -183,7 +185,7 @@ struct PatternScanner {
         return value
     }
 
-    /// `P<name>` or `<name>`, which opens a group like any other.
+    /// Reads a group name, `P<name>` or `<name>`. Returns nil if none is next.
     mutating func takeGroupName() throws(PatternSyntaxError) -> String? {
         guard skip("P<") || skip("<") else { return nil }
         var name = String.UnicodeScalarView()
@@ -199,7 +201,7 @@ struct PatternScanner {
         return String(name)
     }
 
-    /// The name in `\p{name}` or `\pN`.
+    /// Reads the name in `\p{name}` or `\pN`.
     mutating func takeClassName() throws(PatternSyntaxError) -> String {
         guard let first = next() else { throw PatternSyntaxError("invalid character class range") }
         guard first == "{" else { return String(first) }
@@ -211,7 +213,7 @@ struct PatternScanner {
         throw PatternSyntaxError("invalid character class range")
     }
 
-    /// The name in `[:name:]`, inside of brackets.
+    /// Reads the name in `[:name:]` within a bracketed class.
     mutating func takeBracketName() -> String? {
         let start = position
         guard skip("[:") else { return nil }

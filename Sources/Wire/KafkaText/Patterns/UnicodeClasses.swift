@@ -1,6 +1,7 @@
 /// The ASCII part of named character classes.
 enum UnicodeClasses {
-    /// A general category of Unicode, a letter for all that begin with it, or `Any`.
+    /// Returns the class for a Unicode general category, a one-letter group of categories, or
+    /// `Any`.
     static func named(_ name: String) -> PatternClass? {
         switch name {
         case "Any": .all
@@ -21,7 +22,7 @@ enum UnicodeClasses {
         }
     }
 
-    /// A class of POSIX, and `word`.
+    /// Returns a POSIX class, or the class `word`.
     static func posix(_ name: String) -> PatternClass? {
         switch name {
         case "alnum": PatternClass(ranges: ("0", "9"), ("A", "Z"), ("a", "z"))
@@ -48,7 +49,7 @@ enum UnicodeClasses {
         return result
     }
 
-    /// Those that have ASCII characters.
+    /// The general categories that contain ASCII characters.
     private static let categories: [String: Unicode.GeneralCategory] = [
         "Lu": .uppercaseLetter, "Ll": .lowercaseLetter, "Nd": .decimalNumber,
         "Pc": .connectorPunctuation, "Pd": .dashPunctuation, "Ps": .openPunctuation,
