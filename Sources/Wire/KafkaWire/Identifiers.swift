@@ -5,11 +5,11 @@ public struct Offset: RawRepresentable, Hashable, Comparable, Sendable {
     @inlinable public init(_ rawValue: Int64) { self.rawValue = rawValue }
     public static let zero = Offset(0)
     @inlinable public static func < (a: Offset, b: Offset) -> Bool { a.rawValue < b.rawValue }
-    /// The offset `count` records further on. Traps on overflow, which no valid log can reach.
+    /// Returns the offset `count` records later. Traps on overflow, which no valid log can reach.
     @inlinable public static func + (a: Offset, count: Int64) -> Offset {
         Offset(a.rawValue + count)
     }
-    /// How many offsets `a` is ahead of `b`.
+    /// Returns the number of offsets by which `a` is ahead of `b`.
     @inlinable public static func - (a: Offset, b: Offset) -> Int64 { a.rawValue - b.rawValue }
 }
 

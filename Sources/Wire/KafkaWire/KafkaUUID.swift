@@ -19,7 +19,8 @@ public struct KafkaUUID: Hashable, Sendable, Comparable {
         (a.high, a.low) < (b.high, b.low)
     }
 
-    /// A random identifier of version 4, as no reserved one is, not written with a leading `-`.
+    /// Returns a random version 4 identifier. It is never a reserved value, and its string form
+    /// never starts with `-`.
     public static func random<G: RandomNumberGenerator>(using generator: inout G) -> KafkaUUID {
         while true {
             let high = (generator.next() as UInt64) & ~0xF000 | 0x4000

@@ -1,43 +1,43 @@
-/// A path that is taken rarely, and that simulations must reach: else they prove nothing about it.
+/// A rare code path that simulations must reach in order to test it.
 ///
-/// `sometimes(.tornTailCut)` stands where the path is. Counted in debug builds and in those with
-/// the flag `PLANTED_BUGS`, for the simulation that runs (`simulate --marks`, `make marks`); in a
-/// release build nothing of it is left.
+/// Each path is annotated with a call such as `sometimes(.tornTailCut)`. Debug and `PLANTED_BUGS`
+/// builds count marks for the running simulation (`simulate --marks`, `make marks`). Release builds
+/// compile them out.
 @usableFromInline package enum Mark: String, CaseIterable, Sendable {
     // Logs
-    /// A log is cut at an offset within it.
+    /// A log is truncated to an offset within it.
     case logTruncated = "log-truncated"
-    /// Whole segments go with what is cut off.
+    /// Truncation removes whole segments.
     case truncationRemovesSegments = "truncation-removes-segments"
-    /// The producers are read anew up to where a log was cut.
+    /// Producer state is rebuilt up to the truncation offset.
     case truncationRewindsProducers = "truncation-rewinds-producers"
-    /// A log is cut where compaction has left no records, and ends there all the same.
+    /// A log is truncated within a gap left by compaction, and still ends at that offset.
     case truncationEndsInGap = "truncation-ends-in-gap"
-    /// An epoch that no record was written in is forgotten at a log's end.
+    /// A leader epoch without records is removed from the end of a log.
     case truncationForgetsEpoch = "truncation-forgets-epoch"
-    /// A log drops everything and begins at another offset.
+    /// A log is fully truncated and restarts at another offset.
     case logBegunAnew = "log-begun-anew"
-    /// Records are deleted on request, or by a leader that has deleted them.
+    /// Records are deleted on request, or because the leader has deleted them.
     case recordsDeleted = "records-deleted"
-    /// A segment ends in what is no whole or valid batch after a crash.
+    /// After a crash, a segment ends in an incomplete or invalid batch.
     case tornTailCut = "torn-tail-cut"
-    /// A batch is damaged after a crash, or its checksum is wrong.
+    /// Recovery finds a corrupt batch or a wrong checksum.
     case recoveryRefusesBatch = "recovery-refuses-batch"
-    /// What follows a damaged batch is kept beside the log.
+    /// The data after a corrupt batch is saved next to the log.
     case damagedEndKept = "damaged-end-kept"
-    /// A restart finds a cleaned segment that was not finished.
+    /// A restart finds an unfinished cleaned segment.
     case cleanedFilesRemoved = "cleaned-files-removed"
-    /// A restart puts a cleaned segment in its place.
+    /// A restart completes the swap of a cleaned segment.
     case swapFinished = "swap-finished"
-    /// A restart finds offsets missing between segments where only compaction can have left that.
+    /// A restart finds an offset gap between segments that only compaction can have left.
     case compactionGapKept = "compaction-gap-kept"
-    /// A restart finds files that were to be deleted.
+    /// A restart finds files that were marked for deletion.
     case deletedFilesRemoved = "deleted-files-removed"
-    /// A restart finds a snapshot of producers that belongs to no segment.
+    /// A restart finds a producer snapshot that belongs to no segment.
     case strayProducerSnapshot = "stray-producer-snapshot"
-    /// A new segment begins.
+    /// A new segment is rolled.
     case segmentRolled = "segment-rolled"
-    /// Retention closes the newest segment to delete it.
+    /// Retention rolls the active segment in order to delete it.
     case retentionRollsSegment = "retention-rolls-segment"
     /// Retention deletes a segment.
     case retentionDeletes = "retention-deletes"
@@ -45,274 +45,275 @@
     case syncFailed = "sync-failed"
     /// An append fails after it has begun to write.
     case appendFailed = "append-failed"
-    /// A batch comes again, and gets the answer of the first time.
+    /// A duplicate batch receives the same response as the original.
     case duplicateBatch = "duplicate-batch"
     // Producers and transactions in logs
-    /// A producer of an old epoch writes.
+    /// A producer writes with a stale epoch.
     case producerFenced = "producer-fenced"
-    /// A batch comes before its predecessors.
+    /// A batch arrives before its predecessors.
     case sequenceGap = "sequence-gap"
-    /// An aborted transaction is listed for its readers.
+    /// An aborted transaction is added to the transaction index.
     case abortIndexed = "abort-indexed"
     // Compaction
-    /// A tombstone that has been kept long enough goes.
+    /// An expired tombstone is removed.
     case tombstoneExpired = "tombstone-expired"
-    /// A batch with tombstones gets the time until which they are kept.
+    /// A batch with tombstones receives its delete horizon.
     case deleteHorizonSet = "delete-horizon-set"
-    /// A segment that is being cleaned is given up.
+    /// The cleaning of a segment is aborted.
     case cleaningGivenUp = "cleaning-given-up"
-    /// Compaction leaves nothing of a segment.
+    /// Compaction removes all records of a segment.
     case segmentEmptied = "segment-emptied"
-    /// A cleaned segment takes the place of others.
+    /// A cleaned segment replaces the original segments.
     case segmentSwapped = "segment-swapped"
     // Moves between log directories
-    /// A copy that has caught up gets its name.
+    /// A copy that has caught up is renamed into place.
     case movePlaced = "move-placed"
-    /// A replica is in another log directory.
+    /// A replica completes its move to another log directory.
     case moveDone = "move-done"
-    /// The directory that a replica moves to fails.
+    /// The destination directory of a move fails.
     case moveTargetFailed = "move-target-failed"
     // Replicas
-    /// A follower waits until what it has is on disk before it fetches on.
+    /// A follower waits for its data to be synced before it fetches again.
     case followerAwaitsSync = "follower-awaits-sync"
-    /// A new follower begins within a batch, at the leader's log start.
+    /// A new follower starts in the middle of a batch, at the leader's log start offset.
     case followerBeginsInBatch = "follower-begins-in-batch"
-    /// A follower deletes what its leader has deleted.
+    /// A follower advances its log start offset to follow the leader's.
     case followerLearnsStart = "follower-learns-start"
-    /// A follower cuts where the epoch ends that it shares with its leader.
+    /// A follower truncates to the end of the last epoch that it shares with its leader.
     case followerTruncatedByEpoch = "follower-truncated-by-epoch"
-    /// An answer to a proposal comes when its epoch is over.
+    /// An AlterPartition response arrives after its epoch has ended.
     case isrAnswerOfOldEpoch = "isr-answer-of-old-epoch"
-    /// The controller refuses a proposal for good.
+    /// The controller definitively rejects an ISR change.
     case isrRefused = "isr-refused"
-    /// A leader proposes that a follower joins the in-sync set.
+    /// A leader proposes adding a follower to the ISR.
     case isrExpanded = "isr-expanded"
-    /// A leader proposes to go on without a follower.
+    /// A leader proposes removing a follower from the ISR.
     case isrShrunk = "isr-shrunk"
-    /// A leader proposes to go on alone.
+    /// A leader proposes shrinking the ISR to only itself.
     case isrShrunkToOne = "isr-shrunk-to-one"
-    /// A follower that was about to join the in-sync set does not.
+    /// A follower that was about to join the ISR falls behind.
     case joinerFallsBehind = "joiner-falls-behind"
     /// A leader becomes a follower.
     case leaderStepsDown = "leader-steps-down"
     /// A partition goes offline with its log directory.
     case partitionOffline = "partition-offline"
-    /// The high watermark waits, for too few replicas are in sync (KIP-966).
+    /// The high watermark is held back because the ISR is too small (KIP-966).
     case highWatermarkHeldBack = "high-watermark-held-back"
-    /// A fetch names an epoch that is over (KIP-320).
+    /// A fetch has a stale leader epoch (KIP-320).
     case fetchOfOldEpoch = "fetch-of-old-epoch"
-    /// A fetch names an epoch that the broker does not know yet.
+    /// A fetch has a leader epoch that the broker does not know yet.
     case fetchOfEpochToCome = "fetch-of-epoch-to-come"
-    /// A leader tells a follower where their logs part.
+    /// A leader reports a diverging epoch to a follower.
     case divergenceTold = "divergence-told"
-    /// A follower cannot fetch from its leader for a while.
+    /// A follower's fetcher backs off after a connection failure.
     case fetcherRests = "fetcher-rests"
-    /// A leader does not know a follower's fetch session any more.
+    /// A leader no longer has a follower's fetch session.
     case fetchSessionLost = "fetch-session-lost"
-    /// A follower's log ends outside of its leader's.
+    /// A follower's log end offset is outside the leader's log.
     case followerOutOfRange = "follower-out-of-range"
-    /// A fetch is answered when the replica follows somebody else.
+    /// A Fetch response arrives after the replica's leader has changed.
     case answerOfOldRole = "answer-of-old-role"
-    /// A follower is to cut its log, and follows somebody else by then.
+    /// A follower's leader changes before a pending truncation runs.
     case truncationObsolete = "truncation-obsolete"
-    /// A checkpoint is lowered before a log is cut.
+    /// The recovery point checkpoint is lowered before a truncation.
     case recoveryPointLowered = "recovery-point-lowered"
-    /// A batch is refused, for too few replicas are in sync.
+    /// A batch is rejected because the ISR is too small.
     case produceLacksReplicas = "produce-lacks-replicas"
-    /// A batch is refused by a disk that fails.
+    /// A batch is rejected because of a disk failure.
     case produceMeetsBadDisk = "produce-meets-bad-disk"
     // The controller
-    /// A broker is taken for gone.
+    /// A broker is fenced.
     case brokerFenced = "broker-fenced"
-    /// A broker may lead.
+    /// A broker is unfenced and may become a leader.
     case brokerUnfenced = "broker-unfenced"
-    /// A broker hands over what it leads before it stops.
+    /// A broker hands over its leaderships in a controlled shutdown.
     case brokerStopping = "broker-stopping"
-    /// A broker of an earlier registration sends a heartbeat.
+    /// A heartbeat has the broker epoch of an earlier registration.
     case staleHeartbeat = "stale-heartbeat"
-    /// A broker tells that a log directory has failed.
+    /// A broker reports a failed log directory.
     case directoryLost = "directory-lost"
-    /// A broker registers while its earlier process may live.
+    /// A broker registers while its previous process may still be alive.
     case registrationTooEarly = "registration-too-early"
-    /// A broker comes back that may lack what it had (KIP-966).
+    /// A broker returns from an unclean shutdown and may have lost data (KIP-966).
     case uncleanRestart = "unclean-restart"
-    /// A broker comes back that had stopped in order.
+    /// A broker returns from a clean shutdown.
     case cleanRestart = "clean-restart"
-    /// A broker comes back that had stopped in order and not heard of its last registration.
+    /// A broker returns from a clean shutdown without having learned the epoch of its last
+    /// registration.
     case registrationUnheard = "registration-unheard"
-    /// A log is made whose name the checkpoints of its directory have already.
+    /// A log is created whose name is still in its directory's checkpoints.
     case checkpointForgets = "checkpoint-forgets"
-    /// All new replicas are in sync, and the old ones go.
+    /// A reassignment completes: all new replicas are in sync, and the old ones are removed.
     case reassignmentCompleted = "reassignment-completed"
-    /// A reassignment is given up.
+    /// A reassignment is cancelled.
     case reassignmentCancelled = "reassignment-cancelled"
-    /// A partition gets a new plan while it moves.
+    /// A reassignment in progress is replaced by another.
     case reassignmentReplaced = "reassignment-replaced"
-    /// A replica leads that is out of the in-sync set, and eligible (KIP-966).
+    /// An eligible leader replica from outside the ISR is elected (KIP-966).
     case eligibleLeaderElected = "eligible-leader-elected"
-    /// A replica is noted that has all that is committed, though it is not in sync.
+    /// A replica outside the ISR that has all committed records is recorded as an eligible leader.
     case eligibleLeadersKept = "eligible-leaders-kept"
-    /// A partition has nobody to lead it.
+    /// A partition has no leader.
     case partitionLeaderless = "partition-leaderless"
-    /// A partition goes back to its preferred leader.
+    /// A partition's preferred leader is elected again.
     case preferredLeaderElected = "preferred-leader-elected"
-    /// An epoch ends because replicas have gone.
+    /// The leader epoch is bumped because replicas were removed.
     case leaderEpochBumped = "leader-epoch-bumped"
-    /// A leader wants a broker in sync that is fenced, or another process by now.
+    /// A leader proposes an ISR with a broker that is fenced or has restarted.
     case isrWithAbsentBroker = "isr-with-absent-broker"
-    /// A leader of an earlier epoch proposes an in-sync set.
+    /// A leader proposes an ISR with a stale leader epoch.
     case isrOfOldLeader = "isr-of-old-leader"
-    /// An in-sync set is proposed that older metadata led to (KIP-497).
+    /// A leader proposes an ISR based on stale metadata (KIP-497).
     case isrOfOldMetadata = "isr-of-old-metadata"
-    /// An in-sync set that is taken brings another leader.
+    /// An accepted ISR change results in a new leader.
     case isrEndsLeadership = "isr-ends-leadership"
-    /// A broker tells which log directory a replica is in.
+    /// A broker reports the log directory of a replica.
     case replicaDirectoryTold = "replica-directory-told"
-    // The broker's part in the cluster
+    // Broker lifecycle and connections to other nodes
     /// A log directory is taken offline.
     case directoryFails = "directory-fails"
-    /// The log directory with the metadata fails, and the node ends.
+    /// The metadata log directory fails, and the node shuts down.
     case metadataDirectoryFails = "metadata-directory-fails"
-    /// A broker's registration is refused, and tried again.
+    /// A broker's registration is rejected and retried.
     case registrationRetried = "registration-retried"
-    /// The controller refuses a broker's heartbeat.
+    /// The controller rejects a broker's heartbeat.
     case heartbeatRefused = "heartbeat-refused"
-    /// The registration of another process took the place of this broker's.
+    /// A broker registers again because another process replaced its registration.
     case registeredAgain = "registered-again"
-    /// The controller cannot be asked for in-sync sets.
+    /// An AlterPartition request fails, and its proposals are requeued.
     case proposalsPutBack = "proposals-put-back"
-    /// A controller that leads no more refuses what waits for the commit.
+    /// A controller that lost leadership fails the requests waiting for a commit.
     case answerLostWithLeadership = "answer-lost-with-leadership"
-    /// A request waits until there is a controller again.
+    /// A request waits until a controller is available again.
     case controllerAwaited = "controller-awaited"
-    /// A request comes to a controller that leads no more.
+    /// A request is forwarded to a former controller.
     case forwardedToFormer = "forwarded-to-former"
     /// A connection to another node is lost.
     case peerLost = "peer-lost"
-    /// Requests are lost with a connection to another node.
+    /// A connection to another node is lost with requests in flight.
     case peerLostWithRequests = "peer-lost-with-requests"
-    /// Another node does not answer in time.
+    /// Another node does not respond in time.
     case peerAnswersLate = "peer-answers-late"
-    /// A request to another node is not sent in its time.
+    /// A request to another node expires before it is sent.
     case peerRequestExpires = "peer-request-expires"
     // The metadata quorum: elections
-    /// A vote is asked for in an epoch that is over.
+    /// A Vote request has a stale epoch.
     case voteOfOldEpoch = "vote-of-old-epoch"
-    /// A voter is asked for its vote that has lost its disk since.
+    /// A Vote request reaches a voter that has since lost its disk.
     case voteForLostDisk = "vote-for-lost-disk"
-    /// A candidate has less than who is asked.
+    /// A candidate's log is behind the voter's.
     case candidateLacksRecords = "candidate-lacks-records"
-    /// A voter that hears of its leader refuses a pre-vote.
+    /// A voter in contact with its leader rejects a pre-vote.
     case preVoteRefused = "pre-vote-refused"
-    /// A voter is asked again that has voted in the epoch.
+    /// A voter that has already voted in the epoch receives another Vote request.
     case voteAskedTwice = "vote-asked-twice"
-    /// A voter votes for another.
+    /// A voter grants its vote to another node.
     case voteGranted = "vote-granted"
-    /// The first successor that a leader names stands for election at once.
+    /// A resigning leader's first preferred successor starts an election immediately.
     case successorStands = "successor-stands"
-    /// A follower hears nothing of its leader.
+    /// A follower times out waiting for its leader.
     case followerLosesLeader = "follower-loses-leader"
     /// A follower's connection to its leader breaks.
     case leaderConnectionLost = "leader-connection-lost"
-    /// A follower that has lost a pre-election follows its leader again.
+    /// A follower that lost a pre-vote resumes following its leader.
     case leadershipResumed = "leadership-resumed"
-    /// A candidate gets no majority in its time.
+    /// A candidate times out without a majority.
     case candidateTimesOut = "candidate-times-out"
     /// A candidate gets a majority.
     case candidateElected = "candidate-elected"
-    /// A leader resigns that no majority fetches from.
+    /// A leader resigns because a majority is not fetching from it.
     case leaderLosesMajority = "leader-loses-majority"
-    /// A leader tells a voter of itself that does not fetch.
+    /// A leader announces its epoch to a voter that is not fetching.
     case leaderAnnouncesItself = "leader-announces-itself"
-    /// A leader starts anew, and may not lead its epoch again.
+    /// A leader restarts, and must not lead the same epoch again.
     case restartedAsLeader = "restarted-as-leader"
-    /// Nobody has taken over from a leader that resigned.
+    /// A resigned leader times out without a successor.
     case resignedLeaderMovesOn = "resigned-leader-moves-on"
     // The metadata quorum: its log
-    /// A follower of an earlier epoch fetches metadata.
+    /// A follower fetches metadata with a stale epoch.
     case quorumFetchOfOldEpoch = "quorum-fetch-of-old-epoch"
-    /// A follower fetches metadata in an epoch that is not known here yet.
+    /// A follower fetches metadata with an epoch that this node does not know yet.
     case quorumFetchOfEpochToCome = "quorum-fetch-of-epoch-to-come"
-    /// A leader tells where a follower's metadata log parts from its own.
+    /// A leader reports where a follower's metadata log diverges from its own.
     case quorumDivergenceTold = "quorum-divergence-told"
-    /// A follower is told to fetch a snapshot.
+    /// A leader directs a follower to fetch a snapshot.
     case snapshotOffered = "snapshot-offered"
-    /// A member cuts off metadata that were never committed.
+    /// A member truncates uncommitted metadata records.
     case metadataCut = "metadata-cut"
     /// A member begins to fetch a snapshot.
     case snapshotFetched = "snapshot-fetched"
-    /// A fetched snapshot takes the place of the metadata log.
+    /// A fetched snapshot replaces the metadata log.
     case snapshotInstalled = "snapshot-installed"
     /// Old snapshots and the metadata log before them are deleted.
     case metadataLogCleaned = "metadata-log-cleaned"
     // The metadata quorum: voters
-    /// A leader asks whether a new voter can vote.
+    /// A leader queries a new voter's supported versions before adding it.
     case voterAdditionBegun = "voter-addition-begun"
-    /// A voter is to go.
+    /// The removal of a voter starts.
     case voterRemovalBegun = "voter-removal-begun"
-    /// A leader is to vote no more.
+    /// The voter being removed is the leader.
     case leaderRemoved = "leader-removed"
-    /// A leader resigns, for its removal is committed.
+    /// A leader resigns because its removal is committed.
     case removedLeaderResigns = "removed-leader-resigns"
-    /// Voters are to change while they change.
+    /// A voter change is requested while another is in progress.
     case voterChangeUnderWay = "voter-change-under-way"
-    /// A new voter does not have the log yet.
+    /// A new voter has not caught up with the log yet.
     case newVoterLags = "new-voter-lags"
-    /// A new voter does not answer.
+    /// A new voter does not respond.
     case newVoterSilent = "new-voter-silent"
-    /// A change of the voters is committed.
+    /// A voter change is committed.
     case voterChangeCommitted = "voter-change-committed"
-    /// A change of the voters is not committed in time.
+    /// A voter change times out before it is committed.
     case voterChangeExpired = "voter-change-expired"
-    /// A controller without its disk takes out the voter that it was (KIP-1186).
+    /// A controller that lost its disk removes its previous identity from the voters (KIP-1186).
     case formerSelfRemoved = "former-self-removed"
-    /// A controller becomes a voter by itself (KIP-1186).
+    /// A controller adds itself to the voters automatically (KIP-1186).
     case controllerJoinsVoters = "controller-joins-voters"
     // Transactions
-    /// A transaction is to end that is ending.
+    /// An EndTxn request arrives for a transaction that is already completing.
     case endOfCompleting = "end-of-completing"
-    /// The end of an earlier epoch's transaction comes late (KIP-890).
+    /// An EndTxn request from an earlier epoch arrives late (KIP-890).
     case lateEndRefused = "late-end-refused"
-    /// The end of a transaction is asked for again that has ended.
+    /// An EndTxn request is retried for a completed transaction.
     case endRepeated = "end-repeated"
-    /// A transaction is aborted for a new instance of its producer.
+    /// A transaction is aborted because a new producer instance fences it.
     case transactionFenced = "transaction-fenced"
-    /// A transaction is aborted that was left open.
+    /// An open transaction times out and is aborted.
     case transactionTimedOut = "transaction-timed-out"
     /// Markers could not be written, and are sent again.
     case markersSentAgain = "markers-sent-again"
-    /// Markers are written for a transaction that is over.
+    /// The result of a marker write arrives after its transaction has completed.
     case markerResultOfOldOrder = "marker-result-of-old-order"
-    /// A producer begins anew while its last transaction ends.
+    /// A producer initializes again while its last transaction is completing.
     case initOfCompleting = "init-of-completing"
     /// An operation waits for a producer id.
     case producerIDAwaited = "producer-idawaited"
-    /// A partition joins a transaction once the one before has ended.
+    /// Adding a partition to a transaction is retried until the previous transaction completes.
     case partitionJoinRetried = "partition-join-retried"
     // Coordinators and groups
-    /// A coordinator that is replaced refuses what waits for the commit.
+    /// A replaced coordinator fails the requests waiting for a commit.
     case coordinatorLosesAnswers = "coordinator-loses-answers"
-    /// A coordinator's partition takes no records.
+    /// A coordinator cannot append to its partition.
     case coordinatorCannotAppend = "coordinator-cannot-append"
-    /// A member of a consumer group is put out that was not heard of.
+    /// A consumer group member is evicted because its session expired.
     case memberExpired = "member-expired"
-    /// The last member of a consumer group goes.
+    /// The last member leaves a consumer group.
     case groupEmptied = "group-emptied"
-    /// A member is asked to give partitions up.
+    /// A member must revoke partitions.
     case partitionsRevoked = "partitions-revoked"
-    /// A member waits for a partition that another one still has.
+    /// A member waits for a partition that another member still owns.
     case partitionAwaited = "partition-awaited"
-    /// A heartbeat comes with an epoch that is not the member's.
+    /// A heartbeat has the wrong member epoch.
     case memberEpochFenced = "member-epoch-fenced"
-    /// A heartbeat comes again whose answer was lost.
+    /// A heartbeat is retried because its response was lost.
     case heartbeatRepeated = "heartbeat-repeated"
-    /// A heartbeat comes of a member that is not there.
+    /// A heartbeat arrives from an unknown member.
     case heartbeatOfStranger = "heartbeat-of-stranger"
-    /// A member commits offsets with an epoch that is over.
+    /// A member commits offsets with a stale epoch.
     case commitOfStaleMember = "commit-of-stale-member"
 
     #if DEBUG || PLANTED_BUGS
-        /// What the simulation at hand has reached.
+        /// The counts of the running simulation.
         @TaskLocal package static var counts: MarkCounts?
 
         @usableFromInline static var isCounted: Bool { counts != nil }
@@ -322,7 +323,8 @@
 
 /// How often each mark was reached, in one simulation.
 package final class MarkCounts: @unchecked Sendable {
-    // Sendable: a simulation has one thread, and nobody else has its counts before it ends.
+    // Sendable because a simulation is single-threaded, and its counts are not shared until it
+    // ends.
     package private(set) var reached: [Mark: Int] = [:]
 
     package init() {}
@@ -330,14 +332,15 @@ package final class MarkCounts: @unchecked Sendable {
     package func note(_ mark: Mark) { reached[mark, default: 0] += 1 }
 }
 
-/// Notes that a rare path is taken.
+/// Records that a rare path was taken.
 @inlinable package func sometimes(_ mark: Mark) {
     #if DEBUG || PLANTED_BUGS
         mark.note()
     #endif
 }
 
-/// The same where it is rare that `condition` holds; it is evaluated where marks are counted only.
+/// Records a mark if `condition` holds. The condition is evaluated only while marks are being
+/// counted.
 @inlinable package func sometimes(_ mark: Mark, when condition: @autoclosure () -> Bool) {
     #if DEBUG || PLANTED_BUGS
         if Mark.isCounted, condition() { mark.note() }

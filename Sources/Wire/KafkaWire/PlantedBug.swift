@@ -1,135 +1,137 @@
-/// A bug that the simulator must find: each is one that brokers have had, or that is easily made.
+/// A deliberate bug that the simulator must detect. Each has occurred in real brokers or is easy to
+/// introduce.
 ///
-/// One at a time can be switched on for the time of a simulation (`simulate --planted NAME`), in
-/// debug builds and in those with the flag `PLANTED_BUGS` (`make planted`). In a release build
-/// `isPlanted` is the constant false, and nothing of them is left.
+/// Debug and `PLANTED_BUGS` builds (`make planted`) can enable one bug per simulation (`simulate
+/// --planted NAME`). In release builds `isPlanted` is the constant false, so the bugs are compiled
+/// out.
 package enum PlantedBug: String, CaseIterable, Sendable {
     // Durability
     /// Data is acknowledged without a sync.
     case unsyncedAck = "unsynced-ack"
-    /// New files' names are not synced.
+    /// The directory entries of new files are not synced.
     case unsyncedNames = "unsynced-names"
-    /// A segment that is rolled is forgotten by the next sync.
+    /// The next sync skips a segment that was just rolled.
     case unsyncedRoll = "unsynced-roll"
-    /// A sync that failed counts as done.
+    /// A failed sync is treated as successful.
     case ignoredSyncError = "ignored-sync-error"
-    /// What is written counts as held, synced or not.
+    /// Unsynced data counts toward the high watermark.
     case eagerWatermark = "eager-watermark"
     // Recovery
-    /// After a crash the log is taken for what its files say.
+    /// After a crash, the log's files are trusted without recovery.
     case unrecoveredLog = "unrecovered-log"
-    /// Recovery goes on over a hole between segments.
+    /// Recovery continues past a gap between segments.
     case joinedHole = "joined-hole"
     /// Recovery does not check checksums.
     case uncheckedRecovery = "unchecked-recovery"
     // Producers
-    /// A restart forgets the idempotent producers.
+    /// A restart loses the state of idempotent producers.
     case lostProducers = "lost-producers"
-    /// A snapshot keeps the last batch of each producer alone.
+    /// A producer snapshot keeps only the last batch of each producer.
     case shortSnapshot = "short-snapshot"
-    /// A batch that comes again is appended again.
+    /// A retried batch is appended again.
     case appendedRetry = "appended-retry"
-    /// A producer of an old epoch may write.
+    /// A producer with a stale epoch may write.
     case zombieWrites = "zombie-writes"
-    /// A batch that comes before its predecessors is appended.
+    /// A batch that arrives before its predecessors is appended.
     case acceptedGap = "accepted-gap"
     // Replication
-    /// A replica that begins to follow cuts its log to its own high watermark (KIP-101).
+    /// A new follower truncates its log to its own high watermark (KIP-101).
     case watermarkTruncation = "watermark-truncation"
-    /// A leader does not tell followers where their logs have parted (KIP-101).
+    /// A leader does not report log divergence to followers (KIP-101).
     case unseenDivergence = "unseen-divergence"
-    /// A follower cuts to where the leader's epoch ends, whoever wrote what lies before (KIP-279).
+    /// A follower truncates to the leader's epoch end offset without checking the epochs of earlier
+    /// records (KIP-279).
     case oneStepTruncation = "one-step-truncation"
     /// A leader serves fetches of any leader epoch (KIP-320).
     case unfencedFetch = "unfenced-fetch"
-    /// What a truncation cuts off still counts as being on disk.
+    /// Truncated offsets still count as synced to disk.
     case trustedTruncation = "trusted-truncation"
-    /// The high watermark is counted over the leader alone.
+    /// The high watermark considers only the leader.
     case watermarkOfOne = "watermark-of-one"
-    /// The high watermark does not wait for a replica that is about to join the in-sync set.
+    /// The high watermark does not wait for a replica that is about to join the ISR.
     case uncountedJoiner = "uncounted-joiner"
-    /// A replica joins the in-sync set before it has all that is committed.
+    /// A replica joins the ISR before it has all committed records.
     case earlyJoiner = "early-joiner"
-    /// A replica is out of the in-sync set before the controller says so (KIP-497).
+    /// A replica leaves the ISR before the controller confirms the change (KIP-497).
     case unconfirmedShrink = "unconfirmed-shrink"
-    /// The high watermark moves under `min.insync.replicas` (KIP-966).
+    /// The high watermark advances with an ISR smaller than `min.insync.replicas` (KIP-966).
     case ignoredMinimum = "ignored-minimum"
-    /// A new leader takes all that it has for committed.
+    /// A new leader treats its entire log as committed.
     case hastyLeader = "hasty-leader"
-    /// Consumers read up to the log's end.
+    /// Consumers read up to the log end offset.
     case uncommittedRead = "uncommitted-read"
     // Controller
-    /// A replica that is not in sync may lead.
+    /// A replica outside the ISR may become the leader.
     case uncleanElection = "unclean-election"
-    /// An in-sync set made of older metadata is taken (KIP-497).
+    /// An ISR change based on stale metadata is accepted (KIP-497).
     case staleIsr = "stale-isr"
-    /// A broker that is fenced, or another instance by now, may join an in-sync set (KIP-841).
+    /// A broker that is fenced or has restarted may join an ISR (KIP-841).
     case fencedJoiner = "fenced-joiner"
-    /// A new leader leads in the epoch of the last one.
+    /// A new leader reuses the previous leader's epoch.
     case keptLeaderEpoch = "kept-leader-epoch"
     // The metadata quorum
-    /// Votes and epochs are not on disk.
+    /// Votes and epochs are not persisted.
     case unpersistedVote = "unpersisted-vote"
-    /// A voter votes for all that ask.
+    /// A voter grants its vote to every candidate.
     case doubleVote = "double-vote"
-    /// A candidate gets votes that lacks records.
+    /// A candidate that is missing records receives votes.
     case staleCandidate = "stale-candidate"
-    /// What the leader has is committed.
+    /// Records count as committed once the leader alone has them.
     case lonelyCommit = "lonely-commit"
-    /// Records of older epochs are committed as such (Raft, section 5.4.2).
+    /// Records of older epochs are committed by counting replicas (Raft, section 5.4.2).
     case oldEpochCommit = "old-epoch-commit"
-    /// A quorum's leader does not tell followers where their logs have parted.
+    /// The quorum leader does not report log divergence to followers.
     case unseenMetadataDivergence = "unseen-metadata-divergence"
     // Transactions
-    /// The last stable offset passes open transactions.
+    /// The last stable offset advances past open transactions.
     case unstableOffset = "unstable-offset"
     /// Aborted transactions are not indexed.
     case unlistedAbort = "unlisted-abort"
-    /// The end of an old epoch's transaction is taken for the present one's.
+    /// An EndTxn request from an old epoch ends the current transaction.
     case lateEnd = "late-end"
     /// A new instance of a producer gets the old one's epoch.
     case keptEpoch = "kept-epoch"
     /// A transaction is complete before its markers are written.
     case hastyCompletion = "hasty-completion"
-    /// Transactions that are left open stay open.
+    /// Open transactions never time out.
     case noTimeout = "no-timeout"
-    /// Offsets of a transaction count before it commits.
+    /// A transaction's offsets take effect before it commits.
     case earlyOffsets = "early-offsets"
-    /// Offsets of a transaction do not count when it commits.
+    /// A transaction's offsets are dropped when it commits.
     case droppedOffsets = "dropped-offsets"
     // Compaction
     /// Compaction removes every marker.
     case droppedMarker = "dropped-marker"
-    /// Compaction removes tombstones and leaves values before them.
+    /// Compaction removes tombstones but keeps the values before them.
     case earlyTombstone = "early-tombstone"
     /// Compaction drops the last value of a key.
     case droppedValue = "dropped-value"
-    /// Compaction leaves gaps between segments that recovery takes for losses.
+    /// Compaction leaves gaps between segments that recovery mistakes for data loss.
     case unexplainedGap = "unexplained-gap"
-    /// A cleaned segment whose swap failed half way is thrown away.
+    /// A cleaned segment is discarded after a partially failed swap.
     case discardedSwap = "discarded-swap"
-    /// Compaction takes aborted records for committed ones.
+    /// Compaction treats aborted records as committed.
     case revivedAbort = "revived-abort"
     // Groups
     /// Any generation may commit offsets.
     case staleCommit = "stale-commit"
-    /// A member gets partitions that another one still has.
+    /// A member receives partitions that another member still owns.
     case doubleOwner = "double-owner"
-    /// An assignment by a clock that is ahead holds up the next one.
+    /// An assignment timestamp from a clock that is ahead delays the next assignment.
     case clockBoundAssignment = "clock-bound-assignment"
-    /// A new coordinator reads its log up to the high watermark alone.
+    /// A new coordinator loads its log only up to the high watermark.
     case shortLoad = "short-load"
-    /// A coordinator answers before its records are committed.
+    /// A coordinator responds before its records are committed.
     case earlyAnswer = "early-answer"
     // Connections
-    /// Answers leave in the order in which they are ready.
+    /// Responses are sent in completion order instead of request order.
     case hurriedAnswers = "hurried-answers"
 
     #if DEBUG || PLANTED_BUGS
         @TaskLocal package static var active: PlantedBug?
     #endif
 
-    /// Whether this bug is to be had.
+    /// Whether the simulation enabled this bug.
     @inlinable package var isPlanted: Bool {
         #if DEBUG || PLANTED_BUGS
             Self.active == self

@@ -3,42 +3,42 @@ public struct ProtobufWriter {
     /// The message so far.
     public private(set) var bytes: [UInt8] = []
 
-    /// An empty message.
+    /// Creates an empty message.
     public init() {}
 
-    /// An integer, a boolean or an enum.
+    /// Writes an integer, boolean or enum field.
     public mutating func varint(_ field: Int, _ value: UInt64) {
         tag(field, wireType: 0)
         append(varint: value)
     }
 
-    /// Eight bytes: a `fixed64`, or the bits of a `double`.
+    /// Writes an eight-byte field: a `fixed64`, or the bits of a `double`.
     public mutating func fixed64(_ field: Int, _ value: UInt64) {
         tag(field, wireType: 1)
         append(fixed64: value)
     }
 
-    /// A text.
+    /// Writes a string field.
     public mutating func string(_ field: Int, _ text: String) {
         tag(field, wireType: 2)
         append(varint: UInt64(text.utf8.count))
         bytes.append(contentsOf: text.utf8)
     }
 
-    /// Four bytes: a `fixed32`, or the bits of a `float`.
+    /// Writes a four-byte field: a `fixed32`, or the bits of a `float`.
     public mutating func fixed32(_ field: Int, _ value: UInt32) {
         tag(field, wireType: 5)
         append(fixed32: value)
     }
 
-    /// Bytes as they are.
+    /// Writes a bytes field.
     public mutating func data(_ field: Int, _ data: [UInt8]) {
         tag(field, wireType: 2)
         append(varint: UInt64(data.count))
         bytes += data
     }
 
-    /// A message within this one.
+    /// Writes an embedded message field.
     public mutating func message(_ field: Int, _ message: ProtobufWriter) {
         tag(field, wireType: 2)
         append(varint: UInt64(message.bytes.count))

@@ -1,6 +1,6 @@
 extension FixedWidthInteger {
-    /// The sum, or the bound that it is beyond. For numbers that a client, a config or a file
-    /// gives, which may be anything.
+    /// Returns the sum, clamped on overflow. Use it for untrusted numbers from a client, config or
+    /// file.
     @inlinable
     public func saturatingSum(_ other: Self) -> Self {
         let (sum, overflow) = addingReportingOverflow(other)
@@ -8,7 +8,7 @@ extension FixedWidthInteger {
         return other < 0 ? .min : .max
     }
 
-    /// The difference, or the bound that it is beyond; see `saturatingSum`.
+    /// Returns the difference, clamped on overflow. See `saturatingSum`.
     @inlinable
     public func saturatingDifference(_ other: Self) -> Self {
         let (difference, overflow) = subtractingReportingOverflow(other)
@@ -16,7 +16,7 @@ extension FixedWidthInteger {
         return other > 0 ? .min : .max
     }
 
-    /// The product, or the bound that it is beyond; see `saturatingSum`.
+    /// Returns the product, clamped on overflow. See `saturatingSum`.
     @inlinable
     public func saturatingProduct(_ other: Self) -> Self {
         let (product, overflow) = multipliedReportingOverflow(by: other)

@@ -1,6 +1,6 @@
-/// A small seeded generator (Steele, Lea, Flood 2014): the same seed gives the same run.
+/// A small, deterministic, seeded generator (Steele, Lea, Flood 2014).
 ///
-/// Not for secrets: identifiers of sessions, jitter, simulations and tests.
+/// Use it for session ids, jitter, simulations and tests, never for secrets.
 public struct SplitMix64: RandomNumberGenerator, Sendable {
     private var state: UInt64
     public init(seed: UInt64) { state = seed }

@@ -1,12 +1,11 @@
-/// Why bytes from the network or from disk could not be decoded.
+/// An error in decoding bytes from the network or from disk.
 ///
-/// A decoding error is a value, never a trap: whoever fed the bytes decides what to close or
-/// discard.
+/// Invalid input always throws and never traps. The caller decides whether to close the connection
+/// or discard the data.
 public enum WireError: Error, Equatable, Sendable {
-    /// The input ended `needed` bytes too early for what `field` promised.
+    /// The input ended early: a field requires `needed` bytes, but only `remaining` are left.
     case truncated(needed: Int, remaining: Int)
-    /// A count or a length is negative where the schema has no null, or larger than what remains
-    /// allows.
+    /// A count or length is negative in a non-nullable field, or exceeds the remaining input.
     case badLength(Int)
     /// A variable-length integer is longer than its type allows (5 bytes for 32 bits, 10 for 64).
     case badVarint
@@ -23,11 +22,11 @@ public enum WireError: Error, Equatable, Sendable {
     case badValue(String)
 }
 
-/// Limits of the decoder. None of them allocates before it is checked.
+/// The decoder's limits. Each is checked before allocating.
 public enum WireLimits {
-    /// Most tagged fields in one struct (KIP-482 sets none; CVE-2026-111115 shows why one is
-    /// needed).
+    /// Maximum number of tagged fields in one struct. KIP-482 sets no limit; CVE-2026-111115 shows
+    /// why one is needed.
     public static let taggedFields = 128
-    /// Most elements in one array, whatever the frame's size.
+    /// Maximum number of elements in one array, regardless of the frame size.
     public static let arrayElements = 1_000_000
 }

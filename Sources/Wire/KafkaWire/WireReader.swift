@@ -1,8 +1,6 @@
-/// A cursor over bytes that nobody vouches for: every read is bounds-checked and throws
-/// `WireError`.
+/// A cursor over untrusted bytes. Every read is bounds-checked and throws `WireError`.
 ///
-/// Nothing is allocated by a count or a length before it has been compared with the bytes that
-/// remain.
+/// Counts and lengths are checked against the remaining bytes before anything is allocated.
 public struct WireReader: ~Escapable {
     @usableFromInline let bytes: RawSpan
     /// Bytes consumed so far.
@@ -15,7 +13,7 @@ public struct WireReader: ~Escapable {
     /// Bytes not yet consumed.
     @inlinable public var remaining: Int { bytes.byteCount - position }
 
-    /// Claims `count` bytes and returns where they start.
+    /// Consumes `count` bytes and returns their start position.
     @inlinable @inline(__always)
     public mutating func take(_ count: Int) throws(WireError) -> Int {
         guard count >= 0, count <= remaining else { throw refusal(of: count) }
@@ -23,7 +21,8 @@ public struct WireReader: ~Escapable {
         position += count
         return start
     }
-    /// Why `count` bytes cannot be taken; kept out of line, for callers are many and small.
+    /// Returns the error for a failed `take`. It is kept out of line because the many callers are
+    /// inlined.
     @usableFromInline @inline(never) func refusal(of count: Int) -> WireError {
         count < 0 ? .badLength(count) : .truncated(needed: count, remaining: remaining)
     }
@@ -75,11 +74,12 @@ public struct WireReader: ~Escapable {
 
     // MARK: Variable width
 
-    /// An unsigned base-128 integer of at most 5 bytes.
+    /// Reads an unsigned varint of at most 5 bytes.
     @inlinable @inline(__always)
     public mutating func readUnsignedVarint() throws(WireError) -> UInt32 {
         if remaining > 0 {
-            // Most are a length, a count or a tag of one byte, which is there.
+            // Fast path: most lengths, counts and tags take one byte. The bounds were checked
+            // above.
             let byte = unsafe bytes.unsafeLoad(
                 fromUncheckedByteOffset: position, as: UInt8.self)
             if byte < 0x80 {
@@ -89,7 +89,7 @@ public struct WireReader: ~Escapable {
         }
         return try readLongVarint()
     }
-    /// An unsigned base-128 integer of two to five bytes.
+    /// Reads an unsigned varint of two to five bytes.
     @usableFromInline @inline(never)
     mutating func readLongVarint() throws(WireError) -> UInt32 {
         if remaining > 1 {
@@ -106,12 +106,12 @@ public struct WireReader: ~Escapable {
         guard let result = UInt32(exactly: value) else { throw .badVarint }
         return result
     }
-    /// A zigzag-encoded signed integer of at most 5 bytes.
+    /// Reads a zigzag-encoded signed integer of at most 5 bytes.
     @inlinable @inline(__always) public mutating func readVarint() throws(WireError) -> Int32 {
         let raw = try readUnsignedVarint()
         return Int32(bitPattern: raw >> 1) ^ -Int32(bitPattern: raw & 1)
     }
-    /// A zigzag-encoded signed integer of at most 10 bytes.
+    /// Reads a zigzag-encoded signed integer of at most 10 bytes.
     @inlinable @inline(__always) public mutating func readVarlong() throws(WireError) -> Int64 {
         let raw: UInt64
         if remaining > 0,
@@ -139,7 +139,8 @@ public struct WireReader: ~Escapable {
 
     // MARK: Lengths
 
-    /// The length of a string or byte field: `nil` for null, which only nullable fields may take.
+    /// Reads the length of a string or bytes field. Returns `nil` for null, which only nullable
+    /// fields allow.
     @inlinable mutating func readLength(compact: Bool, short: Bool) throws(WireError) -> Int? {
         let length: Int
         if compact {
@@ -148,15 +149,16 @@ public struct WireReader: ~Escapable {
             length = short ? Int(try readInt16()) : Int(try readInt32())
         }
         if length == -1 { return nil }
-        // A longer string could not be written again, by whatever version or record has it next.
+        // Reject a longer string, since it could not be re-encoded in another version or record.
         guard length >= 0, !short || length <= Int(Int16.max) else { throw .badLength(length) }
         guard length <= remaining else { throw .truncated(needed: length, remaining: remaining) }
         return length
     }
 
-    /// The number of elements of an array, checked against the bytes that remain; `nil` for null.
+    /// Reads an array's element count and checks it against the remaining bytes. Returns `nil` for
+    /// null.
     ///
-    /// `minimumElementSize` is the fewest bytes that one element can take (at least 1).
+    /// `minimumElementSize` is the minimum encoded size of one element, at least 1.
     @inlinable public mutating func readArrayCount(
         compact: Bool, minimumElementSize: Int
     ) throws(WireError) -> Int? {
@@ -180,7 +182,7 @@ public struct WireReader: ~Escapable {
         }
         return try readUTF8(length)
     }
-    /// `length` bytes that must be UTF-8.
+    /// Reads `length` bytes, which must be valid UTF-8.
     public mutating func readUTF8(_ length: Int) throws(WireError) -> String {
         let start = try take(length)
         return try unsafe bytes.extracting(start..<start + length).withUnsafeBytes {
@@ -204,14 +206,14 @@ public struct WireReader: ~Escapable {
         }
         return try readRaw(length)
     }
-    /// A copy of the next `length` bytes.
+    /// Reads a copy of the next `length` bytes.
     public mutating func readRaw(_ length: Int) throws(WireError) -> [UInt8] {
         let start = try take(length)
         return unsafe bytes.extracting(start..<start + length).withUnsafeBytes {
             unsafe [UInt8]($0)
         }
     }
-    /// Where a byte field lies in this reader's input, without a copy; `nil` for null.
+    /// Reads a bytes field as a range of the input, without copying. Returns `nil` for null.
     @inlinable public mutating func readBytesRange(
         compact: Bool
     ) throws(WireError) -> Range<Int>? {
@@ -222,7 +224,7 @@ public struct WireReader: ~Escapable {
 
     // MARK: Tagged fields (KIP-482)
 
-    /// The number of tagged fields that follow, at most `WireLimits.taggedFields`.
+    /// Reads the number of tagged fields, which must not exceed `WireLimits.taggedFields`.
     @inlinable public mutating func readTaggedFieldCount() throws(WireError) -> Int {
         let count = Int(try readUnsignedVarint())
         guard count <= WireLimits.taggedFields, count * 2 <= remaining else {
@@ -230,7 +232,7 @@ public struct WireReader: ~Escapable {
         }
         return count
     }
-    /// The tag and the size of the next tagged field; tags must grow.
+    /// Reads the tag and size of the next tagged field. Tags must be strictly increasing.
     @inlinable public mutating func readTag(after previous: Int) throws(WireError) -> (
         tag: Int, size: Int
     ) {

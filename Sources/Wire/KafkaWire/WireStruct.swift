@@ -1,4 +1,4 @@
-/// A group of fields that reads and writes itself in a version of the message that holds it.
+/// A group of fields that is encoded and decoded in the version of its enclosing message.
 public protocol WireStruct: Equatable, Sendable {
     /// Reads the fields of `version`; those that this version lacks take their defaults.
     init(from reader: inout WireReader, version: Int16) throws(WireError)
@@ -10,12 +10,12 @@ public protocol WireStruct: Equatable, Sendable {
 // MARK: Arrays
 
 extension WireLimits {
-    /// Elements for which an array makes room before it has seen any of them.
+    /// Maximum capacity to reserve for an array before its elements are decoded.
     @usableFromInline static let reservedElements = 1024
 }
 
 extension WireReader {
-    /// An array of structs, each of at least `minimum` bytes; `nil` for null.
+    /// Reads an array of structs, each of at least `minimum` bytes. Returns `nil` for null.
     @inlinable public mutating func readNullableArray<Element: WireStruct>(
         compact: Bool, minimum: Int, version: Int16
     ) throws(WireError) -> [Element]? {
@@ -33,7 +33,7 @@ extension WireReader {
         try present(readNullableArray(compact: compact, minimum: minimum, version: version))
     }
 
-    /// An array of integers; `nil` for null.
+    /// Reads an array of integers. Returns `nil` for null.
     @inlinable public mutating func readNullableIntegers<Element>(
         compact: Bool
     ) throws(WireError) -> [Element]? where Element: FixedWidthInteger & BitwiseCopyable {
@@ -58,7 +58,7 @@ extension WireReader {
         try present(readNullableIntegers(compact: compact))
     }
 
-    /// An array of strings, none of them null; `nil` for a null array.
+    /// Reads an array of non-null strings. Returns `nil` for a null array.
     public mutating func readNullableStrings(compact: Bool) throws(WireError) -> [String]? {
         let minimum = compact ? 1 : 2
         guard
@@ -73,7 +73,7 @@ extension WireReader {
         try present(readNullableStrings(compact: compact))
     }
 
-    /// An array of UUIDs; `nil` for null.
+    /// Reads an array of UUIDs. Returns `nil` for null.
     public mutating func readNullableUUIDs(compact: Bool) throws(WireError) -> [KafkaUUID]? {
         guard
             let count = try readArrayCount(compact: compact, minimumElementSize: 16)
@@ -87,19 +87,19 @@ extension WireReader {
         try present(readNullableUUIDs(compact: compact))
     }
 
-    /// `value`, which the schema does not allow to be null.
+    /// Unwraps the value of a non-nullable field, or throws if it is null.
     @inlinable public func present<Value>(_ value: Value?) throws(WireError) -> Value {
         guard let value else { throw .badLength(-1) }
         return value
     }
 
-    /// Records as the place where they lie in the input; `RecordsField.null` for null.
+    /// Reads a records field as a range of the input. Returns `RecordsField.null` for null.
     @inlinable public mutating func readRecords(compact: Bool) throws(WireError) -> RecordsField {
         guard let range = try readBytesRange(compact: compact) else { return .null }
         return .inFrame(range)
     }
 
-    /// Whether a nullable struct follows: one byte, negative for null.
+    /// Reads the presence byte of a nullable struct, which is negative for null.
     @inlinable public mutating func readPresence() throws(WireError) -> Bool {
         try readInt8() >= 0
     }
@@ -136,18 +136,19 @@ extension WireWriter {
         try writeBoundedCount(elements.count, compact: compact)
         for element in elements { write(element) }
     }
-    /// A count that the reader's own limit (`WireLimits.arrayElements`) would not refuse.
+    /// Writes an array count, or throws if it exceeds the reader's limit,
+    /// `WireLimits.arrayElements`.
     @inlinable mutating func writeBoundedCount(_ count: Int, compact: Bool) throws(WireError) {
         guard count <= WireLimits.arrayElements else { throw .badLength(count) }
         writeArrayCount(count, compact: compact)
     }
-    /// Whether a nullable struct follows: 1, or -1 for null.
+    /// Writes the presence byte of a nullable struct: 1, or -1 for null.
     @inlinable public mutating func writePresence(_ present: Bool) {
         writeInteger(present ? Int8(1) : Int8(-1))
     }
 
-    /// Writes a field's tag and leaves room for its size; returns where the size belongs, which
-    /// `endTagged` wants once the field's value has been written.
+    /// Writes a field's tag and reserves a byte for its size. Returns the position to pass to
+    /// `endTagged` after writing the value.
     @inlinable public mutating func beginTagged(_ tag: UInt32) -> Int {
         writeUnsignedVarint(tag)
         writeInteger(UInt8(0))
@@ -162,13 +163,13 @@ extension WireWriter {
         }
         endLargeTagged(from: start, size: size)
     }
-    /// The size takes more than the one byte that was left for it: makes room for the rest.
+    /// Writes a size that needs more than the one reserved byte, shifting the value to make room.
     @usableFromInline mutating func endLargeTagged(from start: Int, size: Int) {
         precondition(size <= Int(Int32.max), "a tagged field of more than 2 GiB")
         var extra = 0
         while size >> (7 * (extra + 1)) > 0 { extra += 1 }
         reserve(extra)
-        // Both ends lie inside of what has been reserved; the ranges may overlap.
+        // Both ranges lie within the reserved capacity. They may overlap.
         unsafe (base + start + extra).copyMemory(from: base + start, byteCount: size)
         used = start - 1
         writeUnsignedVarint(UInt32(size))

@@ -1,16 +1,17 @@
-/// Record bytes of a message: kept apart from the fields so that the codec never copies them.
+/// A message's record bytes, kept separate from its other fields so that the codec never copies
+/// them.
 public enum RecordsField: Equatable, Sendable {
-    /// No records at all.
+    /// A null records field.
     case null
-    /// Where the records lie in the frame that was decoded.
+    /// The range of the records in the decoded frame.
     case inFrame(Range<Int>)
     /// Records in memory.
     case bytes([UInt8])
-    /// `count` bytes that the shell sends by itself at this place (a file region, say), found by
-    /// `token`.
+    /// `count` bytes, such as a file region, that the I/O shell sends at this position. `token`
+    /// identifies them.
     case external(token: Int, count: Int)
 
-    /// Bytes of records; 0 for null.
+    /// The size of the records in bytes, or 0 for null.
     @inlinable public var count: Int {
         switch self {
         case .null: 0
@@ -21,7 +22,7 @@ public enum RecordsField: Equatable, Sendable {
     }
 }
 
-/// A place in a writer's output at which the shell inserts `count` bytes that it holds under
+/// A position in a writer's output at which the I/O shell inserts the `count` bytes identified by
 /// `token`.
 public struct Splice: Equatable, Sendable {
     public var position: Int
@@ -34,16 +35,17 @@ public struct Splice: Equatable, Sendable {
     }
 }
 
-/// A growing buffer of big-endian fields, with places for bytes that others send (`splices`).
+/// A growable buffer of big-endian fields, with insertion points for external bytes (`splices`).
 @safe public struct WireWriter: ~Copyable {
     @usableFromInline var base: UnsafeMutableRawPointer
     @usableFromInline var capacity: Int
     /// Bytes written; spliced bytes do not count.
     @usableFromInline var used: Int = 0
-    /// Where external records belong, in order of position.
+    /// The insertion points of external records, in order of position.
     public private(set) var splices: [Splice] = []
 
-    /// Room for `capacity` bytes to begin with (at least 16); grows by doubling.
+    /// Creates a writer with an initial capacity of at least 16 bytes. The capacity doubles as
+    /// needed.
     public init(capacity: Int = 512) {
         let capacity = Swift.max(16, capacity)
         unsafe self.base = .allocate(byteCount: capacity, alignment: 16)
@@ -56,7 +58,7 @@ public struct Splice: Equatable, Sendable {
     /// Bytes that the splices add.
     public var splicedByteCount: Int { splices.reduce(0) { $0 + $1.count } }
 
-    /// What has been written.
+    /// The bytes written so far.
     public var bytes: RawSpan {
         @_lifetime(borrow self)
         get {
@@ -64,11 +66,11 @@ public struct Splice: Equatable, Sendable {
             return unsafe _overrideLifetime(span, borrowing: self)
         }
     }
-    /// Lends what has been written to code that takes a pointer (a socket).
+    /// Calls `body` with a pointer to the written bytes, for example to write them to a socket.
     public func withUnsafeBytes<R>(_ body: (UnsafeRawBufferPointer) -> R) -> R {
         unsafe body(UnsafeRawBufferPointer(start: base, count: used))
     }
-    /// A copy of what has been written.
+    /// Returns a copy of the written bytes.
     public func toArray() -> [UInt8] {
         unsafe [UInt8](UnsafeRawBufferPointer(start: base, count: used))
     }
@@ -124,7 +126,8 @@ public struct Splice: Equatable, Sendable {
     @inlinable @inline(__always) public mutating func writeVarlong(_ value: Int64) {
         writeShortVarlong(UInt64(bitPattern: (value << 1) ^ (value >> 63)))
     }
-    /// Most lengths and deltas of records take one byte or two.
+    /// Writes an unsigned varint, with fast paths for one and two bytes, which cover most record
+    /// lengths and deltas.
     @inlinable @inline(__always) mutating func writeShortVarlong(_ value: UInt64) {
         if value < 0x80 { return writeInteger(UInt8(truncatingIfNeeded: value)) }
         if value < 0x4000 {
@@ -152,7 +155,7 @@ public struct Splice: Equatable, Sendable {
             writeInteger(Int32(length))
         }
     }
-    /// A string of at most 32 767 UTF-8 bytes (the callers' schemas have none longer).
+    /// Writes a string of at most 32,767 UTF-8 bytes. No schema allows a longer one.
     @inlinable public mutating func write(_ text: String, compact: Bool) throws(WireError) {
         let utf8 = text.utf8
         let count = utf8.count
@@ -172,11 +175,11 @@ public struct Splice: Equatable, Sendable {
         guard let bytes else { return writeLength(-1, compact: compact, short: false) }
         write(bytes, compact: compact)
     }
-    /// The count of an array; -1 for null.
+    /// Writes an array's count, or -1 for null.
     @inlinable public mutating func writeArrayCount(_ count: Int?, compact: Bool) {
         writeLength(count ?? -1, compact: compact, short: false)
     }
-    /// Bytes without a length.
+    /// Writes bytes without a length prefix.
     @inlinable public mutating func writeRaw(_ bytes: some Collection<UInt8>) {
         let count = bytes.count
         reserve(count)
@@ -184,7 +187,7 @@ public struct Splice: Equatable, Sendable {
         unsafe target.copyBytes(from: bytes)
         used += count
     }
-    /// Bytes without a length.
+    /// Writes bytes without a length prefix.
     public mutating func writeRaw(_ span: RawSpan) {
         let count = span.byteCount
         reserve(count)
@@ -194,8 +197,8 @@ public struct Splice: Equatable, Sendable {
         }
         used += count
     }
-    /// Records: null, a copy of bytes in memory, or a splice. Records in a decoded frame cannot be
-    /// written again (`badValue`): whoever holds the frame turns them into bytes first.
+    /// Writes a records field as null, a copy of in-memory bytes, or a splice. Throws `badValue`
+    /// for records in a decoded frame; the frame's owner must convert them to bytes first.
     public mutating func write(_ records: RecordsField, compact: Bool) throws(WireError) {
         switch records {
         case .null: writeLength(-1, compact: compact, short: false)
