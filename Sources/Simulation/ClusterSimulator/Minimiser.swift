@@ -1,19 +1,19 @@
-/// Takes from a world that fails all without which it fails as well: kinds of faults, workloads,
-/// then single faults.
+/// Shrinks a failing simulation by removing everything that is not needed for it to fail: first
+/// kinds of faults and workloads, then individual faults.
 ///
-/// What is left out changes all that is drawn after it, so the least world is one that fails, not
-/// the one cause of the first failure; it is mostly short enough to be read.
+/// Each removal changes all later random draws, so the result fails, but not necessarily for the
+/// original reason. It is usually short enough to read.
 public struct Minimiser {
     /// Runs a world.
     private let run: (SimulationOptions) -> Simulation.Outcome
-    /// Worlds that may still be run.
+    /// The remaining budget of runs.
     private var runsLeft: Int
-    /// The least that fails so far, and how.
+    /// The outcome of the smallest failing world so far.
     private var least: Simulation.Outcome
 
     /// - Parameters:
-    ///   - run: runs a world, if need be with a bug planted.
-    /// - Returns: the least world that was found to fail; `nil` if the first one holds.
+    ///   - run: runs a world, with a planted bug if needed.
+    /// - Returns: the smallest failing world found; `nil` if the initial one passes.
     public static func least(
         _ options: SimulationOptions, runs: Int = 400,
         run: @escaping (SimulationOptions) -> Simulation.Outcome
@@ -35,7 +35,7 @@ public struct Minimiser {
         self.least = least
     }
 
-    /// Whether the world fails, which then is the least.
+    /// Runs the world and returns whether it fails; if so, it becomes `least`.
     private mutating func fails(_ options: SimulationOptions) -> Bool {
         guard runsLeft > 0 else { return false }
         runsLeft -= 1

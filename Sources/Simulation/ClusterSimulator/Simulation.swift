@@ -1,16 +1,17 @@
 import KafkaWire
 
-/// Runs one seed: faults, healing, fresh readers, checks.
+/// Runs one seed: injects faults, heals the cluster, rereads all data and checks it.
 public struct Simulation {
-    /// What came of a seed.
+    /// The result of running a seed.
     public struct Outcome: Sendable {
         public var seed: UInt64
         public var violations: [String]
         public var traceHash: UInt64
-        /// Client operations that had an outcome, faults, events.
+        /// The numbers of completed client operations, faults and events.
         public var operations: Int
         public var faults: Int
-        /// Numbers of faults that were due (`SimulationOptions.faults`).
+        /// The number of scheduled faults, whether injected or skipped (see
+        /// `SimulationOptions.faults`).
         public var dueFaults: Int
         public var events: Int
         /// Virtual time in ns.
@@ -20,19 +21,19 @@ public struct Simulation {
         package var marks: [Mark: Int] = [:]
     }
 
-    /// Virtual seconds in which all must have ended after healing: a minute, and the session of a
-    /// member that nobody knows to be gone. A transaction that a killed counter has left times out
-    /// by wall clocks, which may be two minutes apart.
+    /// Returns the virtual seconds within which all work must finish after healing: a minute plus
+    /// the session timeout of a member that died unnoticed. A killed counter's open transaction
+    /// times out by wall clocks, which may be two minutes apart.
     private static func settleSeconds(of options: SimulationOptions) -> Int64 {
         let skew: Int64 = options.skewMs > 0 && options.clients.counters > 0 ? 120 : 0
         let session = options.groupSessionMs * (1000 + options.changes.driftPermille) / 1_000_000
         return 60 + skew + session
     }
-    /// How often it is looked whether they have, in ns of virtual time.
+    /// The interval between checks of whether the work has finished, in ns of virtual time.
     static let lookNs: Int64 = 20_000_000
 
     #if DEBUG || PLANTED_BUGS
-        /// Runs a world whose node has a bug.
+        /// Runs a world with a planted bug.
         package static func run(
             _ options: SimulationOptions, planted bug: PlantedBug, print: ((String) -> Void)? = nil
         ) -> Outcome {
@@ -43,8 +44,8 @@ public struct Simulation {
     /// Runs a world.
     ///
     /// - Parameters:
-    ///   - dump: a partition (`log-0`) whose replicas are told of at the end.
-    ///   - print: gets a line for each event worth telling.
+    ///   - dump: a partition (`log-0`) whose replicas are printed at the end.
+    ///   - print: receives a line for each notable event.
     public static func run(
         _ options: SimulationOptions, dump: String? = nil, print: ((String) -> Void)? = nil
     ) -> Outcome {

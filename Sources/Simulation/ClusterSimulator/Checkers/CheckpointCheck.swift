@@ -2,10 +2,10 @@ import KafkaWire
 import LogStorage
 
 extension ClusterChecker {
-    /// A process ends: what the checkpoints of its log directories say must hold for the logs that
-    /// are there, for recovery and the next process go by it.
+    /// Checks, when a process ends, that the checkpoints in its log directories are consistent with
+    /// its logs, because recovery and the next process rely on them.
     func ends(_ process: NodeProcess, on node: SimulatedNode) {
-        // What could not be written nothing was done after.
+        // If a checkpoint could not be written, nothing that depends on it was done.
         guard !node.hasBadDisk else { return }
         var starts = CheckpointFiles(.logStartOffset, node.disk)
         var points = CheckpointFiles(.recoveryPoint, node.disk)
@@ -15,8 +15,8 @@ extension ClusterChecker {
             }
             if isGivenUp { continue }
             let (name, directory) = (cell.topicPartition, cell.logDirectory)
-            // Nobody reads what is below the log start: a log may begin within a batch, which
-            // recovery checks unless all of it is below the recovery point.
+            // Data below the log start offset is never read. A log may start inside a batch, which
+            // recovery checks unless the whole batch is below the recovery point.
             let held = max(flushed, start)
             if let noted = points.offset(of: name, in: directory), noted > held {
                 world.violation(
@@ -32,7 +32,7 @@ extension ClusterChecker {
     }
 }
 
-/// The checkpoints of a kind, each read when it is asked for first.
+/// The checkpoint files of one kind, each read on first access.
 private struct CheckpointFiles {
     private let kind: OffsetCheckpoint.Kind
     private let disk: MemoryFileSystem
@@ -46,7 +46,7 @@ private struct CheckpointFiles {
     mutating func offset(of partition: TopicPartition, in directory: String) -> Offset? {
         if let known = offsets[directory] { return known[partition] }
         let file = OffsetCheckpoint(kind, in: directory, fileSystem: disk)
-        // One that cannot be read is taken for empty, as by the next process.
+        // Treat an unreadable checkpoint as empty, as the next process would.
         let read = (try? file.read()) ?? [:]
         offsets[directory] = read
         return read[partition]

@@ -4,8 +4,8 @@ import KafkaWire
 import LogStorage
 import Replication
 
-/// Looks into the nodes: what they say of each other must fit together at every instant, and once
-/// all has healed their copies must be the same.
+/// Inspects the nodes' internal state. Their views of each other must be consistent at all times,
+/// and their replicas must be identical after healing.
 final class ClusterChecker {
     private struct EpochKey: Hashable {
         let topic: KafkaUUID
@@ -18,11 +18,11 @@ final class ClusterChecker {
     }
 
     unowned var world: SimulatedWorld!
-    /// The image at each of the last offsets, as the first node had it.
+    /// The image at each recent offset, from the first node that published it.
     private var images: [Int64: (node: Int32, image: MetadataImage)] = [:]
     /// The newest image that any node ever had.
     private var newest: (offset: Int64, image: MetadataImage) = (-1, .empty)
-    /// Its topics, by name.
+    /// The topics of the newest image, sorted by name.
     private var topics: [TopicImage] = []
     private var leaders: [EpochKey: Int32] = [:]
     /// The highest high watermark that a leader ever had.
@@ -30,9 +30,9 @@ final class ClusterChecker {
     private var lookedAt = Int64.min
     private var wasConverged = false
 
-    /// Images that are kept for comparison.
+    /// The number of images kept for comparison.
     private static let imagesKept: Int64 = 500
-    /// How often a cluster is looked at, in ms.
+    /// The interval between cluster checks, in ms.
     private static let intervalMs: Int64 = 200
 
     func start() {
@@ -46,7 +46,7 @@ final class ClusterChecker {
     /// The newest metadata that any node ever had; empty in a world of one node.
     var image: MetadataImage { newest.image }
 
-    /// The partitions of these topics in it, in order.
+    /// Returns the partitions of these topics in the newest image, in order.
     func partitions(of topics: [String]) -> [(key: PartitionKey, partition: PartitionImage)] {
         topics.flatMap { name in
             (image.topics[name]?.partitions ?? []).map {
@@ -55,30 +55,30 @@ final class ClusterChecker {
         }
     }
 
-    /// How far a partition is known to have been committed: by the high watermarks that leaders had
-    /// when they were looked at, and by what clients were told.
+    /// Returns the offset up to which a partition is known to be committed, based on the sampled
+    /// high watermarks of its leaders and on the offsets that clients received.
     ///
-    /// A new leader may start below it, and gets there when its followers have fetched: a reader
-    /// that ends where the high watermark is has not read all before.
+    /// A new leader's high watermark may start lower and catches up once its followers have
+    /// fetched, so a reader that stops at the high watermark may not have read everything.
     func committed(_ key: PartitionKey) -> Int64 {
         guard let topic = image.topics[key.topic] else { return 0 }
         let known = highWatermarks[ReplicaKey(topic: topic.id, partition: key.partition)] ?? .zero
         return max(known.rawValue, world.history.end(of: key))
     }
 
-    /// Who leads a partition by the newest metadata that any node has.
+    /// Returns the partition's leader according to the newest metadata on any node.
     func leader(of key: PartitionKey) -> Int32? {
         newest.image.topics[key.topic]?[key.partition]?.leader
     }
 
     // MARK: While it runs
 
-    /// A node has an image of the committed metadata.
+    /// Checks an image of the committed metadata that a node has published.
     func published(_ view: BrokerView, by node: Int32) {
         guard world.nodes.count > 1 else { return }
         let offset = view.imageOffset.rawValue
         if let known = images[offset] {
-            // What it says is noted.
+            // This image has already been checked.
             if known.image == view.image { return }
             world.violation(
                 "metadata at offset \(offset) differ between nodes \(known.node) and \(node)")
@@ -111,7 +111,7 @@ final class ClusterChecker {
         leaders[key] = partition.leader
     }
 
-    /// Who is fenced is in no in-sync set (KIP-841), unless it is the last one in it.
+    /// Checks that no fenced broker is in an ISR (KIP-841), unless it is the last member.
     private func checkFenced(_ image: MetadataImage) {
         let fenced = Set(image.brokers.filter(\.value.isFenced).keys)
         guard !fenced.isEmpty else { return }
@@ -123,7 +123,7 @@ final class ClusterChecker {
         }
     }
 
-    /// Has the trace say how partitions are led, where that has changed.
+    /// Traces the leader and replica state of each partition that has changed.
     private func tellChanges(to image: MetadataImage) {
         guard world.trace.print != nil else { return }
         for topic in image.topics.sorted {
@@ -145,8 +145,8 @@ final class ClusterChecker {
         }
     }
 
-    /// Whoever is in sync has all that any leader has called committed, and a log begins where it
-    /// began, unless records were deleted.
+    /// Checks that every ISR member has all records that any leader has committed, and that the log
+    /// start offset advances only if records were deleted.
     private func look(at partition: PartitionImage, of topic: TopicImage) {
         let key = ReplicaKey(topic: topic.id, partition: partition.id)
         for id in partition.replicas {
@@ -190,7 +190,7 @@ final class ClusterChecker {
     /// leader and all of its replicas in sync.
     var isConverged: Bool {
         guard world.nodes.count > 1 else { return true }
-        // It is much to look at, for each event.
+        // The check is too expensive to run for every event.
         guard world.scheduler.now >= lookedAt + Self.intervalMs * 1_000_000 else {
             return wasConverged
         }
@@ -239,7 +239,7 @@ final class ClusterChecker {
         return missing.isEmpty ? nil : "not served by \(missing)"
     }
 
-    /// Compares the copies of each partition, up to the high watermark.
+    /// Compares the replicas of each partition, up to the high watermark.
     func compareReplicas() {
         guard world.nodes.count > 1 else { return }
         for topic in topics {
@@ -256,7 +256,7 @@ final class ClusterChecker {
         else {
             return world.violation("\(topic.name)-\(partition.id): a replica is not there")
         }
-        // Each cleans its own copy.
+        // Each replica is compacted independently, so the bytes may differ.
         guard !leader.1.locked({ $0.log.config.compact }) else { return }
         let start = cells.map { $0.1.locked { $0.log.logStartOffset } }.max() ?? .zero
         let end = leader.1.locked { $0.highWatermark }
@@ -271,7 +271,7 @@ final class ClusterChecker {
         }
     }
 
-    /// All batches from one offset to another; `nil` when they cannot be read.
+    /// Returns the bytes of all batches between two offsets, or `nil` if they cannot be read.
     private static func bytes(_ log: PartitionLog, _ start: Offset, _ end: Offset) -> [UInt8]? {
         var bytes: [UInt8] = []
         var position = start

@@ -1,21 +1,21 @@
-/// What clients were told and what they read, over the whole simulation.
+/// The acknowledgements and reads of all clients over the whole simulation.
 final class History {
-    /// Values that were read, by offset: one value for ever.
+    /// The values read, by offset. The value at an offset must never change.
     private var seen: [PartitionKey: [Int64: RecordID]] = [:]
-    /// Values whose producer was told that they are held, by the offset it was told.
+    /// The acknowledged values, by the offset returned to their producer.
     private var acknowledged: [PartitionKey: [Int64: RecordID]] = [:]
-    /// Acknowledged as a repetition, without an offset to be trusted.
+    /// Values acknowledged as duplicates, without a reliable offset.
     private var acknowledgedSomewhere: [PartitionKey: Set<RecordID>] = [:]
-    /// Where the log is known to begin: what lies before it was deleted on request.
+    /// The offset below which records may have been deleted on request.
     private var deletedBefore: [PartitionKey: Int64] = [:]
-    /// Behind the last offset that a client was told of.
+    /// The offset after the highest one that any client has received.
     private var ends: [PartitionKey: Int64] = [:]
-    /// Operations that had an outcome.
+    /// The number of completed operations.
     private(set) var operations = 0
 
     func countOperation() { operations += 1 }
 
-    /// A producer was told that the value has this offset.
+    /// Records that a value was acknowledged at this offset. Returns a violation, if any.
     func acknowledge(_ id: RecordID, at offset: Int64, of key: PartitionKey) -> String? {
         if let other = acknowledged[key]?[offset], other != id {
             return "\(key): offset \(offset) was given to \(other) and to \(id)"
@@ -29,7 +29,7 @@ final class History {
         acknowledgedSomewhere[key, default: []].insert(id)
     }
 
-    /// A reader saw the value at this offset.
+    /// Records that a value was read at this offset. Returns a violation, if any.
     func see(_ id: RecordID, at offset: Int64, of key: PartitionKey) -> String? {
         if let other = seen[key]?[offset], other != id {
             return "\(key): offset \(offset) was read as \(other) and as \(id)"
@@ -39,10 +39,11 @@ final class History {
         return nil
     }
 
-    /// Behind all that clients were told of: as far as the log was committed at least.
+    /// Returns the offset after all that clients have received, a lower bound for the committed
+    /// offset.
     func end(of key: PartitionKey) -> Int64 { ends[key] ?? 0 }
 
-    /// Deletion up to `offset` was asked for, and may have had its effect.
+    /// Records that deletion up to `offset` was requested and may have taken effect.
     func mayDelete(before offset: Int64, of key: PartitionKey) {
         deletedBefore[key] = max(deletedBefore[key] ?? 0, offset)
     }
@@ -51,7 +52,8 @@ final class History {
         offset <= deletedBefore[key] ?? 0
     }
 
-    /// Compares everything that was promised with what a fresh reader finds at the end.
+    /// Compares all acknowledged and read values with the final read of a new reader. Returns the
+    /// violations.
     func check(_ found: [Int64: RecordID], from start: Int64, of key: PartitionKey) -> [String] {
         var violations: [String] = []
         for (offset, id) in (acknowledged[key] ?? [:]).sorted(by: { $0.key < $1.key })

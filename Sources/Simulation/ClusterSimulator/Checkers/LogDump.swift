@@ -4,9 +4,9 @@ import KafkaWire
 import LogStorage
 import Replication
 
-/// What each node holds of one partition, for whoever looks into a failed seed.
+/// Dumps each node's replica of a partition, for debugging a failed seed.
 enum LogDump {
-    /// A line for each replica and each of its batches.
+    /// Returns one line per replica and per batch.
     static func lines(of name: String, in world: SimulatedWorld) -> [String] {
         world.nodes.flatMap { node -> [String] in
             guard let process = node.process else { return ["\(node.name) is down"] }
@@ -39,7 +39,7 @@ enum LogDump {
                     atLeastOneBatch: true)
                 guard let slice = read.slice, read.nextOffset > position else { break }
                 let bytes = try slice.bytes()
-                // Bytes have no padding.
+                // Safe because `UInt8` has no padding.
                 let span = unsafe bytes.span.bytes
                 var iterator = BatchIterator(span)
                 while let batch = try iterator.next() {

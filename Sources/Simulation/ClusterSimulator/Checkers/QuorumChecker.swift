@@ -1,9 +1,9 @@
 import BrokerCore
 import MetadataQuorum
 
-/// What members of the metadata quorum have promised they keep, whatever ends their processes
-/// (Raft, section 5): a member's epoch never goes back, it votes once in an epoch, an epoch has one
-/// leader, and that one commits nothing before a record of its own epoch.
+/// Checks the metadata quorum's safety properties across crashes (Raft, section 5): a member's
+/// epoch never decreases, it votes once per epoch, an epoch has one leader, and a leader commits
+/// nothing before a record of its own epoch.
 final class QuorumChecker {
     private unowned let world: SimulatedWorld
     private var promises: [Int32: QuorumPromises] = [:]
@@ -11,7 +11,7 @@ final class QuorumChecker {
 
     init(_ world: SimulatedWorld) { self.world = world }
 
-    /// What a node says now, or when it starts.
+    /// Records and checks a node's quorum state, at startup and while it runs.
     func note(_ now: QuorumPromises, of node: Int32) {
         let before = promises[node]
         if now == before { return }
@@ -38,6 +38,6 @@ final class QuorumChecker {
         }
     }
 
-    /// The node has a new disk.
+    /// Discards a node's recorded state after its disk was replaced.
     func forget(_ node: Int32) { promises[node] = nil }
 }

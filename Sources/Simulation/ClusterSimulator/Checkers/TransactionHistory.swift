@@ -1,14 +1,14 @@
-/// What producers of transactions were told of each, to be held against what is read at the end.
+/// The outcome of each transaction as its producer saw it, for comparison with the final read.
 ///
-/// Each transaction writes one record to each of its partitions and commits its number as the
-/// offset of a group: all of that, or nothing of it.
+/// Each transaction atomically writes one record to each of its partitions and commits its number
+/// as a group's offset.
 final class TransactionHistory {
     enum Outcome {
-        /// No end was asked for: the coordinator has to abort it.
+        /// The producer never ended the transaction, so the coordinator must abort it.
         case abandoned
         case committed
         case aborted
-        /// A commit was asked for, and nobody knows what came of it.
+        /// A commit was requested, but its outcome is unknown.
         case unknown
     }
     struct Transaction {
@@ -23,8 +23,8 @@ final class TransactionHistory {
     }
 
     /// - Parameters:
-    ///   - found: what a reader of committed records finds in each partition, in order.
-    ///   - offsets: the offset that each producer's group has at the end, -1 for none.
+    ///   - found: the records that a `read_committed` consumer finds in each partition, in order.
+    ///   - offsets: the final offset of each producer's group, -1 for none.
     func check(_ found: [Int32: [RecordID]], offsets: [UInt16: Int64]) -> [String] {
         var violations: [String] = []
         var visible: [RecordID: Set<Int32>] = [:]

@@ -1,9 +1,10 @@
 import KafkaWire
 import MetadataQuorum
 
-/// What the loss of a disk may not take.
+/// Conditions under which a disk can be wiped safely.
 extension ClusterChecker {
-    /// Whether all nodes agree on the voters, and each of those is there with its disk.
+    /// Whether all nodes agree on the voters, and every voter is running with the disk that it is
+    /// registered with.
     var hasAllVoters: Bool {
         let sets = world.nodes.compactMap { $0.process?.controller.quorumVoters }
         guard sets.count == world.nodes.count, let voters = sets.first else { return false }
@@ -14,12 +15,13 @@ extension ClusterChecker {
             }
     }
 
-    /// Whether the metadata of a node may be lost: it does not vote, or a majority is left without
-    /// it, and somebody puts another voter in its place. Fixed voters are known by their ids alone:
-    /// one that has forgotten its votes would vote twice.
+    /// Returns whether a node may lose its metadata log: either it is not a voter, or a majority
+    /// remains without it and it will be replaced. Static voters are identified by id alone, so one
+    /// that forgot its votes could vote twice.
     ///
-    /// A controller that joins by itself may be about to: it votes from when the leader has written
-    /// so, and where there was a single voter nothing is committed without it from then on.
+    /// An auto-joining controller may be about to become a voter. It votes as soon as the leader
+    /// writes the change, and if there was only one voter, nothing can be committed without it from
+    /// then on.
     func mayLoseMetadata(_ node: SimulatedNode) -> Bool {
         guard let voters = node.process?.controller.quorumVoters else { return true }
         let changes = world.options.changes

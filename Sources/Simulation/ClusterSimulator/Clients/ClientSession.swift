@@ -1,4 +1,4 @@
-/// One connection of a client, and the requests that wait on it, in order.
+/// A client connection and its in-flight requests, in order.
 final class ClientSession {
     private let world: SimulatedWorld
     private let name: String
@@ -23,26 +23,26 @@ final class ClientSession {
         waiting.contains { $0.correlation == correlation }
     }
 
-    /// `done` gets the answer's frame, or `nil` when there will be none.
+    /// Sends a request. `done` receives the response frame, or `nil` if no response will arrive.
     func send(_ frame: [UInt8], _ correlation: Int32, _ done: @escaping ([UInt8]?) -> Void) {
         waiting.append((correlation, done))
         connection?.send(FrameSplitter.framed(frame))
     }
 
-    /// Gives the connection up, and all that waits on it.
+    /// Closes the connection and fails all in-flight requests.
     func close() {
         connection?.close()
         fail()
     }
 
-    /// The world has ended: none of the requests is answered.
+    /// Drops the in-flight requests without completing them, at the end of the simulation.
     func letGo() {
         connection = nil
         waiting = []
     }
 
     private func fail() {
-        // Held by each other until here.
+        // Breaks the retain cycle between the session and its connection.
         connection = nil
         let gone = waiting
         waiting = []

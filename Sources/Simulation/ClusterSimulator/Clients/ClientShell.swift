@@ -1,18 +1,18 @@
 import ClientCore
 
-/// Runs the production core of a client in the world, as `ClientLoop` does in a program: carries
-/// out its effects, tells it what comes of them, and advances it when it asks for that.
+/// Runs a production client core in the simulation, as `ClientLoop` does in a real program:
+/// performs its effects, feeds back the results, and advances it at the times it requests.
 final class ClientShell<Machine: ClientMachine> {
     private unowned let world: SimulatedWorld
     private var machine: Machine
     private let tell: (Machine.Output) -> Void
     private var connections: [ConnectionID: SimulatedConnection] = [:]
     private var frames: [ConnectionID: FrameSplitter] = [:]
-    /// When it will be advanced next, in ns.
+    /// The time of the next scheduled advance, in ns.
     private var wake = Int64.max
     private(set) var isStopped = false
 
-    /// - Parameter tell: gets what the core has to say, in order; it may `enter` again.
+    /// - Parameter tell: receives the core's outputs in order; it may call `enter`.
     init(_ world: SimulatedWorld, _ machine: Machine, tell: @escaping (Machine.Output) -> Void) {
         self.world = world
         self.machine = machine
@@ -28,17 +28,17 @@ final class ClientShell<Machine: ClientMachine> {
 
     private var now: ClientInstant { ClientInstant(nanoseconds: world.scheduler.now) }
 
-    /// Does something with the core, which is advanced soon after.
+    /// Runs `body` on the core and schedules an advance.
     @discardableResult
     func enter<Result>(_ body: (inout Machine, ClientInstant) -> Result) -> Result {
         defer { advance(at: world.scheduler.now) }
         return body(&machine, now)
     }
 
-    /// What the core says of itself.
+    /// Reads the core's state.
     func look<Result>(_ body: (Machine) -> Result) -> Result { body(machine) }
 
-    /// The program ends as it stands: nothing more is told, and its connections are gone.
+    /// Simulates an abrupt exit: stops delivering outputs and closes all connections.
     func stop() {
         isStopped = true
         for id in connections.keys.sorted() { connections[id]?.close() }
@@ -130,7 +130,7 @@ extension ClientShell where Machine == ConsumerCore {
         self.init(world, ConsumerCore(settings, seed: world.random.next()), tell: tell)
     }
 
-    /// Makes the consumer, which has that name in reports, a member of its group.
+    /// Subscribes the consumer, so that it joins its group. `name` identifies it in violations.
     func subscribe(to topic: String, _ name: String) {
         enter { core, now in
             do throws(ClientError) {
@@ -141,7 +141,8 @@ extension ClientShell where Machine == ConsumerCore {
         }
     }
 
-    /// Takes what the reader is told to be wrong: nothing is, in any world.
+    /// Reports every pending consumer error as a violation, because none is expected in any
+    /// simulation.
     func takeErrors(_ name: String) {
         while let error = enter({ core, _ in core.takeError() }) {
             world.violation("\(name): \(error)")

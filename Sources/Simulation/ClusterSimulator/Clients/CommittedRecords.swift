@@ -3,9 +3,8 @@ import KafkaRecords
 import KafkaWire
 
 extension SimulatedClient {
-    /// What a `read_committed` consumer takes from an answer: records of transactions that are not
-    /// in its list of aborted ones (KIP-98), and where it reads on; a violation when they cannot be
-    /// read.
+    /// Returns the records that a `read_committed` consumer takes from a response, skipping aborted
+    /// transactions (KIP-98), and the next fetch offset. Unreadable records are a violation.
     func committedRecords(
         _ data: FetchResponse.PartitionData, of answer: Answer<FetchResponse>, from position: Int64
     ) -> (records: [Record], next: Int64) {
@@ -17,7 +16,7 @@ extension SimulatedClient {
         var next = position
         do {
             let bytes = Array(answer.body[range])
-            // Bytes have no padding.
+            // Safe because `UInt8` has no padding.
             let span = unsafe bytes.span.bytes
             var batches = BatchIterator(span)
             while let batch = try batches.next() {

@@ -1,5 +1,5 @@
-/// The value of every simulated record: who wrote it, and as which of his records for the
-/// partition.
+/// The value of every simulated record: its producer, and its number among that producer's records
+/// in the partition.
 struct RecordID: Hashable, CustomStringConvertible {
     var producer: UInt16
     var number: UInt32
@@ -15,7 +15,7 @@ struct RecordID: Hashable, CustomStringConvertible {
         number = bytes[2..<6].reduce(0) { $0 << 8 | UInt32($1) }
     }
 
-    /// The value's bytes, with `padding` more behind.
+    /// Returns the encoded value followed by `padding` filler bytes.
     func bytes(padding: Int) -> [UInt8] {
         var bytes: [UInt8] = [UInt8(producer >> 8), UInt8(truncatingIfNeeded: producer)]
         for shift in [24, 16, 8, 0] { bytes.append(UInt8(truncatingIfNeeded: number >> shift)) }

@@ -2,11 +2,10 @@ import KafkaProtocol
 import KafkaRecords
 import KafkaWire
 
-/// A client with a connection to each node that it needs: finds out who leads a partition or
-/// coordinates a group, encodes requests as any client would, and learns the answer, or that there
-/// will be none.
+/// A minimal Kafka client. It connects to nodes on demand, discovers partition leaders and
+/// coordinators, encodes requests, and reports each response or its absence.
 final class SimulatedClient {
-    /// Whom a request is for.
+    /// The target of a request.
     enum Destination: Hashable {
         case anyone
         case node(Int32)
@@ -15,11 +14,11 @@ final class SimulatedClient {
         case transaction(String)
     }
 
-    /// A decoded answer, and the bytes that its record fields lie in.
+    /// A decoded response, and the bytes that its record fields refer to.
     struct Answer<Message> {
         var message: Message
         var body: [UInt8]
-        /// Who gave it.
+        /// The node that responded.
         var node: Int32
     }
 
@@ -27,16 +26,16 @@ final class SimulatedClient {
     let name: String
     private var sessions: [Int32: ClientSession] = [:]
     private var routes: [Destination: Int32] = [:]
-    /// The newest leader epoch that was heard of, by partition: what a node says that does not know
-    /// of it yet is not believed (KIP-320).
+    /// The newest known leader epoch of each partition. Metadata with an older epoch is ignored
+    /// (KIP-320).
     private var leaderEpochs: [PartitionKey: Int32] = [:]
     /// Requests that wait for a route, by destination, in order.
     private var lookups: [Destination: [(Int32?) -> Void]] = [:]
     private var nextCorrelation: Int32 = 1
-    /// Requests without an answer, of all connections.
+    /// The number of in-flight requests across all connections.
     private(set) var inFlight = 0
 
-    /// How long a client waits for an answer before it gives the connection up, in ns.
+    /// The time after which a request without a response closes its connection, in ns.
     private static let requestTimeout: Int64 = 10_000_000_000
 
     init(_ world: SimulatedWorld, _ name: String) {
@@ -45,14 +44,15 @@ final class SimulatedClient {
         world.add(self)
     }
 
-    /// The world has ended: lets go of what still waits.
+    /// Drops all pending requests and lookups at the end of the simulation.
     func end() {
         for session in sessions.values { session.letGo() }
         sessions = [:]
         lookups = [:]
     }
 
-    /// Sends a request; `done` gets `nil` when no answer will come (it may have had its effect).
+    /// Sends a request. `done` receives `nil` if no response will arrive; the request may still
+    /// have taken effect.
     func call<Request: KafkaRequest>(
         _ request: Request, version: Int16, to destination: Destination = .anyone,
         _ done: @escaping (Answer<Request.Response>?) -> Void
@@ -74,7 +74,7 @@ final class SimulatedClient {
         }
     }
 
-    /// What was believed about leaders and coordinators has turned out to be wrong.
+    /// Discards the cached leaders and coordinators after they proved stale.
     func forgetRoutes() { routes = [:] }
 
     // MARK: Routes
@@ -82,7 +82,7 @@ final class SimulatedClient {
     private func route(_ destination: Destination, _ then: @escaping (Int32?) -> Void) {
         if case .anyone = destination { return then(world.pick(world.options.topology.brokers)) }
         if case .node(let id) = destination { return then(id) }
-        // Nothing overtakes what waits.
+        // Requests must not overtake those waiting for a lookup.
         if lookups[destination] == nil, let node = routes[destination] { return then(node) }
         let isFirst = lookups[destination] == nil
         lookups[destination, default: []].append(then)
@@ -103,11 +103,12 @@ final class SimulatedClient {
         for then in lookups.removeValue(forKey: destination) ?? [] { then(node) }
     }
 
-    /// The epoch of the newest leader it has heard of, by which a broker knows that either of the
-    /// two is behind (KIP-320); -1 for none.
+    /// Returns the newest known leader epoch, or -1 if there is none. Brokers use it to detect that
+    /// they or the client are behind (KIP-320).
     func leaderEpoch(of key: PartitionKey) -> Int32 { leaderEpochs[key] ?? -1 }
 
-    /// Who leads no more says who does now (KIP-951); another one that was replaced need not know.
+    /// Records the current leader epoch as reported by a former leader (KIP-951). Another former
+    /// leader may not know it yet.
     func heard(of leaderEpoch: Int32, of key: PartitionKey) {
         leaderEpochs[key] = max(leaderEpoch, leaderEpochs[key] ?? 0)
     }
@@ -196,12 +197,12 @@ final class SimulatedClient {
         }
     }
 
-    /// The records of a field of an answer; a violation when they cannot be read.
+    /// Decodes a records field of a response. Unreadable records are a violation.
     func records<Message>(_ field: RecordsField, of answer: Answer<Message>) -> [Record] {
         guard case .inFrame(let range) = field else { return [] }
         do throws(BatchError) {
             let bytes = Array(answer.body[range])
-            // Bytes have no padding.
+            // Safe because `UInt8` has no padding.
             let span = unsafe bytes.span.bytes
             var records: [Record] = []
             var batches = BatchIterator(span)

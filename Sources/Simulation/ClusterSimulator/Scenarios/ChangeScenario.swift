@@ -1,4 +1,4 @@
-/// What operators do while clients are at work: each kind of change that the world has drawn.
+/// Runs the administrative changes chosen for this world, concurrently with the clients.
 final class ChangeScenario: Scenario {
     private let reassignments: ReassignmentWorkload?
     private let voters: VoterWorkload?

@@ -2,8 +2,8 @@ import KafkaProtocol
 import KafkaRecords
 import KafkaWire
 
-/// A compacted partition: whatever the cleaner does and whenever it is cut off, the last value of
-/// each key is there, no older one comes after it, and a deleted key stays deleted.
+/// Checks a compacted partition. However the cleaner is interrupted, the last value of each key is
+/// present, no older value follows it, and a deleted key stays deleted.
 final class CompactionScenario: Scenario {
     private let world: SimulatedWorld
     private let admin: AdminWorkload
@@ -65,7 +65,7 @@ final class CompactionScenario: Scenario {
             for record in records { take(record) }
             position = next
             if position < data.highWatermark { return readAll() }
-            // A new leader's high watermark may not be where the former one's was.
+            // A new leader's high watermark may lag behind its predecessor's.
             guard position >= world.checker.committed(key) else {
                 world.scheduler.after(100_000_000) { [self] in readAll() }
                 return

@@ -1,8 +1,8 @@
 import KafkaWire
 import LogStorage
 
-/// A topic that loses its oldest segments to its size or to their age (retention): readers go on
-/// where it begins, what is left is whole, and no more is deleted than may be.
+/// Checks size- and time-based retention: readers resume at the log start offset, the remaining
+/// records are intact, and no more is deleted than retention allows.
 final class ExpiryScenario: Scenario {
     private let world: SimulatedWorld
     private let admin: AdminWorkload
@@ -12,7 +12,7 @@ final class ExpiryScenario: Scenario {
     private let keys: [PartitionKey]
     private let retentionBytes = 4096
     private let segmentBytes: Int
-    /// Whether age deletes, too.
+    /// Whether time-based retention is also enabled.
     private let ages: Bool
     private(set) var isChecked = false
 
@@ -45,7 +45,7 @@ final class ExpiryScenario: Scenario {
         }
     }
 
-    /// Replicas of partitions that are there.
+    /// The topic's replicas on all running nodes.
     private var logs: [(name: String, start: Int64, size: Int)] {
         world.nodes.flatMap { node in
             (node.process?.view.topicsByName ?? []).flatMap { topic in
@@ -65,7 +65,7 @@ final class ExpiryScenario: Scenario {
     private var obstacle: String? {
         if readers.isEmpty { return "the topic that expires is not there" }
         if !producer.isDone { return producer.state }
-        // What is in the newest segment stays.
+        // The active segment is never deleted.
         let most = retentionBytes + 2 * segmentBytes
         return logs.first { $0.size > most }.map { "\($0.name) has \($0.size) bytes" }
     }

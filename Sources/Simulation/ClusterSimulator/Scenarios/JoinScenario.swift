@@ -2,8 +2,8 @@ import ClusterController
 import KafkaProtocol
 import KafkaWire
 
-/// Coordinators that are asked for when the first broker is up and the others are not: their topics
-/// are made with fewer replicas than the cluster has room for, and get the others by and by.
+/// Requests coordinators while only the first broker is up. The internal topics are then created
+/// with fewer replicas than the cluster allows, and must gain the others over time.
 final class JoinScenario: Scenario {
     private let world: SimulatedWorld
     private let client: SimulatedClient
@@ -23,7 +23,8 @@ final class JoinScenario: Scenario {
         }
     }
 
-    /// What a topic lacks; `nil` when it is as if all brokers had been there from the beginning.
+    /// Describes an internal topic that is incomplete; `nil` once both look as if all brokers had
+    /// been up from the start.
     private var obstacle: String? {
         let notes = world.checker.image.configs[.allBrokers]["martlet.internal.topics"] ?? ""
         for topic in [InternalTopic.groups, .transactions] {

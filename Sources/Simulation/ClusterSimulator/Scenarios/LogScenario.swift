@@ -1,5 +1,5 @@
-/// Idempotent producers, readers and a consumer group on the partitions of one topic, with topics
-/// that come and go.
+/// Runs idempotent producers, readers and a consumer group on one topic, while other topics are
+/// created and deleted.
 final class LogScenario: Scenario {
     private let world: SimulatedWorld
     private let admin: AdminWorkload
@@ -58,7 +58,7 @@ final class LogScenario: Scenario {
         (producers.filter { !$0.isDone }.map(\.state) + [group.state]).joined(separator: "; ")
     }
 
-    /// Reads every partition once more with fresh readers, and compares.
+    /// Rereads every partition with new readers and compares the result with the history.
     func readAll() {
         unchecked = Set(keys)
         for key in keys {

@@ -5,13 +5,14 @@ final class OffsetScenario: Scenario {
 
     init(_ world: SimulatedWorld) {
         let count = world.options.committingGroups
-        // With compaction all of them together commit as often as one did.
+        // With compaction, scale the pause so that all groups together commit as often as a single
+        // group would.
         let pauseMs = world.options.cleaning == nil ? 400 : 400 * Int64(count)
         groups = (1...count).map { OffsetWorkload(world, "plain-\($0)", pauseMs: pauseMs) }
     }
 
     func start() { for group in groups { group.start() } }
-    /// Their last read is the check.
+    /// Always true; the final read is the only check.
     var isSettled: Bool { true }
     var state: String { "" }
     func readAll() {

@@ -1,16 +1,16 @@
-/// Workloads that belong together, and the check of what they leave.
+/// A set of related workloads and the check of their final state.
 protocol Scenario: AnyObject {
     func start()
-    /// All that was begun has come to an end.
+    /// Whether all work has completed.
     var isSettled: Bool { get }
-    /// What has not, for a report.
+    /// Describes the unfinished work, for failure reports.
     var state: String { get }
-    /// Reads everything with fresh readers, and compares; once all is settled.
+    /// Reads everything with new readers and verifies it. Called once the scenario has settled.
     func readAll()
     var isChecked: Bool { get }
 }
 
-/// All scenarios of a world, side by side on one node.
+/// Runs all scenarios of a world concurrently.
 final class Scenarios: Scenario {
     private let all: [any Scenario]
     private let coordinatorLogs: CoordinatorLogs?
@@ -42,7 +42,7 @@ final class Scenarios: Scenario {
     var state: String { all.filter { !$0.isSettled }.map(\.state).joined(separator: "; ") }
     func readAll() { for scenario in all { scenario.readAll() } }
     var isChecked: Bool { all.allSatisfy(\.isChecked) }
-    /// Whose final read has not ended, for a report.
+    /// The scenarios whose final read has not finished, for failure reports.
     var unchecked: String {
         all.filter { !$0.isChecked }.map { "\(type(of: $0))" }.joined(separator: ", ")
     }

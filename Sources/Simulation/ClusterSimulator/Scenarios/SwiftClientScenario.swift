@@ -1,6 +1,6 @@
-/// The production client at work against the production node: producers fill a topic, a group
-/// reads it, copiers carry it over to another one exactly once, an application counts it by key,
-/// and all of them end and begin anew.
+/// Runs the production client against production nodes: producers fill a topic, a group consumes
+/// it, copiers copy it to another topic exactly once, and an application counts it by key. Clients
+/// are stopped and restarted along the way.
 final class SwiftClientScenario: Scenario {
     private let world: SimulatedWorld
     private let admin: AdminWorkload
@@ -8,14 +8,14 @@ final class SwiftClientScenario: Scenario {
     private let group: SwiftGroupWorkload
     private let copiers: [SwiftCopyWorkload]
     private let counters: [SwiftCountWorkload]
-    /// How many records there are of each key.
+    /// The number of records per key.
     private var expected: [UInt16: Int] = [:]
     private var countRounds = 0
     private var isBegun = false
     private var unchecked: Set<PartitionKey> = []
     private(set) var isChecked = false
 
-    /// Longer than a request may take, and a transaction's timeout by clocks that are apart.
+    /// Enough rounds to outlast a request timeout plus a transaction timeout under clock skew.
     private static let mostCountRounds = 80
     private static let source = "swift"
     private static let copy = "swift-copy"
@@ -25,7 +25,7 @@ final class SwiftClientScenario: Scenario {
         admin = AdminWorkload(world)
         let plan = world.options.clients
         producers = (0..<plan.producers).map {
-            // Numbers apart from those of other workloads.
+            // Use producer numbers that no other workload uses.
             SwiftProduceWorkload(world, number: UInt16(700 + $0), topic: Self.source)
         }
         group = SwiftGroupWorkload(world, topic: Self.source)
@@ -60,7 +60,7 @@ final class SwiftClientScenario: Scenario {
         }
     }
 
-    /// How many records each partition has been given.
+    /// The number of records produced to each partition.
     private var ends: [Int32: Int64] {
         var ends: [Int32: Int64] = [:]
         for producer in producers {
@@ -101,7 +101,7 @@ final class SwiftClientScenario: Scenario {
         for partition in partitions { check(partition) }
     }
 
-    /// Reads a partition of the source, and holds its copy against it.
+    /// Reads a source partition and compares its copy with it.
     private func check(_ partition: Int32) {
         let key = PartitionKey(topic: Self.source, partition: partition)
         ReadWorkload.check(key, in: world) { [self] found in
@@ -130,11 +130,12 @@ final class SwiftClientScenario: Scenario {
         checkCounts(0, [:])
     }
 
-    /// Each key has been counted one by one, up to the number of its records.
+    /// Checks that each key's count increases in steps of one, up to the number of its records.
     private func checkCounts(_ partition: Int32, _ counted: [UInt16: Int]) {
         guard partition < world.options.clients.partitions else {
             if counted != expected, countRounds < Self.mostCountRounds {
-                // Who looked idle may wait on a dead connection, or behind an open transaction.
+                // A counter that seemed idle may be waiting on a dead connection or an open
+                // transaction.
                 countRounds += 1
                 return world.scheduler.after(2_000_000_000) { [self] in checkCounts(0, [:]) }
             }

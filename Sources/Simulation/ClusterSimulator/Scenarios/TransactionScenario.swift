@@ -1,7 +1,7 @@
 import KafkaProtocol
 import KafkaWire
 
-/// Transactional producers, and readers of what they committed.
+/// Runs transactional producers and `read_committed` readers.
 final class TransactionScenario: Scenario {
     private let world: SimulatedWorld
     private let admin: AdminWorkload
@@ -53,7 +53,7 @@ final class TransactionScenario: Scenario {
         for follower in followers { follower.poll() }
     }
 
-    /// What was once read as committed is so in the end, and nothing has come before it.
+    /// Checks that the records read as committed during the run are a prefix of the final read.
     private func compareWithFollowers() {
         for (partition, follower) in followers.enumerated() {
             let all = found[Int32(partition)] ?? []

@@ -1,7 +1,7 @@
 import KafkaProtocol
 import KafkaWire
 
-/// Topics that come and go, configs that change, records that are deleted on request.
+/// Creates, configures and deletes topics, and deletes records.
 final class AdminWorkload {
     private let world: SimulatedWorld
     private let client: SimulatedClient
@@ -12,7 +12,7 @@ final class AdminWorkload {
         client = SimulatedClient(world, "admin")
     }
 
-    /// Creates a topic, and tries until it is there.
+    /// Creates a topic, retrying until it exists.
     func create(
         _ name: String, partitions: Int32, configs: [(String, String)],
         _ done: @escaping () -> Void
@@ -36,13 +36,13 @@ final class AdminWorkload {
         }
     }
 
-    /// Makes and deletes topics until everything heals.
+    /// Creates and deletes topics until the world heals.
     func churn() {
         world.repeating(1200) { [self] in
             churned += 1
             let name = "churn-\(world.draw(0...3))"
             if world.chance(50) {
-                // All of its replicas in sync may be the one whose disk is gone.
+                // The new topic's only in-sync replica could be the one whose disk was lost.
                 guard !world.isDiskMissing else { return }
                 client.call(
                     CreateTopicsRequest(
@@ -61,7 +61,7 @@ final class AdminWorkload {
         }
     }
 
-    /// Deletes records of a topic now and then, up to where a reader has come.
+    /// Periodically deletes records of a topic, never beyond a reader's position.
     func deleteRecords(_ keys: [PartitionKey], upTo position: @escaping (PartitionKey) -> Int64) {
         world.repeating(3000) { [self] in
             let key = keys[Int(world.draw(0...Int64(keys.count - 1)))]

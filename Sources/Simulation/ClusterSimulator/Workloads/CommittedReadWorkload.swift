@@ -1,16 +1,16 @@
 import KafkaProtocol
 import KafkaWire
 
-/// Reads a partition from its begin on as a `read_committed` consumer: once to its end, when
-/// nothing writes any more, and waits for transactions that are still open to be ended by their
-/// coordinator; or follows it while it is written.
+/// Reads a partition from the beginning as a `read_committed` consumer. It either reads once to the
+/// end after all writes have stopped, waiting for the coordinator to end open transactions, or
+/// tails the partition while it is written.
 final class CommittedReadWorkload {
     private let world: SimulatedWorld
     private let client: SimulatedClient
     private let key: PartitionKey
     private var position: Int64 = 0
     private(set) var found: [RecordID] = []
-    /// `nil` for one that follows.
+    /// Receives the records at the end; `nil` for a tailing reader.
     private let done: (([RecordID]) -> Void)?
     private var isStopped = false
 

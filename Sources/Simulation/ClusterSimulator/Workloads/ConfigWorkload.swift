@@ -2,8 +2,8 @@ import KafkaConfig
 import KafkaProtocol
 import KafkaWire
 
-/// Changes of configs, of a topic and of all brokers, while clients are at work; in the end every
-/// broker tells the value that was acknowledged last.
+/// Alters topic and cluster-wide broker configs while clients run. At the end, a randomly chosen
+/// broker must report the last acknowledged values.
 final class ConfigWorkload {
     private struct Key: Hashable, Comparable {
         var isTopic: Bool
@@ -11,17 +11,18 @@ final class ConfigWorkload {
         static func < (a: Key, b: Key) -> Bool {
             (a.isTopic ? 1 : 0, a.name) < (b.isTopic ? 1 : 0, b.name)
         }
-        /// Kafka's number of the kind of resource, and the resource.
+        /// The Kafka resource type code and the resource name.
         var resource: (type: Int8, name: String) { isTopic ? (2, "log") : (4, "") }
     }
     private let world: SimulatedWorld
     private let client: SimulatedClient
-    /// What the last acknowledged change has set; the other values may have been set since.
+    /// The last acknowledged value of each key. Values in `late` are unacknowledged and may have
+    /// been applied since.
     private var acknowledged: [Key: String] = [:]
     private var late: [Key: Set<String>] = [:]
     private(set) var isChecked = false
 
-    /// Values that change how the log is kept, and nothing of what is promised.
+    /// Config values that change how the log is stored without affecting any guarantee.
     private static let choices: [(isTopic: Bool, name: String, values: [String])] = [
         (true, "index.interval.bytes", ["1", "256", "4096"]),
         (true, "flush.messages", ["1", "10000"]),
@@ -69,7 +70,7 @@ final class ConfigWorkload {
         }
     }
 
-    /// A value as brokers show it: a double, say, has a point.
+    /// Returns a value as brokers format it; for example, a double has a decimal point.
     private func shown(_ value: String, _ key: Key) -> String {
         ConfigSet([key.name: value]).value(key.name)?.description ?? value
     }
@@ -78,7 +79,7 @@ final class ConfigWorkload {
 
     var obstacle: String? { client.inFlight > 0 ? "a change of configs is not answered" : nil }
 
-    /// Asks a broker for what was acknowledged.
+    /// Describes the configs on one broker and compares them with the acknowledged values.
     func check() {
         let keys = acknowledged.keys.sorted()
         let brokers = world.options.topology.brokers

@@ -1,8 +1,8 @@
 import KafkaProtocol
 import KafkaWire
 
-/// Has the logs of groups and transactions compacted all the time, in tiny segments, from when they
-/// are there.
+/// Configures the group and transaction logs, once they exist, for continuous compaction with tiny
+/// segments.
 final class CoordinatorLogs {
     private let world: SimulatedWorld
     private let client: SimulatedClient

@@ -1,9 +1,9 @@
 import KafkaProtocol
 import KafkaWire
 
-/// A group of the consumer protocol (KIP-848) over the partitions of one topic: members come, crash
-/// and leave. No partition has two owners, and who gets a partition finds the offset that was last
-/// committed; in the end each partition has an owner.
+/// A consumer group (KIP-848) on one topic whose members join, crash and leave. Checks that no
+/// partition has two owners, that a new owner finds the last committed offset, and that every
+/// partition has an owner at the end.
 final class GroupWorkload {
     let world: SimulatedWorld
     let topic: String
@@ -11,11 +11,11 @@ final class GroupWorkload {
     private var members: [GroupMember] = []
     private var joined = 0
     private var owners: [Int32: String] = [:]
-    /// Which node each member heard last.
+    /// The coordinator that last responded to each member.
     private var coordinators: [String: Int32] = [:]
-    /// By partition: the highest offset that was ever sent, and the last whose commit was
-    /// acknowledged, by the coordinator that said so: one that has been replaced and does not know
-    /// yet answers reads from what it has.
+    /// Per partition, the highest offset ever sent, and the last acknowledged commit per
+    /// coordinator. A replaced coordinator that is not yet aware of it serves reads from its stale
+    /// state.
     private var sent: [Int32: Int64] = [:]
     private var acknowledged: [Int32: [Int32: Int64]] = [:]
 
@@ -45,7 +45,7 @@ final class GroupWorkload {
         while members.count < world.options.groupMembers { join() }
     }
 
-    /// Whether each partition has a living owner.
+    /// Whether each partition has a live owner.
     var isSettled: Bool { world.options.groupMembers == 0 || owners.count == Int(partitions) }
     var state: String {
         isSettled
@@ -65,8 +65,8 @@ final class GroupWorkload {
         owners[partition] = member
     }
 
-    /// Whether a coordinator may have put `other` out while it still listened to the one before,
-    /// which had been replaced and did not know yet: where sessions are that short.
+    /// Returns whether a new coordinator may have evicted `other` while it was still talking to the
+    /// replaced one. This is possible only with short session timeouts.
     private func mayBePutOut(_ other: String, by member: String) -> Bool {
         world.options.groupSessionMs < 45_000 && coordinators[other] != coordinators[member]
     }
@@ -75,7 +75,7 @@ final class GroupWorkload {
         if owners[partition] == member { owners[partition] = nil }
     }
 
-    /// The next offset to commit for a partition.
+    /// Returns the next offset to commit for a partition.
     func nextCommit(_ partition: Int32) -> Int64 {
         let next = (sent[partition] ?? 0) + 1
         sent[partition] = next
@@ -88,12 +88,12 @@ final class GroupWorkload {
         acknowledged[partition, default: [:]][node] = max(before, offset)
     }
 
-    /// The least that a fetch which begins now may find, by who answers it.
+    /// Returns, per coordinator, the lowest offset that a fetch starting now may return.
     func leastCommitted(_ partition: Int32) -> [Int32: Int64] { acknowledged[partition] ?? [:] }
 
     func found(_ offset: Int64, _ partition: Int32, atLeast least: Int64) {
         world.history.countOperation()
-        // Nothing committed reads as -1.
+        // The offset is -1 if nothing has been committed.
         guard max(offset, 0) < least || offset > sent[partition] ?? 0 else { return }
         world.violation(
             "\(topic)-\(partition): offset \(offset) is committed; \(least) was acknowledged, "
@@ -101,13 +101,13 @@ final class GroupWorkload {
     }
 }
 
-/// A member as KIP-848 wants it: it asks one thing at a time, and gives partitions up before it
-/// says so. What it has been told it keeps until it hears otherwise, or has not been heard of for
-/// as long as a session lasts.
+/// A member that follows KIP-848: it has one request in flight at a time, and revokes partitions
+/// before acknowledging the revocation. It keeps its assignment until it receives a new one or its
+/// session may have expired.
 final class GroupMember {
     private static let group = "group"
-    /// How long a coordinator knows of it for certain, in ns: its clock may be too fast, and counts
-    /// whole milliseconds.
+    /// The time for which the coordinator is certain to keep the session, in ns. The coordinator's
+    /// clock may run fast and counts whole milliseconds.
     private var session: Int64 {
         (world.options.groupSessionMs - 1) * 1_000_000_000
             / (1000 + world.options.changes.driftPermille)
@@ -115,25 +115,26 @@ final class GroupMember {
 
     private unowned let workload: GroupWorkload
     private let name: String
-    /// By which coordinators know it. A join without an answer is not asked for again under the
-    /// same one: arriving late, it would say that the member has given up what it has got since (so
-    /// it would to Kafka).
+    /// The member id. A join without a response is retried under a new id, because the original
+    /// request, arriving late, would indicate that the member has revoked everything assigned since
+    /// (as it would in Kafka).
     private var id: String
     private var joins = 1
     private let client: SimulatedClient
     private var world: SimulatedWorld { workload.world }
     private var epoch: Int32 = 0
     private var owned: [KafkaUUID: [Int32]] = [:]
-    /// Partitions whose committed offset it has yet to look at.
+    /// Newly assigned partitions whose committed offset has not been fetched yet.
     private var fresh: [Int32] = []
-    /// Whether the next heartbeat says everything, for an answer was lost; or what it has, for that
-    /// has changed.
+    /// Whether the next heartbeat sends all fields because a response was lost, or the owned
+    /// partitions because they changed.
     private var saysAll = false
     private var saysOwned = false
     private var isGone = false
-    /// How often it has given everything up: answers to what it asked before count for nothing.
+    /// The number of times that the member has dropped all its state. Responses to earlier requests
+    /// are ignored.
     private var life = 0
-    /// When the last heartbeat that was answered was sent.
+    /// The send time of the last successful heartbeat.
     private var heardOf: Int64 = 0
 
     init(_ workload: GroupWorkload, _ name: String) {
@@ -149,7 +150,7 @@ final class GroupMember {
 
     func start() { next() }
 
-    /// Ends without a word.
+    /// Stops without leaving the group.
     func crash() {
         commitLate()
         dropAll()
@@ -219,14 +220,14 @@ final class GroupMember {
                     + "\(message.memberEpoch), "
                     + "\(message.assignment?.topicPartitions.map(\.partitions) ?? [])")
             switch error {
-            // The coordinator may have put it out since.
+            // The coordinator may have evicted the member in the meantime.
             case .none where world.scheduler.now >= sentAt + session: dropAll()
             case .none:
                 workload.heard(name, of: answer?.node ?? -1)
                 take(message, sentAt)
             case .notCoordinator, .coordinatorLoadInProgress, .coordinatorNotAvailable,
                 .requestTimedOut:
-                // It may have been heard, and what it was given is on record.
+                // The heartbeat may have been processed and its assignment recorded.
                 saysAll = true
                 client.forgetRoutes()
             case .unknownMemberID, .fencedMemberEpoch, .groupIDNotFound:
@@ -240,7 +241,7 @@ final class GroupMember {
     private func take(_ message: ConsumerGroupHeartbeatResponse, _ sentAt: Int64) {
         heardOf = sentAt
         world.scheduler.at(sentAt + session) { [self] in
-            // By now the coordinator may have put it out.
+            // By now the coordinator may have evicted the member.
             if heardOf == sentAt { dropAll() }
         }
         epoch = message.memberEpoch
@@ -300,8 +301,8 @@ final class GroupMember {
         }
     }
 
-    /// What it was about to commit comes when it is gone: it must not take the place of what its
-    /// successor has committed.
+    /// Sends a commit that arrives after the member is gone. It must not overwrite the successor's
+    /// commit.
     private func commitLate() {
         guard world.options.hasOperators, epoch > 0, world.operators.chance(50),
             let partition = owned.values.flatMap({ $0 }).min()

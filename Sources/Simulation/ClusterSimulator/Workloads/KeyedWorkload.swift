@@ -2,18 +2,18 @@ import KafkaProtocol
 import KafkaRecords
 import KafkaWire
 
-/// Writes values and tombstones for a few keys of a compacted partition, one at a time, each until
-/// it is acknowledged; so what is last of each key is known.
+/// Writes values and tombstones for a few keys to a compacted partition. Each write is retried
+/// until acknowledged before the next starts, so the last value of each key is known.
 ///
-/// They come in bursts, of several segments each: what a cleaning finds that has begun before is
-/// then not all below the recovery point.
+/// Writes occur in bursts of several segments, so that a cleaning in progress encounters data above
+/// the recovery point.
 final class KeyedWorkload {
     private let world: SimulatedWorld
     private let client: SimulatedClient
     private let key: PartitionKey
     private let records: Int
     private var remaining: Int
-    /// Records of the burst that are to come.
+    /// The number of records remaining in the current burst.
     private var burst = 0
     private var producerID: Int64 = -1
     private var sequence: Int32 = 0
@@ -102,7 +102,8 @@ final class KeyedWorkload {
                 remaining -= 1
                 world.history.countOperation()
                 next()
-            // Who has been replaced and does not know yet lacks what its successors wrote.
+            // A replaced leader that is not yet aware of it lacks the records written by its
+            // successors.
             case .outOfOrderSequenceNumber? where answer?.node != world.checker.leader(of: key):
                 client.forgetRoutes()
                 again { [self] in send(recordKey, number) }

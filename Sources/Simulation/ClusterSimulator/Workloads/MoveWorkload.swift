@@ -3,8 +3,8 @@ import KafkaProtocol
 import KafkaWire
 import LogStorage
 
-/// Moves of replicas between a broker's log directories while clients are at work (KIP-113); in the
-/// end each replica is in one directory, the one that the metadata name.
+/// Moves replicas between a broker's log directories while clients run (KIP-113). At the end, each
+/// replica must be only in the directory that the metadata names.
 final class MoveWorkload {
     private let world: SimulatedWorld
     private let client: SimulatedClient
@@ -53,7 +53,8 @@ final class MoveWorkload {
         return client.inFlight > 0 ? "a move is not answered" : nil
     }
 
-    /// A replica that is not where the metadata have it, or that has a directory too many.
+    /// Describes a replica that is not in the directory named by the metadata, or is in several;
+    /// `nil` if there is none.
     private func misplaced(on node: SimulatedNode, _ process: NodeProcess) -> String? {
         let ids = node.directoryIDs
         for topic in process.view.topicsByName {

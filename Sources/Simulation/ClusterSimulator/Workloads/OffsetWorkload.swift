@@ -1,23 +1,23 @@
 import KafkaProtocol
 import KafkaWire
 
-/// Commits offsets that only grow for a group without members, and reads them back: what is read
-/// was asked for, and is never older than the last one acknowledged.
+/// Commits increasing offsets for a group without members and reads them back. A fetched offset
+/// must have been sent, and must not be older than the last acknowledged one.
 final class OffsetWorkload {
     private let world: SimulatedWorld
     private let client: SimulatedClient
     private let group: String
     private let pauseMs: Int64
     private var acknowledged: Int64 = -1
-    /// The same by who said so: a coordinator that has been replaced and does not know yet answers
-    /// reads from what it has, as Kafka's do.
+    /// The last acknowledged offset per coordinator. As in Kafka, a replaced coordinator that is
+    /// not yet aware of it serves reads from its stale state.
     private var acknowledgedBy: [Int32: Int64] = [:]
     private var asked: Int64 = -1
-    /// Commits that were not answered: what was sent of them may still arrive, after later ones.
+    /// Commits without a response. They may still be applied after later ones.
     private var unanswered: Set<Int64> = []
     private(set) var isChecked = false
 
-    /// - Parameter pauseMs: time between two requests, at most.
+    /// - Parameter pauseMs: the maximum time between two requests.
     init(_ world: SimulatedWorld, _ group: String, pauseMs: Int64) {
         self.world = world
         self.group = group
@@ -63,9 +63,9 @@ final class OffsetWorkload {
         }
     }
 
-    /// Reads the offset back, until it gets an answer, and checks it.
+    /// Fetches the offset, retrying until that succeeds, and checks it.
     ///
-    /// - Parameter isSettled: there is but one coordinator.
+    /// - Parameter isSettled: only one coordinator remains.
     func read(isSettled: Bool = false, _ done: @escaping () -> Void) {
         let known = (acknowledged, acknowledgedBy)
         let request = OffsetFetchRequest(

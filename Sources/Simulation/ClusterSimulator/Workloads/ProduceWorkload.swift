@@ -2,27 +2,28 @@ import KafkaProtocol
 import KafkaRecords
 import KafkaWire
 
-/// An idempotent producer with `acks=all` and five requests in flight, that tries until it is told.
+/// An idempotent producer with `acks=all` and five requests in flight that retries until
+/// acknowledged.
 ///
-/// Each record must then be in the log once, in the order of its making (KIP-98).
+/// Each record must then be in the log exactly once, in creation order (KIP-98).
 final class ProduceWorkload {
     private struct Batch {
-        /// How many batches of the partition were made before it.
+        /// The batch's index among the partition's batches.
         var place: Int
         var sequence: Int32
         var ids: [RecordID]
         var isSent = false
-        /// Sent before without a known outcome.
+        /// The number of times the batch has been sent without a known outcome.
         var attempts = 0
     }
     private let world: SimulatedWorld
     private let client: SimulatedClient
     private let number: UInt16
     private let topic: String
-    /// How many batches are to be made, and how many there are.
+    /// The number of batches to create, and the number created so far.
     private let target: Int
     private var made = 0
-    /// When the next may be made.
+    /// The earliest time at which the next batch may be created.
     private var nextMake: Int64 = 0
     private var isPausing = false
     private var producerID: Int64 = -1
@@ -31,9 +32,9 @@ final class ProduceWorkload {
     private var batches: [Int32: Int] = [:]
     /// Unresolved batches by partition, oldest first.
     private var queues: [Int32: [Batch]] = [:]
-    /// Where acknowledged batches end in the log, by partition and sequence.
+    /// The end offset of each acknowledged batch, by partition and sequence.
     private var ends: [Int32: [Int32: Int64]] = [:]
-    /// After a failure nothing is sent until all that is in flight has come back.
+    /// After a failure, nothing is sent until all in-flight requests have completed.
     private var isRecovering = false
     private var isWaiting = false
 
@@ -48,7 +49,7 @@ final class ProduceWorkload {
         client = SimulatedClient(world, "producer-\(number)")
     }
 
-    /// All batches are acknowledged.
+    /// Whether all batches have been acknowledged.
     var isDone: Bool { made >= target && queues.values.allSatisfy(\.isEmpty) }
     var state: String {
         "producer \(number): \(made) of \(target) made, unresolved "
@@ -56,10 +57,10 @@ final class ProduceWorkload {
             + "in flight \(client.inFlight), id \(producerID)"
     }
 
-    /// Up to which offset there is nothing that it may send again.
+    /// Returns the offset below which no record can be resent.
     ///
-    /// Who deletes such records may have them written anew: a replica that begins behind them does
-    /// not hear of their producer, here as in Apache Kafka.
+    /// Deleting records above it may cause duplicates: a replica that starts after them never
+    /// learns their producer's state, as in Apache Kafka.
     func settledOffset(of partition: Int32) -> Int64 {
         guard let oldest = queues[partition]?.first else { return .max }
         return ends[partition]?.filter { $0.key < oldest.sequence }.map(\.value).max() ?? 0
@@ -99,7 +100,7 @@ final class ProduceWorkload {
         }
     }
 
-    /// Goes on when the next batch may be made.
+    /// Resumes sending when the next batch may be created.
     private func pause() {
         guard !isPausing else { return }
         isPausing = true
@@ -109,10 +110,11 @@ final class ProduceWorkload {
         }
     }
 
-    /// The next batch to send. While a partition's oldest is tried again, nothing is sent behind
-    /// it: a broker knows the last five batches again, and no earlier one. Nor behind the first of
-    /// all: a broker that refuses it may take the next as the first. A later batch may have been
-    /// answered on another connection, so what counts is how many there are since the oldest.
+    /// Returns the next batch to send. While a partition's oldest batch is being retried, no later
+    /// one is sent, because a broker deduplicates only the last five batches. The same holds for
+    /// the very first batch: a broker that rejects it may accept the next as the first. A later
+    /// batch may have been acknowledged on another connection, so the limit applies to the distance
+    /// from the oldest batch.
     private func unsent() -> (Int32, Int)? {
         for (partition, queue) in queues.sorted(by: { $0.key < $1.key }) {
             if let first = queue.first, first.sequence == 0, first.isSent { continue }
@@ -234,7 +236,7 @@ final class ProduceWorkload {
         client.forgetRoutes()
     }
 
-    /// Sends everything again, in order.
+    /// Resends all unresolved batches in order.
     private func resend() {
         guard !isWaiting else { return }
         isWaiting = true

@@ -2,8 +2,8 @@ import KafkaProtocol
 import KafkaRecords
 import KafkaWire
 
-/// A consumer of one partition, that checks what it reads: no gap, no second value at an offset,
-/// each producer's records in order and once.
+/// Consumes one partition and checks that there are no gaps, that the value at an offset never
+/// changes, and that each producer's records appear once and in order.
 final class ReadWorkload {
     private let world: SimulatedWorld
     private let client: SimulatedClient
@@ -14,7 +14,7 @@ final class ReadWorkload {
     private var lastOf: [UInt16: (number: UInt32, offset: Int64)] = [:]
     /// Set for a reader that stops once it has read up to the end of the log.
     private var onEnd: ((ReadWorkload) -> Void)?
-    /// How often it still comes back for what is known to have been committed.
+    /// The remaining attempts to reach the offset that is known to be committed.
     private var patience = 50
     private var isStopped = false
 
@@ -28,7 +28,7 @@ final class ReadWorkload {
         client = SimulatedClient(world, name)
     }
 
-    /// Reads a partition once more with a fresh reader, and compares with what clients were told.
+    /// Rereads a partition with a new reader and compares the result with the history.
     static func check(
         _ key: PartitionKey, in world: SimulatedWorld,
         then done: @escaping ([Int64: RecordID]) -> Void
@@ -57,8 +57,8 @@ final class ReadWorkload {
             ])
     }
 
-    /// Asks any broker, which may not know yet who leads: it must not answer from what it has, and
-    /// tell the reader that what it has read is not there (KIP-320).
+    /// Fetches from a random broker, whose metadata may be stale. It must not serve the fetch from
+    /// its stale state or report that already consumed records are missing (KIP-320).
     private func probe() {
         let epoch = client.leaderEpoch(of: key)
         guard let id = world.operators.pick(world.options.topology.brokers),
@@ -69,7 +69,8 @@ final class ReadWorkload {
             let code = answer?.message.responses.first?.partitions.first?.errorCode
             guard let code, let error = KafkaError(rawValue: code),
                 error == .none || error == .offsetOutOfRange,
-                // What another process of the node said, before it ended, was right for that one.
+                // Skip the check if the node has restarted: the response was correct for the
+                // previous process.
                 let node = world.node(id), node.generation == life,
                 let image = node.process?.view.image,
                 let known = image.topics[key.topic]?[key.partition]?.leaderEpoch, known < epoch
@@ -147,13 +148,15 @@ final class ReadWorkload {
         lastOf[id.producer] = (id.number, offset)
     }
 
-    /// Whether a producer may be unknown that wrote there last: a replica that was away while all
-    /// of its records were deleted begins anew behind them, and never hears of it (as in Kafka).
+    /// Returns whether the state of a producer whose last write was at `offset` may be lost. A
+    /// replica that was offline while all of the producer's records were deleted restarts after
+    /// them and never learns of it (as in Kafka).
     private func mayComeAgain(_ offset: Int64) -> Bool {
         world.history.mayBeDeleted(before: offset + 1, of: key)
     }
 
-    /// What it read from may have been deleted; anything else means that records are gone.
+    /// Handles an out-of-range offset. Only a requested deletion explains it; anything else is data
+    /// loss.
     private func findStart() {
         let request = ListOffsetsRequest(
             replicaID: -1,
@@ -173,7 +176,7 @@ final class ReadWorkload {
                 return again()
             }
             if found.offset <= position {
-                // Another leader may not know of the deletion yet.
+                // A new leader may not know of the deletion yet.
                 if world.history.mayBeDeleted(before: position + 1, of: key) { return again() }
                 world.violation("\(key): offset \(position) was there and is out of range now")
             } else if !world.history.mayBeDeleted(before: found.offset, of: key) {

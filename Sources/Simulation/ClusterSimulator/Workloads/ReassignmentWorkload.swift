@@ -2,27 +2,27 @@ import ClusterController
 import KafkaProtocol
 import KafkaWire
 
-/// Moves replicas between brokers while clients are at work (KIP-455): plans drawn by chance, some
-/// of which are given up before they are done.
+/// Reassigns replicas between brokers while clients run (KIP-455), using random plans of which some
+/// are cancelled before they complete.
 ///
-/// In the end a partition's replicas are where the last plan that was accepted wants them.
+/// At the end, each partition's replicas must match the last accepted plan.
 final class ReassignmentWorkload {
     private struct Belief {
-        /// Replicas as the last answer leaves them, any of these.
+        /// The possible replica sets after the last response.
         var expected: Set<[Int32]>
-        /// What giving up a plan may go back to.
+        /// The replica sets to which a cancellation may revert.
         var earlier: Set<[Int32]>
-        /// Plans without an answer: they may still come into force.
+        /// Plans without a response, which may still take effect.
         var late: Set<[Int32]> = []
-        /// A plan was given up, or may have been.
+        /// Whether a plan was, or may have been, cancelled.
         var isGivenUp = false
 
         var all: Set<[Int32]> { earlier.union(expected).union(late) }
 
-        /// Whether replicas may be there.
+        /// Returns whether `replicas` is a permitted result.
         ///
-        /// A plan that replaced another one and is given up leaves, besides what was there, what
-        /// the first one had added and the second was to take away (so does Kafka).
+        /// Cancelling a plan that replaced another one leaves the original replicas plus those that
+        /// the first plan added and the second was to remove (as in Kafka).
         func allows(_ replicas: [Int32]) -> Bool {
             if expected.union(late).contains(replicas) { return true }
             guard isGivenUp, Set(all.joined()).isSuperset(of: replicas) else { return false }
@@ -33,7 +33,7 @@ final class ReassignmentWorkload {
     private let client: SimulatedClient
     private var beliefs: [PartitionKey: Belief] = [:]
 
-    /// Topics that are there from the beginning to the end.
+    /// Topics that exist for the whole simulation.
     private static let topics = [
         "log", "txn", "keyed", "expiring", "__consumer_offsets", "__transaction_state",
     ]
@@ -46,7 +46,7 @@ final class ReassignmentWorkload {
     func start() { world.operating(world.options.changes.reassignMs) { [self] in change() } }
 
     private func change() {
-        // One at a time: what an answer says is then what holds.
+        // Send one request at a time, so that each response reflects the current state.
         guard client.inFlight == 0 else { return }
         let all = world.checker.partitions(of: Self.topics)
         guard let (key, partition) = world.operators.pick(all) else { return }
@@ -55,7 +55,7 @@ final class ReassignmentWorkload {
             beliefs[key] = Belief(expected: now, earlier: now)
         }
         if partition.isReassigning, world.operators.chance(40) { return ask(key, nil) }
-        // Two or more: what is acknowledged must outlive the loss of a disk.
+        // Use at least two replicas, so that acknowledged records survive the loss of a disk.
         let brokers = world.options.topology.brokers.filter {
             world.checker.image.brokers[$0] != nil
         }
@@ -96,11 +96,12 @@ final class ReassignmentWorkload {
             belief.expected = plan.map { [$0.sorted()] } ?? all
             belief.isGivenUp = plan == nil || (belief.isGivenUp && !belief.late.isEmpty)
         case .unknownTopicOrPartition?: break
-        // Forwarded again, for its answer was lost, a plan that was given up is none any more.
+        // A cancellation that is forwarded again after a lost response finds no reassignment in
+        // progress.
         case .noReassignmentInProgress?:
             belief.late.formUnion(all)
             belief.isGivenUp = true
-        // To go back may take a leader that lacks records.
+        // Reverting may require a leader that lacks records.
         case .invalidReplicaAssignment? where plan == nil: break
         case .invalidReplicaAssignment?, .invalidRequest?:
             world.violation("\(key): a plan for brokers that are there is refused")
@@ -113,14 +114,14 @@ final class ReassignmentWorkload {
 
     // MARK: In the end
 
-    /// Whether the controller may have added replicas to a partition of which no plan is known to
-    /// hold.
+    /// Returns whether the controller may have added replicas to a partition for which no plan is
+    /// known to be in effect.
     private func mayHaveGrown(_ key: PartitionKey, _ belief: Belief) -> Bool {
         world.options.changes.joinMs > 0 && InternalTopic(named: key.topic) != nil
             && (belief.earlier == belief.expected || !belief.late.isEmpty || belief.isGivenUp)
     }
 
-    /// What is on its way still; `nil` when nothing is.
+    /// Describes a reassignment or request still in progress; `nil` if there is none.
     var obstacle: String? {
         for topic in world.checker.image.topics.sorted {
             for partition in topic.partitions where partition.isReassigning {

@@ -1,8 +1,9 @@
 import ClientCore
 import KafkaWire
 
-/// A program that copies a topic, partition by partition, in transactions that commit its offsets,
-/// too (KIP-447): whatever ends it and whoever follows, each record is in the copy once, in order.
+/// Copies a topic partition by partition, in transactions that also commit the consumed offsets
+/// (KIP-447). Despite crashes and restarts, each record must be in the copy exactly once and in
+/// order.
 final class SwiftCopyWorkload {
     private static let group = "swift-copiers"
 
@@ -13,14 +14,14 @@ final class SwiftCopyWorkload {
     private let settings: ConsumerSettings
     private var producer: ClientShell<ProducerCore>!
     private var consumer: ClientShell<ConsumerCore>!
-    /// Counts programs: what was meant for an earlier one is dropped.
+    /// Incremented on each restart, so that callbacks for an earlier instance are dropped.
     private var generation = 0
     private var isBusy = false
     private var isWaiting = false
-    /// What a transaction that is under way holds up.
+    /// The rebalances that are deferred until the current transaction ends.
     private var tickets: [UInt64] = []
     private var nextWaiter: UInt64 = 1
-    /// What follows when a call has ended.
+    /// The completion callbacks of pending calls, by waiter id.
     private var calls: [UInt64: (ClientError?) -> Void] = [:]
 
     init(_ world: SimulatedWorld, number: Int, from source: String, to copy: String) {
@@ -42,7 +43,7 @@ final class SwiftCopyWorkload {
         }
     }
 
-    /// Up to where it has copied the partitions that it has.
+    /// The offset up to which each assigned partition has been copied.
     var positions: [Int32: Int64] {
         guard !isBusy, let consumer else { return [:] }
         return consumer.look { core in
@@ -80,7 +81,7 @@ final class SwiftCopyWorkload {
             guard let self, generation == self.generation else { return }
             take(output)
         }
-        // Whoever reads on must not do so before the transactions of the one before have ended.
+        // Consumption must not resume before the previous instance's transactions have ended.
         call {
             $0.prepareTransactions(waiter: $1, now: $2)
         } then: { [unowned self] error in
@@ -89,7 +90,7 @@ final class SwiftCopyWorkload {
         }
     }
 
-    /// The program ends, leaving all as it is; another one begins after a while.
+    /// Stops the instance without cleanup and starts a new one after a delay.
     private func restart(_ cause: String) {
         world.trace.note(world.scheduler.now, "Swift copier \(number) \(cause)")
         generation += 1
@@ -118,7 +119,7 @@ final class SwiftCopyWorkload {
         switch output {
         case .transaction(let waiter, let error), .resumed(let waiter, let error):
             calls.removeValue(forKey: waiter)?(error)
-        // The commit tells.
+        // The commit reports any failure.
         case .failed, .delivered, .flushed: break
         }
     }
@@ -238,7 +239,7 @@ final class SwiftCopyWorkload {
         copySoon()
     }
 
-    /// Aborts what is open, and begins anew where the group has committed.
+    /// Aborts the open transaction and restarts from the group's committed offsets.
     private func abort(_ error: ClientError) {
         world.trace.note(world.scheduler.now, "Swift copier \(number) aborts: \(error)")
         guard producer.look({ $0.isInTransaction }) else { return restart("begins anew") }

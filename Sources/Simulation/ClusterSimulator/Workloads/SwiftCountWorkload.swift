@@ -2,11 +2,11 @@ import ClientCore
 import KafkaWire
 import StreamsCore
 
-/// An instance of a stream-processing application that counts records by key, exactly once: the
-/// tasks, the member of the group and the clients are those of production.
+/// An instance of an exactly-once stream-processing application that counts records by key, using
+/// the production tasks, group member and clients.
 ///
-/// Instances are killed, and tasks go from one to the other; each key is counted without a gap and
-/// without a double nonetheless.
+/// Although instances are killed and tasks migrate, each key must be counted without gaps or
+/// duplicates.
 final class SwiftCountWorkload {
     static let results = "swift-counts"
     private static let application = "swift-counter"
@@ -21,16 +21,16 @@ final class SwiftCountWorkload {
     private var tasks: [TaskID: StreamTask] = [:]
     private var committed: [TopicPartition: Offset] = [:]
     private var target: Set<TaskID> = []
-    /// Counts programs: what was meant for an earlier one is dropped.
+    /// Incremented on each restart, so that callbacks for an earlier instance are dropped.
     private var generation = 0
     private var kills = 0
-    /// A transaction is under way, or tasks are made ready.
+    /// Whether a transaction is in progress or tasks are being initialized.
     private var isBusy = true
     private var isWaiting = false
-    /// When there was something to do last, in ns.
+    /// The time at which input was last processed, in ns.
     private var lastWork: Int64 = 0
     private var nextWaiter: UInt64 = 1
-    /// What follows when a call has ended.
+    /// The completion callbacks of pending calls, by waiter id.
     private var calls: [UInt64: (ClientError?) -> Void] = [:]
 
     init(_ world: SimulatedWorld, number: Int, source: String) {
@@ -39,7 +39,7 @@ final class SwiftCountWorkload {
         topology = Self.topology(source)
         var settings = ConsumerSettings.simulated(world, "swift-counter-\(number)")
         settings.isolation = .readCommitted
-        // With a transaction for each few records, a slow disk would never see the end.
+        // With one transaction per few records, a run on a slow disk would never finish.
         settings.partitionMaxBytes = max(settings.partitionMaxBytes, 2000)
         self.settings = settings
     }
@@ -71,7 +71,7 @@ final class SwiftCountWorkload {
             })
     }
 
-    /// Which counter a record belongs to.
+    /// Returns the key under which a record is counted.
     static func key(of id: RecordID) -> RecordID {
         RecordID(producer: id.producer &* 16 &+ UInt16(id.number % 7), number: 0)
     }
@@ -86,14 +86,14 @@ final class SwiftCountWorkload {
 
     // MARK: What a world asks
 
-    /// The tasks that the instance has, once all that came to them is counted and committed.
+    /// The instance's tasks once all their input is counted and committed; empty until then.
     var idleTasks: Set<TaskID> {
         guard !isBusy, world.scheduler.now - lastWork > 3_000_000_000 else { return [] }
         let isAtEnd = consumer.look { core in core.assignment.allSatisfy { core.lag($0) == 0 } }
         return isAtEnd ? Set(tasks.keys) : []
     }
 
-    /// What it is at, for a report.
+    /// Describes the instance's progress, for failure reports.
     var state: String {
         func places(_ shell: ClientShell<ConsumerCore>) -> [String] {
             shell.look { core in
@@ -122,7 +122,8 @@ final class SwiftCountWorkload {
         var network = settings.network
         network.clientID = "swift-counter-\(number)-\(generation)"
         var producing = ProducerSettings(network: network)
-        // Nobody ends what a killed process has left open, but its timeout.
+        // The transactional id changes with each kill, so only the timeout ends a killed process's
+        // open transaction.
         producing.transactionalID = "swift-counter-\(number)-\(kills)"
         producing.transactionTimeout = .seconds(10)
         producing.deliveryTimeout = .seconds(30)
@@ -168,7 +169,7 @@ final class SwiftCountWorkload {
         }
     }
 
-    /// The program ends, leaving all as it is; another one begins after a while.
+    /// Stops the instance without cleanup and starts a new one after a delay.
     private func restart(_ cause: String) {
         world.trace.note(world.scheduler.now, "Swift counter \(number) \(cause)")
         generation += 1
@@ -207,14 +208,15 @@ final class SwiftCountWorkload {
 
     // MARK: Tasks come and go
 
-    /// What the group had committed for tasks that are made ready, and where their changelogs end.
+    /// The committed offsets and changelog end offsets of the tasks being initialized.
     private var found: [TopicPartition: CommittedOffset] = [:]
     private var ends: [TopicPartition: Offset] = [:]
     private var changelogs: ClientShell<ConsumerCore>?
-    /// Finds those ends, beyond open transactions.
+    /// Looks up the changelog end offsets, including open transactions.
     private var asking: ClientShell<ConsumerCore>?
 
-    /// Gives up tasks, and makes new ones ready. All that was processed is committed here.
+    /// Drops revoked tasks and initializes new ones. Everything processed is already committed at
+    /// this point.
     private func follow() {
         for id in Set(tasks.keys).subtracting(target) { tasks[id] = nil }
         own()
@@ -255,7 +257,7 @@ final class SwiftCountWorkload {
         }
     }
 
-    /// Reads the changelogs of new tasks up to where they end now.
+    /// Restores new tasks from their changelogs, up to the current end offsets.
     private func restore(_ new: [(TaskID, StreamTask)]) {
         let partitions = new.flatMap(\.1.changelogs.keys).sorted()
         guard !partitions.isEmpty else { return begin(new) }
@@ -288,7 +290,8 @@ final class SwiftCountWorkload {
             }
         }
         guard isComplete else {
-            // The last offset may be a transaction's mark, which nothing is readable of.
+            // The last offset may be a transaction marker, which triggers no readable event, so
+            // poll.
             let generation = generation
             world.scheduler.after(50_000_000) { [weak self] in
                 guard let self, generation == self.generation, changelogs === reader else { return }
@@ -357,7 +360,7 @@ final class SwiftCountWorkload {
         }
     }
 
-    /// Processes what has come, in one transaction with the offsets.
+    /// Processes the fetched records and commits the output and the offsets in one transaction.
     private func work() {
         guard !isBusy else { return }
         guard target == Set(tasks.keys) else { return follow() }
@@ -431,7 +434,7 @@ final class SwiftCountWorkload {
         }
     }
 
-    /// Aborts what is open, and begins anew where the group has committed.
+    /// Aborts the open transaction and restarts from the group's committed offsets.
     private func abort(_ error: ClientError) {
         world.trace.note(world.scheduler.now, "Swift counter \(number) aborts: \(error)")
         guard producer.look({ $0.isInTransaction }) else { return restart("begins anew") }
@@ -462,7 +465,7 @@ final class SwiftCountWorkload {
         switch output {
         case .transaction(let waiter, let error), .resumed(let waiter, let error):
             calls.removeValue(forKey: waiter)?(error)
-        // The commit tells.
+        // The commit reports any failure.
         case .failed, .delivered, .flushed: break
         }
     }

@@ -2,21 +2,20 @@ import ClientCore
 import KafkaProtocol
 import KafkaWire
 
-/// Programs with the production consumer that read a topic as members of one group, end and are
-/// followed by others: whoever gets a partition goes on no later than where the group has read to,
-/// and in the end all of it is read, and committed.
+/// Runs production consumers in one group and replaces them over time. A partition's new owner must
+/// not start beyond what the group has read, and at the end everything must be read and committed.
 final class SwiftGroupWorkload {
     fileprivate static let group = "swift-readers"
 
     private unowned let world: SimulatedWorld
     private let topic: String
     private var members: [SwiftMember] = []
-    /// Those that have not told the group yet that they leave.
+    /// Members that are still leaving the group.
     private var leaving: [SwiftMember] = []
     private var started = 0
-    /// Up to where somebody of the group has read each partition.
+    /// The offset up to which any member has read each partition.
     private var read: [Int32: Int64] = [:]
-    /// The offset of each partition that the coordinator gave last, once all had healed.
+    /// The committed offset of each partition, as last fetched after healing.
     private var committed: [Int32: Int64] = [:]
     private let client: SimulatedClient
 
@@ -32,8 +31,8 @@ final class SwiftGroupWorkload {
         askCommitted()
     }
 
-    /// Asks now and then what is committed, once all has healed: whoever committed last may have
-    /// been killed before it was told.
+    /// Polls the committed offsets after healing, because the last member to commit may have been
+    /// killed before it received the response.
     private func askCommitted() {
         world.scheduler.after(500_000_000) { [weak self] in
             guard let self else { return }
@@ -57,7 +56,8 @@ final class SwiftGroupWorkload {
         }
     }
 
-    /// What the group has not done yet, when its partitions end there.
+    /// Describes the group's remaining work, given the partitions' end offsets; `nil` if there is
+    /// none.
     func obstacle(ends: [Int32: Int64]) -> String? {
         guard world.options.clients.members > 0 else { return nil }
         for (partition, end) in ends.sorted(by: { $0.key < $1.key }) {
@@ -80,7 +80,7 @@ final class SwiftGroupWorkload {
         members.append(SwiftMember(world, self, number: started, topic: topic))
     }
 
-    /// A member leaves, or its program is killed; another comes by and by.
+    /// Makes a member leave or kills it, and starts a replacement after a delay.
     private func replaceOne() {
         guard let member = world.pick(members) else { return }
         members.removeAll { $0 === member }
@@ -98,7 +98,8 @@ final class SwiftGroupWorkload {
 
     fileprivate func left(_ member: SwiftMember) { leaving.removeAll { $0 === member } }
 
-    /// A member has read a record; `isFirst` of the partition since it got it.
+    /// Checks a record that a member has read. `isFirst` marks the first one since the partition
+    /// was assigned.
     func take(_ record: ConsumerRecord, isFirst: Bool) {
         let key = PartitionKey(topic: record.topic, partition: record.partition)
         let offset = record.offset.rawValue
@@ -126,14 +127,14 @@ final class SwiftGroupWorkload {
     }
 }
 
-/// One program.
+/// One consumer process.
 private final class SwiftMember {
     let number: Int
     private unowned let world: SimulatedWorld
     private unowned let group: SwiftGroupWorkload
     private let settings: ConsumerSettings
     private var shell: ClientShell<ConsumerCore>!
-    /// The offset that must come next of each partition, since it was assigned.
+    /// The next expected offset of each partition, reset on assignment.
     private var next: [TopicPartition: Int64] = [:]
     private var isWaiting = false
 
@@ -152,7 +153,7 @@ private final class SwiftMember {
         return settings
     }
 
-    /// For a report.
+    /// Describes the member, for failure reports.
     var state: String {
         shell.look { core in
             let group = core.groupMetadata
@@ -163,7 +164,8 @@ private final class SwiftMember {
 
     func kill() { shell.stop() }
 
-    /// Leaves in order. The program ends when nothing is left to say to the group.
+    /// Leaves the group gracefully. The process stops once it has nothing more to send to the
+    /// coordinator.
     func leave() { shell.enter { $0.leave(now: $1) } }
 
     private func take(_ output: ConsumerCore.Output) {
@@ -172,7 +174,7 @@ private final class SwiftMember {
         case .rebalance(let event, let ticket):
             change(event)
             guard let ticket else { return }
-            // A program's own handler takes its time.
+            // Simulate the time that an application's rebalance handler takes.
             world.scheduler.after(world.draw(0...200) * 1_000_000) { [weak self] in
                 self?.shell.enter { $0.finishRebalance(ticket, now: $1) }
             }
@@ -180,7 +182,7 @@ private final class SwiftMember {
         case .committed(_, let error): if let error { commitAgain(error) }
         case .left:
             shell.stop()
-            // Not while it is being told.
+            // Deferred, so that the member is not released during its own callback.
             world.scheduler.after(0) { [self] in group.left(self) }
         case .offsets, .partitions, .fetched: break
         }
@@ -194,7 +196,7 @@ private final class SwiftMember {
         }
     }
 
-    /// Reads what there is, after the time that a program takes for it.
+    /// Reads the available records after a simulated processing delay.
     private func readSoon() {
         guard !isWaiting else { return }
         isWaiting = true
@@ -226,7 +228,8 @@ private final class SwiftMember {
         }
     }
 
-    /// What could not be committed for now is later, by this member or by whoever reads it again.
+    /// Retries a failed commit. The offsets are eventually committed by this member or by the one
+    /// that rereads the records.
     private func commitAgain(_ error: ClientError) {
         world.trace.tell(world.scheduler.now, "Swift reader \(number): \(error)")
         world.scheduler.after(world.draw(100...1000) * 1_000_000) { [weak self] in
@@ -265,7 +268,7 @@ private final class SwiftMember {
 }
 
 extension ConsumerSettings {
-    /// Those of a consumer in a world; it reads from the beginning.
+    /// Returns the settings of a simulated consumer, which reads from the earliest offset.
     static func simulated(_ world: SimulatedWorld, _ clientID: String) -> ConsumerSettings {
         var network = NetworkSettings(bootstrap: ClientShell<ConsumerCore>.bootstrap(world))
         network.clientID = clientID
@@ -280,7 +283,7 @@ extension ConsumerSettings {
 }
 
 extension GroupSettings {
-    /// Those of a member in a world.
+    /// Returns the settings of a simulated group member.
     static func simulated(_ world: SimulatedWorld, _ id: String) -> GroupSettings {
         let plan = world.options.clients
         var settings = GroupSettings(id: id)

@@ -1,8 +1,8 @@
 import ClientCore
 import KafkaWire
 
-/// A program with the production producer, idempotent and with `acks=all`: each record that it
-/// hands over ends once, and is in the log once, in the order of its making.
+/// Runs the production producer with idempotence and `acks=all`. Each send must complete exactly
+/// once, and each record must be in the log exactly once, in creation order.
 final class SwiftProduceWorkload {
     private struct Place: Hashable {
         var id: RecordID
@@ -14,12 +14,12 @@ final class SwiftProduceWorkload {
     private let topic: String
     private let target: Int
     private var shell: ClientShell<ProducerCore>!
-    /// Records that were handed over and have not ended.
+    /// Records whose send has not completed.
     private var open: Set<Place> = []
-    /// What waits for room, or for the topic to be known.
+    /// The record that is waiting for buffer space or topic metadata.
     private var blocked: (record: ProducerRecord, place: Place)?
     private var made = 0
-    /// How many records each partition has been given.
+    /// The number of records produced to each partition.
     private(set) var counts: [Int32: UInt32] = [:]
 
     init(_ world: SimulatedWorld, number: UInt16, topic: String) {
@@ -46,7 +46,7 @@ final class SwiftProduceWorkload {
 
     func start() { make() }
 
-    /// Hands over the next records, and comes again.
+    /// Sends the next few records and reschedules itself.
     private func make() {
         guard made < target else { return }
         for _ in 0..<min(Int(world.draw(1...5)), target - made) where blocked == nil {

@@ -2,16 +2,16 @@ import KafkaProtocol
 import KafkaRecords
 import KafkaWire
 
-/// A transactional producer: each transaction writes its number to some partitions and commits it
-/// as a group's offset, then commits or aborts. It tries until it is told, is fenced now and then
-/// by its own next instance, and leaves transactions open.
+/// A transactional producer. Each transaction writes its number to some partitions and as a group's
+/// offset, then commits or aborts. The producer retries until it gets a result, is occasionally
+/// fenced by its next instance, and leaves some transactions open.
 final class TransactionWorkload {
     private let world: SimulatedWorld
     private let history: TransactionHistory
     private let client: SimulatedClient
     let number: UInt16
     private let partitions: Int32
-    /// Transaction version 2 (KIP-890): partitions are added by the produce itself.
+    /// Whether to use transaction version 2 (KIP-890), in which Produce adds partitions implicitly.
     private let isSecond: Bool
     private let transactions: Int
     private var remaining: Int
@@ -19,13 +19,13 @@ final class TransactionWorkload {
     private var producerID: Int64 = -1
     private var epoch: Int16 = -1
     private var sequences: [Int32: Int32] = [:]
-    /// The last transaction that was begun.
+    /// The most recently started transaction.
     private var current: Current?
     private(set) var isDone = false
-    /// All has healed since.
+    /// Whether the world has healed and the remaining transactions have been capped.
     private var isEnding = false
 
-    /// The transaction under way.
+    /// A transaction in progress.
     private struct Current {
         var id: RecordID
         var partitions: [Int32]
@@ -33,7 +33,7 @@ final class TransactionWorkload {
     }
 
     static let topic = "txn"
-    /// How many transactions are begun at most once all has healed: there is time for no more.
+    /// The maximum number of transactions started after healing; there is no time for more.
     private static let lastOnes = 10
 
     init(
@@ -67,7 +67,7 @@ final class TransactionWorkload {
         world.scheduler.after(world.draw(10...300) * 1_000_000, action)
     }
 
-    /// What passes by itself, so that the same request is sent again.
+    /// Returns whether the error is transient, so that the same request should be retried.
     private func isPassing(_ error: KafkaError?) -> Bool {
         switch error {
         case nil, .coordinatorLoadInProgress?, .notCoordinator?, .coordinatorNotAvailable?,
@@ -97,7 +97,8 @@ final class TransactionWorkload {
             epoch = message.producerEpoch
             sequences = [:]
             tell("has the id \(producerID), epoch \(epoch)")
-            // The instance before may still have an end on its way: it must have no effect.
+            // The previous instance may still have an EndTxn request in flight, which must have no
+            // effect.
             guard old != (producerID, epoch) else {
                 return world.violation("txn \(number) has \(producerID), epoch \(epoch), again")
             }
@@ -114,7 +115,8 @@ final class TransactionWorkload {
             client.call(request, version: isSecond ? 5 : 4, to: coordinator) { _ in }
         }
         guard world.options.hasOperators else { return end() }
-        // Into whatever its successor has begun by then; and now and then a write.
+        // Delay the request so that it hits the successor's transaction, and sometimes send a
+        // zombie write too.
         world.inOperatorsTime(ms: 0...400, end)
         guard let current, world.operators.chance(50) else { return }
         let partition = current.partitions[0]
@@ -124,7 +126,7 @@ final class TransactionWorkload {
         }
     }
 
-    /// The next transaction, unless all are done.
+    /// Starts the next transaction, unless all are done.
     private func begin() {
         if world.isHealed, !isEnding {
             isEnding = true
@@ -141,7 +143,7 @@ final class TransactionWorkload {
         world.scheduler.after(pause) { [self] in beginNext() }
     }
 
-    /// A last transaction that nobody ends: whoever coordinates it has to.
+    /// Starts a final transaction and never ends it, so that the coordinator must.
     private func leaveOpen() {
         let current = Current(
             id: RecordID(producer: 1000 + number, number: next), partitions: [0], commits: false)
@@ -151,7 +153,8 @@ final class TransactionWorkload {
         if isSecond { return produce(batch, to: 0) { _ in } }
         client.call(addition(of: current.partitions), version: 3, to: coordinator) {
             [self] answer in
-            // What is written before belongs to the transaction that is still being committed.
+            // A write before the partitions are added would belong to the transaction that is still
+            // being committed.
             guard Self.error(in: answer?.message) == KafkaError.none else { return }
             produce(batch, to: 0) { _ in }
         }
@@ -170,7 +173,7 @@ final class TransactionWorkload {
         addPartitions(current)
     }
 
-    /// Gives the transaction up without a word, as a client that dies; a new instance comes.
+    /// Abandons the transaction as a crashed client would, and starts a new instance.
     private func abandon() { again(nil) { [self] in initialize() } }
 
     private func tell(_ text: @autoclosure () -> String) {
@@ -208,7 +211,7 @@ final class TransactionWorkload {
         }
     }
 
-    /// The first error, or `none`; `nil` without an answer.
+    /// Returns the first error or `none`, or `nil` if there was no response.
     private static func error(in answer: AddPartitionsToTxnResponse?) -> KafkaError? {
         guard let answer else { return nil }
         let codes = answer.resultsByTopicV3AndBelow.flatMap(\.resultsByPartition)
@@ -234,7 +237,7 @@ final class TransactionWorkload {
         }
     }
 
-    /// `done` gets the error; `nil` when there is no answer.
+    /// Produces a batch. `done` receives the error code, or `nil` if there was no response.
     private func produce(
         _ batch: [UInt8], to partition: Int32, _ done: @escaping (KafkaError?) -> Void
     ) {

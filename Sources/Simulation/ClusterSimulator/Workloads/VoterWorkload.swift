@@ -2,12 +2,13 @@ import KafkaProtocol
 import KafkaWire
 import MetadataQuorum
 
-/// An operator who changes the voters of a dynamic quorum (KIP-853): takes one out, puts a
-/// controller in, and replaces those that have lost their disks.
+/// Changes the voters of a dynamic quorum (KIP-853): removes voters, adds controllers, and replaces
+/// voters that lost their disks.
 ///
-/// A change that was acknowledged holds in every later epoch. In the end each controller votes.
+/// An acknowledged change must hold in every later epoch. At the end, every controller must be a
+/// voter.
 final class VoterWorkload {
-    /// What was acknowledged, and the newest epoch at that time.
+    /// An acknowledged change, and the newest epoch at that time.
     private struct Belief {
         var votes: Bool
         var epoch: Int32
@@ -15,10 +16,10 @@ final class VoterWorkload {
     private let world: SimulatedWorld
     private let client: SimulatedClient
     private var beliefs: [MemberKey: Belief] = [:]
-    /// Changes without an answer: whether the member votes after each. One may come whenever the
-    /// network lets it through, its sender long gone.
+    /// Changes without a response, as whether the member is a voter after each. The network may
+    /// deliver one at any time, even long after its sender is gone.
     private var inDoubt: [MemberKey: [Bool]] = [:]
-    /// Whether all controllers vote, as the leader said last.
+    /// Whether all controllers were voters in the leader's last response.
     private(set) var isSettled = false
 
     init(_ world: SimulatedWorld) {
@@ -37,7 +38,7 @@ final class VoterWorkload {
         if world.isHealed { again(ms: 100...400) } else { again(ms: mean / 4...mean * 2) }
     }
 
-    /// Asks who votes, and decides what to change.
+    /// Describes the quorum and chooses the next change.
     private func look() {
         let request = DescribeQuorumRequest(
             topics: [
@@ -80,7 +81,7 @@ final class VoterWorkload {
         {
             return add(next)
         }
-        // The last one cannot go.
+        // The last voter cannot be removed.
         if !world.isHealed, voters.count > 1, let next = world.operators.pick(voters) {
             return remove(next)
         }
@@ -116,17 +117,17 @@ final class VoterWorkload {
 
     private func take(_ code: Int16?, _ key: MemberKey, votes: Bool) {
         let error = code.flatMap { KafkaError(rawValue: $0) }
-        // What has no end may come to one yet.
+        // A request with an unknown outcome may still take effect.
         let isOpen = error == nil || error == .requestTimedOut
         world.isChangingVoters = isOpen
         world.trace.note(world.scheduler.now, "voter \(key.id): \(error?.name ?? "-")")
-        // Members that change by themselves, and answers that did not come, leave nothing to hold
-        // a leader to.
+        // With auto-join, or without a successful response, there is no guarantee to check.
         if case KafkaError.none? = error, !world.options.changes.autoJoins {
             world.history.countOperation()
             let epochs = world.nodes.compactMap { $0.process?.controller.quorumPromises }
                 .filter(\.leads).map(\.epoch)
-            // One that hangs on to an old epoch is not counted back: its answer was from then.
+            // Use the highest leader epoch, because a stale leader responds with the state of its
+            // old epoch.
             beliefs[key] = Belief(votes: votes, epoch: epochs.max() ?? .max)
         } else {
             beliefs[key] = nil

@@ -1,18 +1,18 @@
 import KafkaWire
 
-/// What operators do to a world, and what else was added since seeds were first run: drawn from a
-/// stream of its own, so that a world without it stays as it was.
+/// A world's administrative changes, and other features added after the first seeds were run. Uses
+/// its own random stream, so that worlds without it are unchanged.
 public struct ChangePlan: Sendable {
-    /// Log directories of each broker, the first with the metadata log.
+    /// The number of log directories per broker; the first holds the metadata log.
     var directories = 1
-    /// By how much the monotonic clocks of nodes are too fast or too slow at most, in thousandths.
+    /// The maximum drift of the nodes' monotonic clocks in either direction, in thousandths.
     var driftPermille: Int64 = 0
-    /// Voters that the metadata log names and that change (KIP-853); those of the configuration
-    /// otherwise.
+    /// Whether the voters are dynamic and stored in the metadata log (KIP-853) instead of
+    /// configured statically.
     var hasDynamicVoters = false
-    /// Voters to begin with; the other controllers are added by and by.
+    /// The number of initial voters; the other controllers are added over time.
     var firstVoters = 0
-    /// Controllers become voters by themselves (KIP-1186).
+    /// Whether controllers add themselves as voters (KIP-1186).
     var autoJoins = false
     /// Mean virtual time between two changes of a kind, in ms; 0 for none.
     var wipeMs: Int64 = 0
@@ -20,25 +20,25 @@ public struct ChangePlan: Sendable {
     var voterMs: Int64 = 0
     var configMs: Int64 = 0
     var moveMs: Int64 = 0
-    /// Mean virtual time between two relays of a leadership, in ms; 0 for none.
+    /// Mean virtual time between two `LeaderRelay` faults, in ms; 0 for none.
     var relayMs: Int64 = 0
-    /// Mean virtual time between two in-sync sets that are asked for late, in ms; 0 for none.
+    /// Mean virtual time between two delayed ISR change requests, in ms; 0 for none.
     var lateProposalMs: Int64 = 0
-    /// The topic that transactions are written to is compacted, each record with its own key.
+    /// Whether the transactional topic is compacted, with a unique key per record.
     var compactsTransactions = false
-    /// Power goes while a node syncs, more often than chance would have it.
+    /// Whether power failures are biased towards moments when a node is syncing.
     var cutsWhileSyncing = false
-    /// Whether there is a topic whose oldest records are deleted by its size or their age.
+    /// Whether there is a topic with size- or time-based retention.
     var expires = false
 
-    /// Within how many virtual ms brokers join the first one; 0 when all are there from the
-    /// beginning. Nobody has configured then how many replicas internal topics have.
+    /// The virtual ms within which the other brokers join the first; 0 if all are up from the
+    /// start. If nonzero, the replication factor of internal topics is not configured.
     var joinMs: Int64 = 0
 
-    /// No changes at all.
+    /// Creates a plan without changes.
     init() {}
 
-    /// Draws them.
+    /// Derives a random plan from the seed.
     init(seed: UInt64, topology: Topology, minInSync: Int) {
         let draws = Draws(seed: seed ^ 0x0C4A_46E5)
         func drawn<T>(_ values: T...) -> T { values[Int(draws.draw(0...Int64(values.count - 1)))] }
@@ -49,7 +49,7 @@ public struct ChangePlan: Sendable {
         if topology.nodes.count > 1, more.chance(40) { lateProposalMs = 5000 }
         let joins = Draws(seed: seed ^ 0x701E_D1A7)
         if topology.brokers.count > 1, joins.chance(20) { joinMs = joins.draw(500...10_000) }
-        // Some worlds have enough in them.
+        // Leave some worlds without further changes.
         if draws.chance(30) { return }
         directories = drawn(1, 1, 2, 3)
         driftPermille = drawn(0, 0, 1, 100)
@@ -65,11 +65,11 @@ public struct ChangePlan: Sendable {
             autoJoins = draws.chance(25)
             if topology.controllers.count > 1 { voterMs = drawn(2000, 5000) }
         }
-        // The one copy less must be one that nothing acknowledged rests on.
+        // No acknowledged record may depend on the wiped replica alone.
         if minInSync > 1 { wipeMs = drawn(0, 4000, 10_000) }
     }
 
-    /// One line that says what was drawn.
+    /// A one-line description of the plan.
     var summary: String {
         var parts: [String] = []
         func add(_ text: String, _ isThere: Bool) { if isThere { parts.append(text) } }

@@ -1,28 +1,28 @@
 import KafkaWire
 
-/// How compaction is made hard: tiny segments, rounds without a pause, old checkpoints, and kills
-/// in the middle of it. Drawn from a stream of its own, so that a world without it stays as it was.
+/// Settings that stress compaction: tiny segments, rounds without backoff, stale checkpoints, and
+/// kills in mid-round. Uses its own random stream, so that worlds without it are unchanged.
 struct CleaningPlan: Sendable {
-    /// Bytes of a segment of each compacted topic: a few batches.
+    /// The segment size of compacted topics in bytes, enough for a few batches.
     var segmentBytes: Int
     /// Time between two rounds of the cleaner, and between two checkpoints of recovery points.
     var roundMs: Int64
     var checkpointMs: Int64
-    /// How long a round rests between two parts of its work, at most, as one that is throttled:
-    /// meanwhile logs grow that it has yet to clean.
+    /// The maximum pause between two steps of a round, as if throttled. Logs that the round has yet
+    /// to clean grow in the meantime.
     var restUs: Int64
-    /// Mean virtual time between two kills in a round.
+    /// Mean virtual time between two kills during a round.
     var killMs: Int64
-    /// `delete.retention.ms`. A replica that is away for longer misses tombstones and markers, as
-    /// Kafka's do: where there are others, none expire.
+    /// `delete.retention.ms`. As in Kafka, a replica that is offline for longer misses tombstones
+    /// and markers, so none expire in worlds with followers.
     var tombstoneMs: Int64
-    /// Records of a compacted topic that a world without the plan lacks: some ten segments, and
-    /// thirty where nobody replicates them.
+    /// The number of records for a compacted topic that only worlds with this plan have: about ten
+    /// segments, or thirty without replication.
     var keyedRecords: ClosedRange<Int64>
 
-    /// What nodes have in their configuration.
+    /// Configs applied to every node.
     static let nodeConfigs = ["log.cleaner.backoff.ms": "0"]
-    /// Groups without members that commit offsets, at least.
+    /// The minimum number of groups without members that commit offsets.
     static let groups = 2
 
     init(seed: UInt64, hasFollowers: Bool) {
@@ -46,7 +46,7 @@ struct CleaningPlan: Sendable {
         ]
     }
 
-    /// One line that says what was drawn.
+    /// A one-line description of the plan.
     var summary: String {
         "; compacted segments \(segmentBytes), round \(roundMs) ms, rest \(restUs) us, "
             + "recovery points \(checkpointMs) ms, killed \(killMs) ms"

@@ -1,31 +1,32 @@
 import KafkaWire
 
-/// What programs with the production client (`ClientCore`) do in a world, drawn from a stream of
-/// its own.
+/// The workloads that use the production client (`ClientCore`) in a world. Uses its own random
+/// stream.
 public struct ClientPlan: Sendable {
-    /// Producers of the source topic, and the records that each makes.
+    /// The number of producers of the source topic, and of records per producer.
     var producers = 0
     var records = 0
     var lingerMs: Int64 = 0
     var partitions: Int32 = 1
-    /// Members of the group that reads it, and whether they use the protocol of KIP-848.
+    /// The number of members in the consuming group, and whether they use the KIP-848 protocol.
     var members = 0
     var usesConsumerProtocol = false
-    /// Whether offsets are committed at intervals, or by the program after what it has read.
+    /// Whether offsets are committed at intervals, or manually after each read.
     var commitsAutomatically = true
-    /// Mean virtual time between two ends of a member, in ms.
+    /// Mean virtual time between two member replacements, in ms.
     var memberMs: Int64 = 0
-    /// Copiers of the source to another topic, in transactions, and what ends them.
+    /// The number of transactional copiers of the source topic, and the mean time between their
+    /// kills.
     var copiers = 0
     var copierMs: Int64 = 0
-    /// Instances of an application that counts the records of the source, and what ends them.
+    /// The number of instances of the counting application, and the mean time between their kills.
     var counters = 0
     var counterMs: Int64 = 0
 
-    /// None at all.
+    /// Creates a plan without clients.
     init() {}
 
-    /// Draws them.
+    /// Derives a random plan from the seed.
     init(seed: UInt64) {
         let draws = Draws(seed: seed ^ 0x5417_F7C1)
         func drawn<T>(_ values: T...) -> T { values[Int(draws.draw(0...Int64(values.count - 1)))] }
@@ -45,7 +46,7 @@ public struct ClientPlan: Sendable {
 
     var isThere: Bool { producers > 0 }
 
-    /// One line that says what was drawn.
+    /// A one-line description of the plan.
     var summary: String {
         guard isThere else { return "" }
         return "; \(producers) Swift producers x \(records), linger \(lingerMs) ms, "

@@ -1,6 +1,6 @@
 import KafkaWire
 
-/// Chance from a seed, for one part of a world: what it draws changes nothing elsewhere.
+/// A seeded random stream for one part of a world, so that its draws do not affect other parts.
 final class Draws {
     private var random: SplitMix64
 
@@ -12,7 +12,7 @@ final class Draws {
     func pick<Element>(_ all: [Element]) -> Element? {
         all.isEmpty ? nil : all[Int(draw(0...Int64(all.count - 1)))]
     }
-    /// So many of them, in any order.
+    /// Returns `count` of the elements, in random order.
     func pick<Element>(_ count: Int, of all: [Element]) -> [Element] {
         Array(all.shuffled(using: &random).prefix(count))
     }

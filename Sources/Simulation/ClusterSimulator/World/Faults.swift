@@ -1,4 +1,4 @@
-/// What goes wrong in a world until it heals: each kind at random intervals, drawn by the seed.
+/// Injects faults until the world heals, each kind at random intervals determined by the seed.
 struct Faults {
     private let world: SimulatedWorld
     private var options: SimulationOptions { world.options }
@@ -33,7 +33,7 @@ struct Faults {
     private func crash() {
         guard let node = anyNode(\.isUp) else { return }
         if world.isDiskMissing { return stopInOrder(node) }
-        // Now and then all of them, as when the building has no power.
+        // Occasionally crash all nodes, as in a power outage.
         let all = world.nodes.count > 1 && world.chance(8) ? world.nodes.filter(\.isUp) : [node]
         let kind = world.draw(0...9)
         for node in all {
@@ -49,7 +49,7 @@ struct Faults {
         }
     }
 
-    /// Kills a node, or all of them at once, at some call to the disk that one's compaction makes.
+    /// Kills one node, or all at once, at a random disk call made by that node's compaction.
     private func killWhileCleaning() {
         let most: [Int64] = [30, 200, 1000]
         let calls = Int(world.draw(0...most[Int(world.draw(0...2))]))
@@ -64,8 +64,8 @@ struct Faults {
         }
     }
 
-    /// All that may happen to a node while another one has lost its disk: what a controller knows
-    /// to be unclean must be fewer than `min.insync.replicas` (KIP-966).
+    /// Stops a node cleanly, the only kind of stop allowed while another node has lost its disk:
+    /// unclean shutdowns must be fewer than `min.insync.replicas` (KIP-966).
     private func stopInOrder(_ node: SimulatedNode) {
         world.fault("\(node.name) stops")
         node.stop { restart(node) }
@@ -76,9 +76,9 @@ struct Faults {
         after(ms: isShort ? 1...300 : 300...8000) { node.start() }
     }
 
-    /// A machine comes back with a new disk. Only while each partition has all of its replicas in
-    /// sync, and the quorum all of its voters, which nobody is about to change: nothing that was
-    /// acknowledged may rest on it alone.
+    /// Restarts a machine with a new disk. Does so only while every partition has a full ISR and
+    /// the quorum has all its voters with no change pending, so that no acknowledged data depends
+    /// on this machine alone.
     private func wipe() {
         let checker = world.checker
         guard !world.isDiskMissing, !world.isChangingVoters, checker.obstacle == nil,
@@ -101,7 +101,7 @@ struct Faults {
         world.scheduler.after(draws.draw(50...6000) * 1_000_000) { node.start() }
     }
 
-    /// The disk answers with an error; an operator restarts the machine some time later.
+    /// Injects a disk error, and restarts the machine some time later, as an operator would.
     private func failDisk() {
         guard !world.isDiskMissing, let node = anyNode(\.isUp) else { return }
         let operations = [nil, "write", "sync", "rename", "create"]
@@ -114,13 +114,13 @@ struct Faults {
         let generation = node.generation
         after(ms: 100...4000) {
             guard node.generation == generation, !world.isHealed else { return }
-            // What a failed sync has left nobody knows.
+            // The state after a failed sync is undefined.
             world.crash(node)
             after(ms: 1...500) { node.start() }
         }
     }
 
-    /// The process stands still, as under SIGSTOP or on a machine that swaps.
+    /// Pauses a process, as with SIGSTOP or heavy swapping.
     private func halt() {
         guard let node = anyNode({ $0.isUp && !$0.isHalted }) else { return }
         world.fault("halt of \(node.name)")
@@ -129,7 +129,7 @@ struct Faults {
         after(ms: isShort ? 10...1500 : 1500...20_000) { node.resume() }
     }
 
-    /// The wall clock jumps.
+    /// Makes a node's wall clock jump.
     private func skew() {
         guard let node = anyNode({ _ in true }) else { return }
         node.wallSkewMs = world.draw(-60_000...60_000)
@@ -143,7 +143,7 @@ struct Faults {
         world.network.breakOne()
     }
 
-    /// Some nodes do not hear from some others for a while, or from clients.
+    /// Temporarily blocks traffic between some nodes, or between a node and the clients.
     private func partition() {
         let ids = world.nodes.map(\.id)
         guard let one = world.pick(ids), let other = world.pick(ids.filter { $0 != one }) else {

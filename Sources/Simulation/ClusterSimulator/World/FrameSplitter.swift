@@ -1,8 +1,8 @@
-/// Takes frames out of a connection's bytes, however these were split.
+/// Extracts length-prefixed frames from an arbitrarily fragmented byte stream.
 struct FrameSplitter {
     private var bytes: [UInt8] = []
 
-    /// The frames that are whole now, without their length prefix.
+    /// Appends bytes and returns the frames that are now complete, without their length prefix.
     mutating func add(_ more: [UInt8]) -> [[UInt8]] {
         bytes += more
         var frames: [[UInt8]] = []
@@ -17,7 +17,7 @@ struct FrameSplitter {
         return frames
     }
 
-    /// A frame with its length prefix.
+    /// Returns the frame with its length prefix.
     static func framed(_ frame: [UInt8]) -> [UInt8] {
         let count = UInt32(frame.count)
         return [24, 16, 8, 0].map { UInt8(truncatingIfNeeded: count >> $0) } + frame

@@ -1,11 +1,12 @@
 import BrokerCore
 import KafkaWire
 
-/// An in-sync set that a leader asks the controller for comes to it late, when it holds no more.
+/// Delays a leader's ISR change request until it is stale.
 ///
 /// A follower falls behind and catches up, and the leader's connection to the controller stalls
-/// with what asks for the follower. Another connection says the same; the follower falls behind
-/// again, and the leader goes on without it. Then the first request arrives (KIP-497 refuses it).
+/// with the request to re-add it. A retry on another connection succeeds; the follower falls behind
+/// again and the leader continues without it. Then the first request arrives, and must be rejected
+/// (KIP-497).
 final class LateProposals {
     private struct Attempt {
         var key: PartitionKey
@@ -45,14 +46,14 @@ final class LateProposals {
     private func fallBehindAgain(_ attempt: Attempt, _ endStall: @escaping () -> Void) {
         world.network.block([attempt.fetches])
         wait(attempt, isInSync: false) { [self] _ in
-            // What is written now the follower does not get.
+            // The follower misses the records written from now on.
             world.inOperatorsTime(ms: 10...2000) { [self] in end(endStall) }
             world.inOperatorsTime(ms: 2000...3000) { [self] in unblock(attempt) }
         }
     }
 
     private func unblock(_ attempt: Attempt) {
-        // Healing has done it.
+        // Healing has already unblocked the network.
         guard !world.isHealed else { return }
         world.network.unblock([attempt.fetches])
     }
@@ -62,7 +63,7 @@ final class LateProposals {
         endStall()
     }
 
-    /// A partition whose leader is not the controller, and one of its followers.
+    /// Picks a partition whose leader is not the controller, and one of its followers.
     private func attempt() -> Attempt? {
         let controller = world.nodes.first { node in
             node.process?.controller.quorumPromises.leads ?? false
@@ -80,7 +81,8 @@ final class LateProposals {
             attempts.filter { $0.leader >= 0 && $0.leader != $0.controller })
     }
 
-    /// Tells whether the follower is in sync, or is not, as wanted, before the attempt is given up.
+    /// Waits until the follower's ISR membership equals `isInSync`. `then` receives false if the
+    /// attempt is abandoned first.
     private func wait(
         _ attempt: Attempt, isInSync: Bool, then: @escaping (Bool) -> Void
     ) {

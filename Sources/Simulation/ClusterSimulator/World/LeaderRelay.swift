@@ -3,8 +3,8 @@ import KafkaProtocol
 import KafkaWire
 import LogStorage
 
-/// Leadership that goes from one replica to another and back, before either has seen what the other
-/// wrote: what is to go must go from each of them, in as many steps as it takes (KIP-101, KIP-279).
+/// Moves leadership to another replica and back before either has seen the other's writes. Both
+/// must truncate their divergent records, in as many steps as needed (KIP-101, KIP-279).
 final class LeaderRelay {
     private struct Relay {
         var key: PartitionKey
@@ -38,7 +38,8 @@ final class LeaderRelay {
         guard let relay = world.operators.pick(relays) else { return }
         world.fault("\(relay.key) goes from \(relay.from) to \(relay.to) and back")
         let isBack = world.operators.chance(50)
-        // For as long as it takes to have a checkpoint of what the old leader is to give up.
+        // The delay is long enough for a checkpoint to cover the records that the old leader will
+        // truncate.
         let delayMs = world.operators.draw(isBack ? 100...1500 : 1500...2500)
         for way in ways(relay) { world.network.clog(way, by: delayMs * 1_000_000) }
         world.inOperatorsTime(ms: delayMs / 2...delayMs) { [self] in elect(relay, delayMs, isBack) }
@@ -48,8 +49,8 @@ final class LeaderRelay {
         [.init(from: relay.from, to: relay.to), .init(from: relay.to, to: relay.from)]
     }
 
-    /// The preferred leader leads; then either fails: the new one before the old one knows what it
-    /// wrote, or the old one while it writes that in place of its own.
+    /// Elects the preferred leader, then crashes either the new leader before the old one has
+    /// fetched its writes, or the old one while it replaces its own records with them.
     private func elect(_ relay: Relay, _ delayMs: Int64, _ isBack: Bool) {
         let request = ElectLeadersRequest(
             electionType: 0,
@@ -68,13 +69,13 @@ final class LeaderRelay {
         }
     }
 
-    /// Where the epoch ends, in the old leader's log, that it led.
+    /// Returns the end offset, in the old leader's log, of the epoch that it led.
     private func tail(of relay: Relay) -> Offset? {
         formerLeader(relay)?.locked { $0.log.endOffset(forEpoch: LeaderEpoch(relay.epoch)).1 }
     }
 
-    /// Cuts the old leader's power once it has given up what the new one does not have, and what it
-    /// has instead is not on disk.
+    /// Cuts the old leader's power after it has truncated its divergent records, but before their
+    /// replacements are flushed.
     private func failWhenRewritten(_ relay: Relay, _ before: Offset, until deadline: Int64) {
         guard world.scheduler.now < deadline, let node = world.node(relay.from) else { return }
         node.whenSyncing { [self] in

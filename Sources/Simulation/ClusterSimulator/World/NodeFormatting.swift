@@ -3,13 +3,13 @@ import KafkaWire
 import LogStorage
 import MetadataQuorum
 
-/// How directories come to a cluster, and how they are lost.
+/// Formatting and wiping of a node's log directories.
 extension SimulatedNode {
     private var directories: [String] {
         NodeProcess.directories(world.options.changes.directories)
     }
 
-    /// Gives the log directories to the cluster, as `storage format` does.
+    /// Formats the log directories for the cluster, as `storage format` does.
     func format(clusterID: String) {
         format(clusterID: clusterID, seed: world.random.next())
     }
@@ -26,7 +26,8 @@ extension SimulatedNode {
         ensemble.complete(clusterID: clusterID, nodeID: BrokerID(id), in: disk, using: &random)
     }
 
-    /// Makes the metadata log know of voters that change: those given, or that there are some.
+    /// Formats the metadata log for a dynamic quorum with the given initial voters, which may be
+    /// empty.
     func formatQuorum(_ voters: [QuorumFormat.Voter]) {
         do {
             try QuorumFormat.write(
@@ -47,7 +48,7 @@ extension SimulatedNode {
         properties.valid.reduce(into: [:]) { $0[$1.directory] = $1.properties.directoryID }
     }
 
-    /// Whether there is something of that name on the disk.
+    /// Returns whether `path` exists on the disk.
     func holds(_ path: String) -> Bool {
         do throws(FileError) {
             return try disk.status(path) != nil
@@ -56,12 +57,12 @@ extension SimulatedNode {
         }
     }
 
-    /// The replica of the metadata log on this machine; `nil` while there is none.
+    /// The identity of this machine's metadata log replica; `nil` while there is none.
     var memberKey: MemberKey? {
         properties.directoryID(of: directories[0]).map { MemberKey(BrokerID(id), $0) }
     }
 
-    /// This controller as formatting names it.
+    /// This controller as an initial voter for formatting.
     var asFirstVoter: QuorumFormat.Voter {
         QuorumFormat.Voter(
             nodeID: BrokerID(id), directoryID: memberKey?.directoryID ?? .zero,
@@ -70,7 +71,7 @@ extension SimulatedNode {
 
     // MARK: Loss
 
-    /// The machine has new disks, and is formatted as one that joins the cluster.
+    /// Replaces all disks and formats the machine as one that joins the cluster.
     func wipe() {
         replaceDisk(with: MemoryFileSystem())
         world.quorumChecker.forget(id)
@@ -78,7 +79,7 @@ extension SimulatedNode {
         if world.options.changes.hasDynamicVoters { formatQuorum([]) }
     }
 
-    /// One log directory, other than that of the metadata, is on a new disk.
+    /// Replaces the disk of one log directory other than the metadata directory.
     func wipe(_ directory: String) {
         do throws(FileError) {
             try disk.removeTree(directory)

@@ -1,8 +1,8 @@
 import BrokerCore
 import KafkaWire
 
-/// The connections of one owner in a process (an event loop, the controller) to other nodes: what
-/// `PeerShell` is in production.
+/// The connections from one owner in a process (an event loop or the controller) to other nodes.
+/// The simulated counterpart of `PeerShell`.
 final class NodePeers {
     private unowned let node: SimulatedNode
     private let generation: Int
@@ -68,7 +68,7 @@ final class NodePeers {
     }
 
     private func received(_ bytes: [UInt8], on id: PeerConnectionID) {
-        // Bytes have no padding.
+        // Safe because `UInt8` has no padding.
         core.received(unsafe bytes.span.bytes, on: id, now: node.now)
         drain()
     }

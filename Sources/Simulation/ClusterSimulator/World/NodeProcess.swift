@@ -7,7 +7,7 @@ import LogStorage
 import MetadataQuorum
 import Replication
 
-/// One process of a node: the production cores, with events for threads.
+/// One process of a node. Runs the production cores, with scheduler events in place of threads.
 final class NodeProcess {
     private unowned let node: SimulatedNode
     let generation: Int
@@ -22,30 +22,29 @@ final class NodeProcess {
     private var connections: [ConnectionID: SimulatedConnection] = [:]
     private var nextConnection: UInt64 = 1
     private var timers: [NodeTimer]
-    /// By event loop, and of the controller's thread: the instant of the last thing that was posted
-    /// to it.
+    /// The scheduled time of the last task posted to each event loop, and to the controller thread.
     private var lastPosts: [Int64]
     private var lastControllerPost: Int64 = 0
     private let controllerTimer = NodeTimer()
-    /// What waits for the flush thread, and whether it is at work.
+    /// The pending flushes, and whether the flush thread is busy.
     private var schedule = FlushSchedule(pace: FlushPace())
     private var isFlushing = false
-    /// What flushes logs by itself and so waits for the round of flushes that is under way.
+    /// Tasks that flush logs themselves and must therefore wait for the current flush round.
     private var afterFlush: [() -> Void] = []
     private var isLeaving = false
-    /// The broker has caught up and opened its partitions.
+    /// Whether the broker has caught up and opened its partitions.
     private var serves = false
 
     private var world: SimulatedWorld { node.world }
 
-    /// Log directories, the first with the metadata log.
+    /// Returns the log directory paths; the first holds the metadata log.
     static func directories(_ count: Int) -> [String] {
         (1...count).map { $0 == 1 ? "/data" : "/data\($0)" }
     }
     static let brokerPort: UInt16 = 9092
     static let controllerPort: UInt16 = 9093
 
-    /// The node of an address that nodes give out.
+    /// Returns the node id for an advertised host name.
     static func node(of host: String) -> Int32 { Int32(host.dropFirst(5)) ?? -1 }
 
     init(_ node: SimulatedNode, _ generation: Int) throws {
@@ -111,7 +110,7 @@ final class NodeProcess {
                     Voter(key: MemberKey(BrokerID($0)), listeners: [listener($0)])
                 })
         }
-        // The log is cleaned as soon as may be, so that members fetch snapshots.
+        // Trim the metadata log as early as possible, so that members have to fetch snapshots.
         quorum.retentionBytes = 0
         return quorum
     }
@@ -122,7 +121,7 @@ final class NodeProcess {
             endpoint: QuorumEndpoint(host: "node-\(id)", port: controllerPort))
     }
 
-    /// Sets everything going.
+    /// Starts the event loops, the controller and the maintenance tasks.
     func begin() {
         loopPeers = loops.indices.map { index in
             NodePeers(node, generation) { [unowned self] id, outcome in
@@ -144,7 +143,8 @@ final class NodeProcess {
 
     // MARK: Connections
 
-    /// Whether somebody listens there: for clients once the broker serves.
+    /// Returns whether the port accepts connections. The broker port does so only once the broker
+    /// is serving.
     func accepts(_ port: UInt16) -> Bool {
         switch port {
         case Self.controllerPort: world.options.topology.controllers.contains(node.id)
@@ -172,7 +172,7 @@ final class NodeProcess {
         settle(connection.loop)
     }
 
-    /// Bytes have come.
+    /// Handles bytes received on a connection.
     func received(_ bytes: [UInt8], on connection: SimulatedConnection) {
         guard connections[connection.id] != nil else { return }
         loops[connection.loop].heard(from: connection.id, now: node.now)
@@ -184,9 +184,9 @@ final class NodeProcess {
         if connection.isPaused { return connection.backlog.append(frame) }
         var bytes = frame
         var span = bytes.mutableSpan
-        // Bytes have no padding.
+        // Safe because `UInt8` has no padding.
         var raw = unsafe span.mutableBytes
-        // Any frame may have come with the first bytes of the next.
+        // Vary `isFollowed`, because any frame may arrive together with the start of the next.
         loops[connection.loop].received(
             &raw, on: connection.id, isFollowed: frame.count.isMultiple(of: 2), now: node.now)
         settle(connection.loop)
@@ -194,7 +194,7 @@ final class NodeProcess {
 
     // MARK: Effects
 
-    /// Carries out what a loop asks for, and sets its timer.
+    /// Performs a loop's pending effects and sets its timer.
     private func settle(_ index: Int) {
         let loop = loops[index]
         while true {
@@ -234,7 +234,7 @@ final class NodeProcess {
             }
         case .warm(let slices, let ticket):
             after(us: 50...20_000) { [self] in
-                // What cannot be read shows when the loop tries again.
+                // A read error surfaces when the loop retries.
                 for slice in slices {
                     try? slice.prefetch()
                 }
@@ -252,7 +252,7 @@ final class NodeProcess {
         case .report(let text): surroundings.report(text)
         case .pauseReading(let id, .outstanding): connections[id]?.isPaused = true
         case .resumeReading(let id, .outstanding): resume(id)
-        // Nobody here has a quota, or logs in.
+        // The simulation uses neither quotas nor authentication.
         case .pauseReading, .resumeReading, .holding, .loggedIn, .checkLogin: break
         }
     }
@@ -267,7 +267,7 @@ final class NodeProcess {
         }
     }
 
-    /// Runs `action` in some time on a thread that does things in the order in which it is asked.
+    /// Runs `action` after a random delay on a simulated thread that executes tasks in FIFO order.
     private func post(
         us: ClosedRange<Int64>, after last: inout Int64, _ action: @escaping () -> Void
     ) {
@@ -331,7 +331,7 @@ final class NodeProcess {
         }
     }
 
-    /// The node cannot go on: the process ends with a reason, and somebody starts it anew.
+    /// Ends the process after a fatal error. The world restarts it later.
     private func fail(_ reason: String) {
         world.nodeFailed(node, reason)
     }
@@ -376,7 +376,7 @@ final class NodeProcess {
         }
     }
 
-    /// Syncs one partition after the other, each in its time.
+    /// Syncs the partitions sequentially, each with its own delay.
     private func finish(_ begun: ArraySlice<(PartitionCell, FlushTicket)>, began: Int64) {
         after(us: 1...world.options.syncUs) { [self] in
             if let (cell, ticket) = begun.first {
@@ -394,7 +394,8 @@ final class NodeProcess {
     }
 
     private func sync(_ cell: PartitionCell, _ ticket: FlushTicket) {
-        // What gives up a log's directory waits for a flush that has begun; here it cannot.
+        // In production, retiring a log's directory waits for a flush in progress; the simulation
+        // cannot block.
         if cell.locked({ $0.log.isRetired }) { return }
         do throws(FileError) {
             wake(
@@ -430,7 +431,7 @@ final class NodeProcess {
         }
     }
 
-    /// Carries on a round of the cleaner, some steps at a time: others are at work in between.
+    /// Continues a cleaner round a few steps at a time, interleaved with other work.
     private func clean(restUs: Int64) {
         after(us: 1...restUs) { [self] in
             let run = { [self] in
@@ -447,10 +448,10 @@ final class NodeProcess {
         }
     }
 
-    /// Whether replicas are on their way to another log directory.
+    /// Whether any replica is moving to another log directory.
     var isMoving: Bool { mover.hasWork(view) }
 
-    /// Does what flushes logs by itself, after the round of flushes that is under way.
+    /// Runs work that flushes logs itself, deferring it until the current flush round has finished.
     private func betweenFlushes(
         _ work: @escaping () -> NodeMaintenance.Outcome
     ) -> NodeMaintenance.Outcome {
@@ -488,16 +489,16 @@ final class NodeProcess {
 
     // MARK: The end
 
-    /// The process has ended: lets go of what holds it.
+    /// Breaks retain cycles after the process has ended.
     func letGo() {
         connections = [:]
         afterFlush = []
     }
 
-    /// How long a process waits for others to take over, at most, in ms.
+    /// The maximum time that a stopping process waits for other nodes to take over, in ms.
     private static let departureMs: Int64 = 5000
 
-    /// Hands over what this node leads, then stops in order.
+    /// Performs a controlled shutdown: transfers leadership, then stops cleanly.
     func leave() {
         guard !isLeaving else { return }
         isLeaving = true

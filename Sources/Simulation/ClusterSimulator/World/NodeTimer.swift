@@ -1,10 +1,10 @@
-/// When a part of a node's process is to be woken next. The earliest instant that was asked for
-/// counts; what it has overtaken passes.
+/// The wake-up timer of a component in a node's process. The earliest requested time wins, and
+/// superseded timers do not fire.
 final class NodeTimer {
     private var instant = Int64.max
 
-    /// Has `action` run at `next`, in monotonic ns of the node, unless it is to run earlier; `nil`
-    /// changes nothing.
+    /// Schedules `action` at `next`, in the node's monotonic ns, unless the timer is set to fire
+    /// earlier. `nil` changes nothing.
     func set(
         _ next: Int64?, on node: SimulatedNode, _ generation: Int, _ action: @escaping () -> Void
     ) {

@@ -1,13 +1,15 @@
 import BrokerCore
 import LogStorage
 
-/// The bytes of an answer, with the file slices in their places.
+/// Serializes a response, with its file slices spliced in.
 enum ResponseBytes {
-    /// `nil` when a slice cannot be read, which a real node tells by closing the connection.
+    /// Returns the bytes, or `nil` if a slice cannot be read, in which case a real node closes the
+    /// connection.
     static func all(of response: OutgoingResponse) -> [UInt8]? {
         var bytes: [UInt8] = []
         var isReadable = true
-        // The bytes are copied within the call; the splices lie among them, in order.
+        // Safe because the bytes are copied within the call, and the splice positions are ordered
+        // and in bounds.
         unsafe response.withUnsafeBytes { fields in
             var position = 0
             for (index, splice) in response.splices.enumerated() {

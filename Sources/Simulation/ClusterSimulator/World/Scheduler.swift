@@ -1,10 +1,11 @@
 import HeapModule
 
-/// Virtual time: events in order of their instant, equal instants in order of their making.
+/// The virtual clock and event queue. Events run in time order, and ties in scheduling order.
 ///
-/// The whole simulation runs on one thread inside of `runNext`; nothing else moves the clock.
+/// The whole simulation runs on one thread inside `runNext`; nothing else advances the clock.
 final class Scheduler {
-    /// Where an event's action lies, aside from the heap: what that moves about is plain bits.
+    /// A heap entry. The action is stored separately in `actions`, so that the heap moves only
+    /// trivial values.
     private struct Entry: Comparable {
         var instant: Int64
         var number: UInt64
@@ -20,10 +21,10 @@ final class Scheduler {
     private var nextNumber: UInt64 = 0
     /// Nanoseconds since the simulation began.
     private(set) var now: Int64 = 0
-    /// Events that have run.
+    /// The number of events that have run.
     private(set) var count = 0
 
-    /// Runs `action` at an instant; one in the past runs next.
+    /// Schedules `action` at an instant. An instant in the past is treated as now.
     func at(_ instant: Int64, _ action: @escaping () -> Void) {
         let slot: Int
         if let free = freeSlots.popLast() {
@@ -37,17 +38,18 @@ final class Scheduler {
         nextNumber += 1
     }
 
-    /// Forgets all that was to happen, and whatever that holds.
+    /// Discards all pending events and releases their captured references.
     func clear() {
         heap = Heap()
         actions = []
         freeSlots = []
     }
 
-    /// Runs `action` after so many nanoseconds.
+    /// Runs `action` after `delay` nanoseconds.
     func after(_ delay: Int64, _ action: @escaping () -> Void) { at(now + delay, action) }
 
-    /// Runs the next event; `false` when there is none up to `limit`, where the clock then stands.
+    /// Runs the next event. If there is none up to `limit`, advances the clock to `limit` and
+    /// returns `false`.
     func runNext(upTo limit: Int64) -> Bool {
         guard let next = heap.min, next.instant <= limit else {
             now = max(now, limit)

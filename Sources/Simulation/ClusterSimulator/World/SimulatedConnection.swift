@@ -1,13 +1,13 @@
 import BrokerCore
 
-/// A TCP connection between two hosts: bytes keep their order in each direction, take their time,
-/// are split anywhere, and are gone when it breaks.
+/// A simulated TCP connection. Bytes stay ordered in each direction, are delayed and split
+/// arbitrarily, and are lost when the connection breaks.
 ///
-/// Each direction is a lane of items, one behind the other; connecting and closing are items, too.
-/// What comes to a blocked way, or to a machine without power, is held until that is over; what
-/// then finds no process that knows the connection is answered with its end.
+/// Each direction is a FIFO lane of items, including connect and close. Items are held while the
+/// link is blocked or the machine has no power. If they then reach no process that knows the
+/// connection, the connection is reset.
 final class SimulatedConnection {
-    /// Between which hosts, and to which port.
+    /// The connection's source host, destination host and port.
     struct Route: CustomStringConvertible {
         var from: Int32
         var to: Int32
@@ -17,9 +17,9 @@ final class SimulatedConnection {
         var answer: SimulatedNetwork.Way { .init(from: to, to: from) }
     }
 
-    /// What the side that connects is told.
+    /// The callbacks of the connecting side.
     struct ClientEnd {
-        /// The process of a node, which pauses and ends; `nil` for a client.
+        /// The owning node process, which may be paused or end; `nil` for a client.
         var process: (node: SimulatedNode, generation: Int)?
         var opened: () -> Void = {}
         var received: ([UInt8]) -> Void
@@ -45,7 +45,7 @@ final class SimulatedConnection {
         let goesToServer: Bool
         var lastArrival: Int64 = 0
         var held: [Item] = []
-        /// Items that are on their way, held ones aside.
+        /// The number of items in flight, excluding held ones.
         var underWay = 0
 
         init(way: SimulatedNetwork.Way, goesToServer: Bool) {
@@ -59,18 +59,18 @@ final class SimulatedConnection {
     private unowned let world: SimulatedWorld
     private var client: ClientEnd
     private var hasClient = true
-    /// The process that has accepted it, as long as it knows the connection.
+    /// The process that accepted the connection, until it closes it or ends.
     private var server: (process: NodeProcess, generation: Int)?
     private var isReset = false
-    /// Nothing gets through to the side that accepts, though the way is open.
+    /// Whether traffic to the accepting side is held although the link is open.
     private var isStalled = false
     private let ask: Lane
     private let answer: Lane
 
-    /// Of the side that has accepted it.
+    /// The connection's id and event loop on the accepting side.
     var id = ConnectionID(0)
     var loop = 0
-    /// The process takes no more frames for now.
+    /// Whether the accepting process has paused reading frames.
     var isPaused = false
     var backlog: [[UInt8]] = []
     var frames = FrameSplitter()
@@ -84,7 +84,7 @@ final class SimulatedConnection {
         answer = Lane(way: route.answer, goesToServer: false)
     }
 
-    /// The client's side has not heard of an end.
+    /// Whether the client has not closed the connection and it has not been lost or reset.
     var isOpen: Bool { hasClient && !isReset }
 
     // MARK: The side that connects
@@ -96,7 +96,7 @@ final class SimulatedConnection {
         for part in world.split(bytes) { put(.bytes(part), ask) }
     }
 
-    /// The client is done with it and hears nothing more.
+    /// Closes the client's side. The client receives no further callbacks.
     func close() {
         guard hasClient else { return }
         hasClient = false
@@ -105,7 +105,7 @@ final class SimulatedConnection {
 
     // MARK: The side that accepts
 
-    /// `nil` when the answer cannot be read, and the process gives the connection up.
+    /// Sends a response. `nil` means that the response is unreadable, and closes the connection.
     func answered(_ bytes: [UInt8]?) {
         guard server != nil, !isReset else { return }
         guard let bytes else { return closeByServer() }
@@ -120,8 +120,8 @@ final class SimulatedConnection {
 
     // MARK: Stalling and breaking
 
-    /// Holds up what goes to the side that accepts, as TCP does that backs off after losses: also
-    /// what was sent before the other side gave it up.
+    /// Holds traffic to the accepting side, as TCP does when it backs off after packet loss. This
+    /// includes data sent before the client closed the connection.
     func stall() { isStalled = true }
 
     func endStall() {
@@ -129,7 +129,7 @@ final class SimulatedConnection {
         release()
     }
 
-    /// Breaks it for both sides; what is under way is lost.
+    /// Resets the connection for both sides. Data in flight is lost.
     func reset() {
         guard !isReset else { return }
         isReset = true
@@ -142,7 +142,7 @@ final class SimulatedConnection {
         }
     }
 
-    /// Lets go of both sides, which hold the connection.
+    /// Releases both sides, to break their retain cycles with the connection.
     func letGo() {
         isReset = true
         hasClient = false
@@ -150,7 +150,7 @@ final class SimulatedConnection {
         client = ClientEnd(received: { _ in }, lost: { _ in })
     }
 
-    /// The process on that host is gone.
+    /// Handles the end of the process on `host`.
     func processEnded(on host: Int32, isSilent: Bool) {
         if route.to == host, server != nil {
             if isSilent { server = nil } else { closeByServer() }
@@ -195,7 +195,7 @@ final class SimulatedConnection {
         forgetIfDone()
     }
 
-    /// Sends on what was held up, if it may pass now; what comes behind it waits its turn.
+    /// Delivers held items if the lane is open again. Later items queue behind them.
     func release() {
         for lane in [ask, answer] where !lane.held.isEmpty {
             guard isOpen(lane) else { continue }
@@ -246,7 +246,7 @@ final class SimulatedConnection {
 
     private func take(_ item: Item) {
         guard hasClient else {
-            // Nobody is there any more, and so the other side hears.
+            // The client is gone, so the server receives a reset.
             if case .bytes = item { put(.close("connection reset"), ask) }
             return
         }

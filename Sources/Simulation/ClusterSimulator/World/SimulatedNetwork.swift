@@ -1,12 +1,12 @@
-/// What lies between the hosts: connections that hold up, break and are cut off.
+/// The network between hosts, whose connections can stall, break or be partitioned.
 ///
-/// A host is a node by its id, or `clients`, where all clients are. Each way between two hosts can
-/// be blocked by itself: what is sent meanwhile arrives once it is open again, as with TCP.
+/// A host is a node id or `clients`, which all clients share. Each direction between two hosts can
+/// be blocked separately; as with TCP, data sent in the meantime arrives once it reopens.
 final class SimulatedNetwork {
     /// The host of all clients.
     static let clients: Int32 = 0
 
-    /// From one host to another.
+    /// A one-way link from one host to another.
     struct Way: Hashable, Comparable {
         var from: Int32
         var to: Int32
@@ -14,9 +14,9 @@ final class SimulatedNetwork {
     }
 
     private unowned let world: SimulatedWorld
-    /// How many faults block a way.
+    /// The number of active faults that block each link.
     private var blocks: [Way: Int] = [:]
-    /// By how much more a way delays, in ns.
+    /// The extra delay of each link, in ns.
     private var clogs: [Way: Int64] = [:]
     private var connections: [UInt64: SimulatedConnection] = [:]
     private var nextNumber: UInt64 = 1
@@ -25,7 +25,7 @@ final class SimulatedNetwork {
 
     // MARK: Connections
 
-    /// A connection that is being made; what is sent on it before it is there waits.
+    /// Starts connecting. Data sent before the connection is established is queued.
     func connect(_ route: SimulatedConnection.Route, _ client: SimulatedConnection.ClientEnd)
         -> SimulatedConnection
     {
@@ -36,25 +36,24 @@ final class SimulatedNetwork {
         return connection
     }
 
-    /// Nothing of the connection is under way any more.
+    /// Removes a connection that has nothing left in flight.
     func forget(_ connection: SimulatedConnection) { connections[connection.number] = nil }
 
-    /// Lets go of all connections, of which nobody hears more.
+    /// Releases all connections without notifying either side.
     func letGo() {
         for connection in connections.values { connection.letGo() }
         connections = [:]
     }
 
-    /// Whether bytes pass, and there is a machine to take them.
+    /// Returns whether the link is unblocked and the destination machine has power.
     func isOpen(_ way: Way) -> Bool {
         blocks[way] == nil && world.node(way.to)?.isOff != true
     }
 
-    /// One time through, in ns: mostly short, now and then many times as long.
+    /// Returns a one-way latency in ns: usually short, occasionally many times longer.
     func latency(_ way: Way) -> Int64 { world.latency() + (clogs[way] ?? 0) }
 
-    /// Breaks a connection, drawn by chance, as a middlebox does: in the middle of whatever it
-    /// carries, both sides learning of it.
+    /// Resets a random connection in mid-stream, as a middlebox might. Both sides are notified.
     func breakOne() {
         let open = connections.values.filter(\.isOpen).map(\.number).sorted()
         guard !open.isEmpty else { return }
@@ -78,8 +77,8 @@ final class SimulatedNetwork {
         release()
     }
 
-    /// Stalls the connections that one host has to another; those that it makes later are not.
-    /// Returns what ends that.
+    /// Stalls the existing connections from one host to another; later ones are unaffected. Returns
+    /// a closure that ends the stall.
     func stall(_ way: Way) -> () -> Void {
         let stalled = connections.values.filter { $0.route.ask == way }
             .sorted { $0.number < $1.number }
@@ -90,20 +89,20 @@ final class SimulatedNetwork {
     func clog(_ way: Way, by delay: Int64) { clogs[way] = delay }
     func unclog(_ way: Way) { clogs[way] = nil }
 
-    /// Ends all of that.
+    /// Ends all blocks, extra delays and stalls.
     func heal() {
         blocks = [:]
         clogs = [:]
         for number in connections.keys.sorted() { connections[number]?.endStall() }
     }
 
-    /// Lets pass what was held up, where the way is open again.
+    /// Delivers held traffic on the links that are open again.
     func release() {
         for number in connections.keys.sorted() { connections[number]?.release() }
     }
 
-    /// The process is gone, and its side of each connection with it; the others hear of it, unless
-    /// the whole machine is gone.
+    /// Drops an ended process's side of each connection. The peers are notified unless `isSilent`
+    /// is set because the whole machine is down.
     func processEnded(on host: Int32, isSilent: Bool) {
         for number in connections.keys.sorted() {
             connections[number]?.processEnded(on: host, isSilent: isSilent)

@@ -2,37 +2,38 @@ import BrokerCore
 import KafkaWire
 import LogStorage
 
-/// Mutual exclusion where there is one thread.
+/// A no-op lock for the single-threaded simulation.
 private final class NoLock: PartitionLock {
     func enter() {}
     func leave() {}
 }
 
-/// A machine with a node on it: its disk outlives its processes.
+/// A machine that runs a node. Its disk outlives its processes.
 ///
-/// The production node runs in it: event loops, controller, flush and I/O threads become events
-/// that take their virtual time. A process that ends takes all of its events with it, and one that
-/// is halted has them wait.
+/// It runs the production node, whose event loops, controller, flush and I/O threads become events
+/// that take virtual time. The events of an ended process are dropped, and those of a halted
+/// process are deferred.
 final class SimulatedNode {
     unowned let world: SimulatedWorld
     let id: Int32
-    /// What is on the machine's disk; replaced when the power is cut.
+    /// The machine's file system; replaced when the power is cut.
     private(set) var disk = MemoryFileSystem()
-    /// Counts processes: events of an earlier one are dropped.
+    /// Identifies the current process, so that events of an earlier one are dropped.
     private(set) var generation = 0
     private(set) var process: NodeProcess?
-    /// The wall clock against the world's, in ms.
+    /// The offset of the machine's wall clock from the world's, in ms.
     var wallSkewMs: Int64 = 0
-    /// Where this machine's monotonic clock stood when the world began, in ns.
+    /// The reading of the machine's monotonic clock at the start of the simulation, in ns.
     private let monotonicOffset: Int64
-    /// By how many thousandths that clock is too fast, or too slow when negative.
+    /// The drift of the monotonic clock in thousandths; negative if it runs slow.
     private let driftPermille: Int64
     private var hasPower = true
-    /// Some call of the disk fails, or has failed.
+    /// Whether a disk failure has been injected.
     private(set) var hasBadDisk = false
     private var whenStopped: () -> Void = {}
     private var whenSyncing: (() -> Int64)?
-    /// How many calls to the disk compaction still makes before the process ends, and what ends it.
+    /// The number of disk calls that compaction may still make before the process ends, and the
+    /// action that ends it.
     private var death: (calls: Int, cause: () -> Void)?
     /// Events of a halted process, in order; `nil` while it runs.
     private var halted: [() -> Void]?
@@ -52,11 +53,11 @@ final class SimulatedNode {
         return elapsed + elapsed / 1000 * driftPermille + monotonicOffset
     }
 
-    /// How long it is until the machine's clock shows `instant`, in ns of the world's time.
+    /// Returns the time until the machine's clock reaches `instant`, in ns of world time.
     func timeUntil(_ instant: Int64) -> Int64 {
         let left = max(0, instant - monotonicNow)
         guard driftPermille != 0 else { return left }
-        // Rounded up: a timer that is early comes for nothing.
+        // Round up, because a timer that fires early finds nothing to do.
         return left / (1000 + driftPermille) * 1000 + 2000
     }
 
@@ -68,13 +69,13 @@ final class SimulatedNode {
 
     var isUp: Bool { process != nil }
     var isHalted: Bool { halted != nil }
-    /// The machine has no power: nothing answers, not even the network.
+    /// Whether the machine has no power, so that not even its network stack responds.
     var isOff: Bool { !hasPower }
     var name: String { "node \(id)" }
 
     // MARK: Life
 
-    /// Starts a process; a violation when the directories do not let it.
+    /// Starts a process. A failure to start from the log directories is a violation.
     func start() {
         guard process == nil else { return }
         generation += 1
@@ -93,15 +94,15 @@ final class SimulatedNode {
         world.network.release()
     }
 
-    /// The process ends at once; what it had written stays in the page cache.
+    /// Kills the process. Its writes survive in the page cache.
     func kill() {
         guard process != nil else { return }
         end("kill", leaving: disk.afterKill())
         world.network.processEnded(on: id, isSilent: false)
     }
 
-    /// The machine loses its power: of what was not synced some legal part is left. Others hear of
-    /// it at once only when their packets find nobody, which is by chance.
+    /// Cuts the power, which leaves some valid subset of the unsynced writes. Whether peers notice
+    /// immediately or get no response at all is random.
     func cutPower(seed: UInt64) {
         guard process != nil else { return }
         end("power cut", leaving: disk.afterPowerCut(seed: seed))
@@ -122,30 +123,30 @@ final class SimulatedNode {
         disk = left
     }
 
-    /// The process leaves the cluster and stops in order; `stopped` follows.
+    /// Starts a controlled shutdown, which ends with `stopped`.
     func stop(_ then: @escaping () -> Void) {
         whenStopped = then
         process?.leave()
     }
 
-    /// Calls `action` once the process begins to sync what it wrote; it tells for how many
-    /// microseconds the disk stalls.
+    /// Calls `action` when the process next starts to sync. `action` returns the microseconds for
+    /// which the disk stalls.
     func whenSyncing(_ action: @escaping () -> Int64) { whenSyncing = action }
 
-    /// The process begins to sync. For how many microseconds the disk does not answer.
+    /// Signals that the process starts to sync. Returns the microseconds for which the disk stalls.
     func syncs() -> Int64 {
         let action = whenSyncing
         whenSyncing = nil
         return action?() ?? 0
     }
 
-    /// Has `cause` end the process at a call to the disk that compaction makes, after so many.
+    /// Arranges for `cause` to end the process after compaction has made `calls` disk calls.
     func dieWhileCleaning(after calls: Int, _ cause: @escaping () -> Void) {
         death = (calls, cause)
     }
 
-    /// Runs a part of a round of the cleaner. False when the process has ended in it: then the disk
-    /// has what was done up to that call, and nothing comes of the rest.
+    /// Runs part of a cleaner round. Returns false if the process ended during it; the disk then
+    /// reflects the work up to that call, and the rest has no effect.
     func cleaning(_ work: () -> Void) -> Bool {
         guard let death, !hasBadDisk, !world.isHealed, !world.isDiskMissing else {
             work()
@@ -160,7 +161,7 @@ final class SimulatedNode {
         return callsLeft != nil
     }
 
-    /// The process has stopped in order.
+    /// Completes a controlled shutdown.
     func stopped() {
         guard process != nil else { return }
         end("orderly stop", leaving: disk.afterKill())
@@ -168,7 +169,7 @@ final class SimulatedNode {
         whenStopped()
     }
 
-    /// The world has ended.
+    /// Breaks retain cycles at the end of the simulation.
     func letGo() {
         process?.letGo()
         process = nil
@@ -179,7 +180,7 @@ final class SimulatedNode {
         death = nil
     }
 
-    /// The process is halted: its events wait, the rest of the machine goes on.
+    /// Pauses the process. Its events are deferred while the rest of the machine keeps running.
     func halt() {
         guard process != nil, halted == nil else { return }
         world.trace.note(world.scheduler.now, "\(name) is halted")
@@ -194,13 +195,13 @@ final class SimulatedNode {
         for event in events { run(generation, event) }
     }
 
-    /// The disk fails from some call on.
+    /// Injects a disk failure that starts at a given call.
     func fail(_ failure: MemoryFileSystem.Failure) {
         disk.fail(failure)
         hasBadDisk = true
     }
 
-    /// Puts another file system in the place of the machine's, which has no process.
+    /// Replaces the machine's file system. No process may be running.
     func replaceDisk(with fresh: MemoryFileSystem) {
         precondition(process == nil, "a running process has its disk")
         disk = fresh
@@ -208,13 +209,13 @@ final class SimulatedNode {
 
     // MARK: Events
 
-    /// Runs `action` unless that process has ended; later when it is halted.
+    /// Runs `action` unless that process has ended. Defers it while the process is halted.
     func run(_ generation: Int, _ action: @escaping () -> Void) {
         guard generation == self.generation else { return }
         if halted != nil { halted?.append(action) } else { action() }
     }
 
-    /// Runs `action` so many ns later, unless the process has ended by then.
+    /// Runs `action` after `delay` ns, unless the process has ended by then.
     func after(_ delay: Int64, _ generation: Int, _ action: @escaping () -> Void) {
         world.scheduler.after(delay) { [self] in run(generation, action) }
     }
@@ -238,9 +239,9 @@ final class SimulatedNode {
     }
 }
 
-/// Hands a simulated thing to code that asks for `Sendable`.
+/// Passes a simulation object to code that requires `Sendable`.
 struct UncheckedReference<Value: AnyObject>: @unchecked Sendable {
-    // Sendable: a simulation has one thread.
+    // `@unchecked Sendable` is safe because a simulation is single-threaded.
     unowned let value: Value
     init(_ value: Value) { self.value = value }
 }

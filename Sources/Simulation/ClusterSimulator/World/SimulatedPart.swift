@@ -1,15 +1,16 @@
-/// What a world can do without, to see whether it still shows what it shows.
+/// A part that can be removed from a world, to check whether a failure still reproduces.
 public enum SimulatedPart: String, CaseIterable, Sendable {
     // Kinds of faults
     case crash, reset, disk, partition, halt, clog, skew, split
-    /// All of `CleaningPlan`: without it a world is what it was before there was one.
+    /// The whole `CleaningPlan`. Without it, a world is the same as before that plan was
+    /// introduced.
     case cleaning
     // Workloads
     case group, offsets, transactions, compaction, churn, deletion, readers, copiers
 }
 
 extension SimulationOptions {
-    /// Takes a part out of the world.
+    /// Removes a part from the world.
     public mutating func leaveOut(_ part: SimulatedPart) {
         guard has(part) else { return }
         switch part {
@@ -57,7 +58,7 @@ extension SimulationOptions {
         }
     }
 
-    /// What the command line says to have this very world.
+    /// The command-line arguments that reproduce this world.
     public var arguments: String {
         var words = "--seed \(seed)"
         switch shape {
@@ -80,7 +81,7 @@ extension SimulationOptions {
         return words
     }
 
-    /// The world that `arguments` tells of; `nil` when they are not understood.
+    /// Creates the world that `arguments` describes; `nil` if they cannot be parsed.
     public init?(arguments: String) {
         var shape = SimulatedShape.any
         var hasOperators = false
@@ -113,7 +114,7 @@ extension SimulationOptions {
         self.faults = faults
     }
 
-    /// Numbers of faults with commas between, or `none`.
+    /// Parses comma-separated fault numbers, or `none`.
     public static func faults(_ text: String) -> Set<Int>? {
         if text == "none" { return [] }
         let words = text.split(separator: ",")
@@ -123,7 +124,7 @@ extension SimulationOptions {
 }
 
 extension SimulatedPart {
-    /// Parts with commas between.
+    /// Parses comma-separated part names.
     public static func list(_ text: String) -> [SimulatedPart]? {
         let words = text.split(separator: ",")
         let parts = words.compactMap { SimulatedPart(rawValue: String($0)) }

@@ -1,12 +1,12 @@
 import BrokerCore
 import KafkaWire
 
-/// One simulation: machines, what lies between them, their clients, the faults, and what was seen.
+/// One simulation: the machines, the network, the clients, the faults and the observed history.
 final class SimulatedWorld {
     let options: SimulationOptions
     let scheduler = Scheduler()
     var random: SplitMix64
-    /// What operators do is drawn from it.
+    /// The random stream for administrative actions.
     let operators: Draws
     var trace = Trace()
     let history = History()
@@ -17,12 +17,12 @@ final class SimulatedWorld {
     private var clients: [SimulatedClient] = []
     private(set) var violations: [String] = []
     private(set) var faults = 0
-    /// Faults whose time has come, made or left out.
+    /// The number of fault timers that have fired, whether the fault was injected or skipped.
     private(set) var dueFaults = 0
-    /// Broken on purpose until everything heals.
+    /// Whether fault injection has ended.
     private(set) var isHealed = false
     private var hasLostDisk = false
-    /// An operator has asked for a change of voters, and has not heard what became of it.
+    /// Whether a voter change was requested and its outcome is still unknown.
     var isChangingVoters = false
 
     init(_ options: SimulationOptions) {
@@ -38,7 +38,7 @@ final class SimulatedWorld {
         }
     }
 
-    /// The node of that id; `nil` where there is none.
+    /// Returns the node with this id, or `nil` if there is none.
     func node(_ id: Int32) -> SimulatedNode? {
         id >= 1 && Int(id) <= nodes.count ? nodes[Int(id) - 1] : nil
     }
@@ -49,35 +49,35 @@ final class SimulatedWorld {
         all.isEmpty ? nil : all[Int(draw(0...Int64(all.count - 1)))]
     }
 
-    /// One way through the network, in ns: mostly short, now and then many times as long.
+    /// Returns a one-way network latency in ns: usually short, occasionally many times longer.
     func latency() -> Int64 {
         let base = draw(1...options.latencyUs) * 1000
         return chance(2) ? base * draw(2...50) : base
     }
 
-    /// The parts in which bytes arrive.
+    /// Splits bytes randomly into the fragments in which they arrive.
     func split(_ bytes: [UInt8]) -> [[UInt8]] {
         guard bytes.count > 1, chance(options.splitPercent) else { return [bytes] }
         let cut = Int(draw(1...Int64(bytes.count - 1)))
         return [Array(bytes[..<cut]), Array(bytes[cut...])]
     }
 
-    /// What clients take for the time, in ms since 1970.
+    /// The clients' wall clock, in ms since 1970.
     var wallMs: Int64 { SimulatedNode.startWallMs + scheduler.now / 1_000_000 }
 
-    /// How long a workload of so many steps waits between two of them, in ns: for some worlds so
-    /// long that they fill the time of faults.
+    /// Returns the pause between two steps of a workload, in ns. In paced worlds, the steps are
+    /// spread over the fault period.
     func pause(of steps: Int) -> Int64 { options.isPaced ? spread(steps) : 0 }
 
-    /// The same in every world: how long to wait between two of so many steps that are to fill the
-    /// time of faults.
+    /// Returns a pause that spreads `steps` steps over the fault period, whether or not the world
+    /// is paced.
     func spread(_ steps: Int) -> Int64 {
         guard !isHealed else { return 0 }
         let mean = options.seconds * 800_000_000 / Int64(max(1, steps))
         return draw(0...2 * mean)
     }
 
-    /// Notes something that must never be.
+    /// Records an invariant violation.
     func violation(_ text: String) {
         trace.note(scheduler.now, "VIOLATION: \(text)")
         if violations.count < 10 { violations.append(text) }
@@ -85,7 +85,7 @@ final class SimulatedWorld {
 
     // MARK: Life
 
-    /// Makes a cluster of the machines, and starts them.
+    /// Formats the machines as a cluster and starts them.
     func start() {
         if nodes.count > 1 {
             for node in nodes { node.format(clusterID: Self.clusterID) }
@@ -100,7 +100,8 @@ final class SimulatedWorld {
         }
     }
 
-    /// Whether the cluster cannot do without a node: the first broker, a majority of the voters.
+    /// Returns whether the cluster needs this node to start: the first broker and a majority of the
+    /// voters.
     private func isFirst(_ node: SimulatedNode) -> Bool {
         let changes = options.changes
         let voters = options.topology.controllers.prefix(
@@ -112,21 +113,22 @@ final class SimulatedWorld {
     /// The id of a cluster of several nodes.
     static let clusterID = "simulated-cluster-000w"
 
-    /// Names the first voters in their metadata logs, and to the others that there are some.
+    /// Formats a dynamic quorum. The initial voters get the voter set, and the other nodes an empty
+    /// one.
     private func formatQuorum() {
         let first = options.topology.controllers.prefix(options.changes.firstVoters)
         let voters = nodes.filter { first.contains($0.id) }.map(\.asFirstVoter)
         for node in nodes { node.formatQuorum(first.contains(node.id) ? voters : []) }
     }
 
-    /// The process of a node ends, for it cannot go on; somebody starts it anew.
+    /// Kills a node's process after a fatal error, and restarts it after a delay.
     func nodeFailed(_ node: SimulatedNode, _ reason: String) {
         trace.note(scheduler.now, "\(node.name) fails: \(reason)")
         node.kill()
         scheduler.after(draw(100...2000) * 1_000_000) { node.start() }
     }
 
-    /// Ends a process as badly as what is acknowledged allows.
+    /// Ends a process in the harshest way that the durability setting must tolerate.
     func crash(_ node: SimulatedNode) {
         if options.isFlushed {
             node.cutPower(seed: random.next())
@@ -135,17 +137,17 @@ final class SimulatedWorld {
         }
     }
 
-    /// Cuts a machine's power once its node syncs: of what it wrote some is on disk, and some is
-    /// not. Then calls `action`, unless something else has ended the process before.
+    /// Cuts a machine's power during its next sync, so that only some of its writes are on disk.
+    /// Then calls `action`, unless the process has already ended for another reason.
     func cutInSync(_ node: SimulatedNode, then action: @escaping () -> Void) {
         node.whenSyncing { [self] in cutSoon(node, then: action) }
     }
 
-    /// Cuts it while the sync that begins now is under way, or the next one. For how many
-    /// microseconds the disk stalls before.
+    /// Cuts the power during the sync that is starting, or the next one. Returns the microseconds
+    /// for which the disk stalls beforehand.
     func cutSoon(_ node: SimulatedNode, then action: @escaping () -> Void) -> Int64 {
         let generation = node.generation
-        // While it does, more is written that is not on disk.
+        // More unsynced data accumulates while the disk stalls.
         let stallUs = operators.chance(50) ? operators.draw(0...20_000) : 0
         let delayUs = stallUs > 0 ? stallUs : operators.draw(0...2 * options.syncUs)
         scheduler.after(delayUs * 1000) { [self] in
@@ -166,8 +168,8 @@ final class SimulatedWorld {
         }
     }
 
-    /// Calls `action`, which makes a fault, in the same way; each time has a number, by which it
-    /// can be left out.
+    /// Like `repeating`, for an action that injects a fault. Each occurrence is numbered, so that
+    /// it can be skipped.
     func repeatingFault(_ meanMs: Int64, _ action: @escaping () -> Void) {
         repeating(meanMs) { [self] in
             dueFaults += 1
@@ -177,13 +179,12 @@ final class SimulatedWorld {
         }
     }
 
-    /// Calls `action` in a time that is drawn for operators.
+    /// Calls `action` after a delay drawn from the `operators` stream.
     func inOperatorsTime(ms: ClosedRange<Int64>, _ action: @escaping () -> Void) {
         scheduler.after(operators.draw(ms) * 1_000_000, action)
     }
 
-    /// Calls `action` at intervals around `meanMs` that are drawn for operators, until everything
-    /// heals.
+    /// Like `repeating`, with intervals drawn from the `operators` stream.
     func operating(_ meanMs: Int64, _ action: @escaping () -> Void) {
         guard meanMs > 0 else { return }
         inOperatorsTime(ms: meanMs / 4...meanMs * 2) { [self] in
@@ -193,25 +194,25 @@ final class SimulatedWorld {
         }
     }
 
-    /// A disk is lost, and what was on it is to be copied from others.
+    /// Records that a disk was lost and its data must be replicated from other nodes.
     func noteLostDisk() { hasLostDisk = true }
 
-    /// Whether something of a lost disk is not copied yet.
+    /// Whether a lost disk's data has not been fully replicated yet.
     var isDiskMissing: Bool {
         if hasLostDisk, checker.obstacle == nil { hasLostDisk = false }
         return hasLostDisk
     }
 
-    /// Notes a fault.
+    /// Counts and traces a fault.
     func fault(_ text: @autoclosure () -> String) {
         faults += 1
         trace.note(scheduler.now, text())
     }
 
-    /// Has `client` let go of what it waits for when the world ends.
+    /// Registers `client`, so that its pending requests are dropped when the simulation ends.
     func add(_ client: SimulatedClient) { clients.append(client) }
 
-    /// Lets go of everything: machines, clients and what is to happen hold each other.
+    /// Breaks the retain cycles between machines, clients and scheduled events.
     func end() {
         for client in clients { client.end() }
         clients = []
@@ -220,7 +221,7 @@ final class SimulatedWorld {
         scheduler.clear()
     }
 
-    /// Ends all faults: from here on everything must come to an end.
+    /// Ends all faults. From now on, all work must complete.
     func heal() {
         isHealed = true
         trace.note(scheduler.now, "healed")

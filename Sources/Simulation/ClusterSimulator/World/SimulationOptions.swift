@@ -1,31 +1,32 @@
 import KafkaWire
 
-/// Which worlds are drawn.
+/// The family of worlds that a seed selects from.
 public enum SimulatedShape: Sendable {
     /// One to six nodes.
     case any
     /// A single node.
     case alone
-    /// Three to five nodes, ten faults or more, and not more load than shows something: many of
-    /// them in a short time.
+    /// Three to five nodes, at least ten faults, and just enough load to expose bugs, so that many
+    /// worlds run in a short time.
     case short
     /// One node or three, with a stream-processing application whose instances are killed, and no
     /// other load.
     case streams
 
-    /// What each short world has at least.
+    /// The minimum numbers of operations and faults in every short world.
     public static let leastOperations = 500
     public static let leastFaults = 10
 }
 
-/// What one seed draws: the shape of the world and how bad it is.
+/// The parameters that a seed determines: the world's shape and the severity of its faults.
 public struct SimulationOptions: Sendable {
     public var seed: UInt64
     /// Virtual seconds of faults, before everything heals.
     public var seconds: Int64 = 60
     public var topology = Topology.single
     var eventLoops: Int32 = 1
-    /// Whether acknowledged data is on disk: then power cuts are drawn, else only kills.
+    /// Whether acknowledged data is flushed to disk. If so, faults include power cuts; otherwise
+    /// only kills.
     var isFlushed = true
     var partitions: Int32 = 1
     var producers = 1
@@ -36,59 +37,58 @@ public struct SimulationOptions: Sendable {
     var crashMs: Int64 = 0
     var resetMs: Int64 = 0
     var diskFaultMs: Int64 = 0
-    /// Of these there are none with one node.
+    /// Mean intervals of the faults that do not occur in single-node worlds.
     var partitionMs: Int64 = 0
     var haltMs: Int64 = 0
     var clogMs: Int64 = 0
     var skewMs: Int64 = 0
-    /// How often bytes arrive in parts, in percent.
+    /// The percentage of sends that arrive fragmented.
     var splitPercent: Int64 = 0
     /// How often high watermarks are checkpointed.
     var checkpointMs: Int64 = 700
     /// Bytes of metadata log after which a snapshot is written.
     var snapshotBytes = 8 << 10
-    /// One-way latency of the network and time of a sync, in microseconds, at most.
+    /// The maximum one-way network latency and sync duration, in microseconds.
     var latencyUs: Int64 = 500
     var syncUs: Int64 = 500
     var deletesRecords = false
-    /// Members of a consumer group over the partitions.
+    /// The number of members in the consumer group.
     var groupMembers = 0
-    /// How long a member is in the group without being heard of, in ms.
+    /// The group session timeout, in ms.
     var groupSessionMs: Int64 = 45_000
-    /// Groups that commit offsets; producers of transactions.
+    /// The number of groups that commit offsets, and of transactional producers.
     var offsetGroups = 0
     var transactionalProducers = 0
     var compacts = false
-    /// What makes compaction hard; `nil` where it is left out.
+    /// The settings that stress compaction; `nil` if disabled.
     var cleaning: CleaningPlan?
-    /// How many batches, transactions, records of the compacted topic a producer makes.
+    /// The number of batches, transactions or compacted-topic records that a producer writes.
     var batches: ClosedRange<Int64> = 100...500
     var transactions: ClosedRange<Int64> = 10...60
     var keyedRecords: ClosedRange<Int64> = 100...500
-    /// Whether they do so over all the time of faults, not as fast as they can.
+    /// Whether producers spread their work over the fault period instead of running at full speed.
     var isPaced = false
-    /// Whether topics come and go.
+    /// Whether topics are repeatedly created and deleted.
     var churns = true
-    /// What it was drawn as, and what of it was then taken away.
+    /// The shape that was requested, and the parts that were later removed.
     public private(set) var shape = SimulatedShape.any
     var leftOut: [SimulatedPart] = []
-    /// The faults that happen, by their number from 1 on, in the order in which they are due; all
-    /// when `nil`.
+    /// The faults to inject, numbered from 1 in chronological order; `nil` for all.
     public var faults: Set<Int>?
-    /// Whether operators may be at work, and what they do.
+    /// Whether administrative changes are enabled, and their plan.
     public private(set) var hasOperators = false
     var changes = ChangePlan()
-    /// Whether programs with the production client are at work, and what they do.
+    /// Whether workloads with the production client are enabled, and their plan.
     public private(set) var hasSwiftClients = false
     var clients = ClientPlan()
     /// Node settings by Kafka's keys.
     var configs: [String: String] = [:]
 
-    /// Draws a world.
+    /// Derives a world from a seed.
     ///
     /// - Parameters:
-    ///   - hasOperators: whether operators may be at work in it; all else is the same.
-    ///   - hasSwiftClients: whether programs with the production client do most of the work.
+    ///   - hasOperators: whether to enable administrative changes; everything else stays the same.
+    ///   - hasSwiftClients: whether workloads with the production client generate most of the load.
     public init(
         seed: UInt64, shape: SimulatedShape = .any, hasOperators: Bool = false,
         hasSwiftClients: Bool = false
@@ -97,7 +97,7 @@ public struct SimulationOptions: Sendable {
         self.shape = shape
         self.hasOperators = hasOperators
         self.hasSwiftClients = hasSwiftClients
-        // Another stream than the run's own.
+        // Use a random stream separate from the run's own.
         var random = SplitMix64(seed: seed ^ 0x5EED)
         func pick<T>(_ values: [T]) -> T {
             values[Int.random(in: 0..<values.count, using: &random)]
@@ -173,7 +173,7 @@ public struct SimulationOptions: Sendable {
             ? offsetGroups : max(offsetGroups, CleaningPlan.groups)
     }
 
-    /// Has programs with the production client do what other workloads do else.
+    /// Replaces most other workloads with ones that use the production client.
     private mutating func giveWorkToSwiftClients() {
         clients = ClientPlan(seed: seed)
         producers = 1
@@ -184,7 +184,7 @@ public struct SimulationOptions: Sendable {
         compacts = false
     }
 
-    /// Leaves a stream-processing application alone with the producers of its records.
+    /// Reduces the load to a stream-processing application and the producers of its input.
     private mutating func giveWorkToStreams() {
         giveWorkToSwiftClients()
         (seconds, producers) = (30, 0)
@@ -192,18 +192,18 @@ public struct SimulationOptions: Sendable {
         clients.counters = max(1, clients.counters)
         if clients.counterMs == 0 { clients.counterMs = 8000 }
         configs["default.replication.factor"] = "\(topology.replicationFactor)"
-        // The tasks of an instance that was killed go to another while there are faults.
+        // Use short sessions, so that a killed instance's tasks migrate within the fault period.
         for kind in ["", "min."] {
             configs["group.streams.\(kind)session.timeout.ms"] = "6000"
             configs["group.streams.\(kind)heartbeat.interval.ms"] = "2000"
         }
     }
 
-    /// Takes from the load what shows little more, and sees to it that there are faults.
+    /// Reduces load that exposes few additional bugs, and ensures that there are faults.
     private mutating func lighten() {
         recordsPerBatch = max(recordsPerBatch, 3)
         groupMembers = min(groupMembers, 2)
-        // What a member that died has must not be waited for so long.
+        // Shorten the wait for a dead member's partitions.
         groupSessionMs = 6000
         offsetGroups = min(offsetGroups, 1)
         transactionalProducers = min(transactionalProducers, 2)
@@ -211,12 +211,12 @@ public struct SimulationOptions: Sendable {
         transactions = 8...25
         keyedRecords = 60...140
         isPaced = true
-        // Each kind comes about once in its time.
+        // Each kind of fault occurs about once per its interval.
         if crashMs == 0 { crashMs = 10_000 }
         resetMs = resetMs == 0 ? 4000 : max(resetMs, 1000)
     }
 
-    /// Draws what only clusters have.
+    /// Draws the options that apply only to multi-node clusters.
     private mutating func drawCluster(_ random: inout SplitMix64) {
         func pick<T>(_ values: [T]) -> T {
             values[Int.random(in: 0..<values.count, using: &random)]
@@ -246,7 +246,7 @@ public struct SimulationOptions: Sendable {
         if partitionMs + crashMs + haltMs + resetMs == 0 { crashMs = 5000 }
     }
 
-    /// One line that says what was drawn.
+    /// A one-line description of the options.
     public var summary: String {
         "\(topology); loops \(eventLoops), \(isFlushed ? "flushed" : "replicated"), "
             + "partitions \(partitions), producers \(producers) x \(recordsPerBatch), "

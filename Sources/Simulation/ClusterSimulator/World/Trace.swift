@@ -1,8 +1,8 @@
-/// What happened, as a rolling hash: two runs of one seed must agree in it, in debug and release
-/// and whatever the process's hash seed.
+/// A rolling hash of the simulation's events. Two runs of one seed must produce the same hash, in
+/// debug and release builds and regardless of the process's hash seed.
 struct Trace {
     private(set) var hash: UInt64 = 0xCBF2_9CE4_8422_2325
-    /// The last lines, when they are wanted.
+    /// The most recent lines, if requested.
     private(set) var lines: [String] = []
     /// Called with each line.
     var print: ((String) -> Void)?
@@ -27,13 +27,13 @@ struct Trace {
         mix(word ^ UInt64(bytes.count) << 32)
     }
 
-    /// Notes an event that a reader of the trace wants to see.
+    /// Adds an event's time to the hash and prints the event.
     mutating func note(_ instant: Int64, _ text: @autoclosure () -> String) {
         mix(UInt64(bitPattern: instant))
         tell(instant, text())
     }
 
-    /// Prints a line that is no part of the hash: what follows from events that were noted.
+    /// Prints a line without changing the hash, for information derived from recorded events.
     func tell(_ instant: Int64, _ text: @autoclosure () -> String) {
         guard let print else { return }
         let ms = instant / 1_000_000
