@@ -1,11 +1,11 @@
 import AMQPWire
 
-/// What reads the words of servers that connectors speak AMQP 1.0 with.
+/// Fuzz targets for the connectors' AMQP 1.0 parsers.
 let amqpTargets = [
     FuzzTarget("amqp-frames", fuzzFrames), FuzzTarget("amqp-message", fuzzMessage),
 ]
 
-/// Frames end in the same places however they are cut, and stay the same when they are written.
+/// Checks that parsing is independent of fragmentation, and that frames survive a round trip.
 private func fuzzFrames(_ bytes: RawSpan) {
     let bytes = bytes.toArray()
     func pieces(_ size: Int, _ bytes: [UInt8]) -> [AMQPParser.Piece] {
@@ -26,14 +26,14 @@ private func fuzzFrames(_ bytes: RawSpan) {
     }
 }
 
-/// Compared as bytes: numbers that are none are not equal to themselves.
+/// Encodes frames for comparison as bytes, because NaN does not equal itself.
 private func encoded(_ pieces: [AMQPParser.Piece]) -> [[UInt8]] {
     pieces.compactMap { piece in
         if case .frame(let frame) = piece { frame.encoded } else { nil }
     }
 }
 
-/// A message stays the same when it is written.
+/// Checks that a message survives a round trip.
 private func fuzzMessage(_ bytes: RawSpan) {
     guard let written = try? AMQPMessage(bytes.toArray()).encoded else { return }
     require((try? AMQPMessage(written))?.encoded == written, "a message changes when written")

@@ -1,6 +1,6 @@
 import KafkaRecords
 
-/// Sets the CRC of each batch of format 2 that is all there.
+/// Recomputes the CRC of each complete v2 batch.
 func repairBatches(_ bytes: inout [UInt8]) {
     var position = 0
     while position + RecordBatchHeader.byteCount <= bytes.count {
@@ -16,14 +16,14 @@ func repairBatches(_ bytes: inout [UInt8]) {
     }
 }
 
-/// Sets the CRC of a producer snapshot: of all that follows it.
+/// Recomputes a producer snapshot's CRC, which covers all bytes after it.
 func repairSnapshot(_ bytes: inout [UInt8]) {
     guard bytes.count >= 6 else { return }
     store(checksum(bytes, from: 6, to: bytes.count), in: &bytes, at: 2)
 }
 
 private func checksum(_ bytes: [UInt8], from start: Int, to end: Int) -> UInt32 {
-    // Bytes have no padding.
+    // Safe because `UInt8` has no padding.
     CRC32C.checksum(unsafe bytes.span.bytes.extracting(start..<end))
 }
 

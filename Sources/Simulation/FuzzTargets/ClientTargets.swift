@@ -2,7 +2,7 @@ import ClientCore
 import KafkaProtocol
 import KafkaWire
 
-/// The client cores against a broker that answers whatever the input says.
+/// Fuzz targets that run the client cores against a broker whose responses the input controls.
 let clientTargets = [
     FuzzTarget("client-producer", fuzzProducer), FuzzTarget("client-consumer", fuzzConsumer),
 ]
@@ -88,12 +88,12 @@ private func readAll(_ consumer: inout ConsumerCore, _ settings: ConsumerSetting
     }
 }
 
-/// Accepts connections and answers requests in their order: as a broker of two partitions would,
-/// or with the bytes of the input.
+/// Accepts connections and responds to requests in order, either as a broker with two partitions
+/// would or with bytes from the input.
 private struct HostileBroker {
     private(set) var now = ClientInstant(nanoseconds: 0)
 
-    /// One round: has the machine do what is due, and answers its requests.
+    /// Runs one round: advances the machine and responds to its requests.
     @discardableResult
     mutating func serve<Machine: ClientMachine>(
         _ machine: inout Machine, _ input: inout FuzzInput
@@ -129,9 +129,9 @@ private struct HostileBroker {
         }
     }
 
-    /// The answer to a frame: a byte of the input says by whom it is made.
+    /// Returns the response to a frame. One input byte selects how it is generated.
     private func answer(_ frame: [UInt8], _ input: inout FuzzInput) -> [UInt8]? {
-        // Bytes have no padding.
+        // Safe because `UInt8` has no padding.
         var reader = unsafe WireReader(frame.span.bytes)
         do throws(WireError) {
             _ = try reader.readInt32()
@@ -156,7 +156,7 @@ private struct HostileBroker {
         }
     }
 
-    /// What a broker answers that is all right; for the other APIs the input answers.
+    /// Returns a healthy broker's response, or nil for APIs whose response is taken from the input.
     private func usual(_ key: APIKey) -> (any KafkaMessage)? {
         switch key {
         case .apiVersions:

@@ -1,12 +1,12 @@
 import KafkaRecords
 
-/// Each decompressor with its cap, and each codec there and back.
+/// Fuzz targets for each decompressor with an output limit, and for each codec's round trip.
 let codecTargets =
     CompressionType.allCases.filter { $0 != .none }.map { type in
         FuzzTarget("decompress-\(type.name)") { fuzzDecompress($0, type) }
     } + [FuzzTarget("compress", fuzzCompress)]
 
-/// Two bytes give the cap, the rest is the compressed input.
+/// The first two bytes set the output limit; the rest is the compressed input.
 private func fuzzDecompress(_ bytes: RawSpan, _ type: CompressionType) {
     guard bytes.byteCount >= 2 else { return }
     let limit = (Int(bytes.byte(0)) << 8 | Int(bytes.byte(1))) * 4
@@ -24,7 +24,7 @@ private func fuzzCompress(_ bytes: RawSpan) {
     guard bytes.byteCount >= 2 else { return }
     let types = CompressionType.allCases
     let type = types[Int(bytes.byte(0)) % types.count]
-    // High levels of zstd take seconds for memory alone.
+    // Limit the level, because high zstd levels take seconds just to set up their memory.
     let level = type.levels.map { max($0.lowerBound, -10) + Int(bytes.byte(1)) % 17 }
     expectRoundTrip(
         bytes.extracting(2..<bytes.byteCount), type,

@@ -1,20 +1,20 @@
 import ConnectCore
 
-/// What reads messages of other programs for connectors.
+/// Fuzz targets for the Connect converters, which parse data from other programs.
 let connectTargets = [
     FuzzTarget("connect-json") { fuzzConverter($0, ["schemas.enable": "false"]) },
     FuzzTarget("connect-json-schemas") { fuzzConverter($0, [:]) },
     FuzzTarget("connect-headers", fuzzHeaders),
 ]
 
-/// What was read can be written, and reads the same again.
+/// Checks that parsed data can be written and survives a round trip.
 private func fuzzConverter(_ bytes: RawSpan, _ properties: [String: String]) {
     let name = "org.apache.kafka.connect.json.JsonConverter"
     guard var converter = try? ConnectPlugins.converters[name]?.make(properties) else {
         return require(false, "there is no JSON converter")
     }
     guard let data = try? converter.toConnect(topic: "t", bytes.toArray()) else { return }
-    // A default value of the wrong scale, or a date out of range, shows only when it is written.
+    // A default value with the wrong scale, or a date out of range, is detected only on writing.
     guard let written = try? converter.fromConnect(topic: "t", data) else { return }
     let again = try? converter.toConnect(topic: "t", written)
     require(again != nil, "the JSON converter does not read what it wrote")
@@ -23,7 +23,7 @@ private func fuzzConverter(_ bytes: RawSpan, _ properties: [String: String]) {
     require(rewritten == written, "JSON changes when it is read")
 }
 
-/// Any text is a value.
+/// Checks that any input converts to a header value and back.
 private func fuzzHeaders(_ bytes: RawSpan) {
     let name = "org.apache.kafka.connect.storage.SimpleHeaderConverter"
     guard var converter = try? ConnectPlugins.headerConverters[name]?.make([:]) else {

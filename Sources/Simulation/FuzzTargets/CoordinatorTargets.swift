@@ -4,7 +4,8 @@ import KafkaProtocol
 import KafkaRecords
 import KafkaWire
 
-/// The logs of coordinators, and what members of groups tell each other through them.
+/// Fuzz targets for the coordinators' logs, and for the data that group members exchange through
+/// them.
 let coordinatorTargets = [
     FuzzTarget("group-record") { fuzzRecord($0, GroupRecord.self) },
     FuzzTarget("transaction-record") { fuzzRecord($0, TransactionRecord.self) },
@@ -18,7 +19,7 @@ let coordinatorTargets = [
     FuzzTarget("topic-pattern", fuzzPattern),
 ]
 
-/// A key with its length before it, then a value.
+/// The input is a length-prefixed key followed by a value.
 private func fuzzRecord<Item: CoordinatorRecord>(_ bytes: RawSpan, _: Item.Type) {
     var input = FuzzInput(bytes)
     let key = input.piece()
@@ -36,10 +37,10 @@ private func fuzzRecord<Item: CoordinatorRecord>(_ bytes: RawSpan, _: Item.Type)
 private func decode<Item: CoordinatorRecord>(
     _: Item.Type, _ key: [UInt8], _ value: [UInt8]?
 ) -> Item? {
-    // Bytes have no padding.
+    // Safe because `UInt8` has no padding.
     let keySpan = unsafe key.span.bytes
     guard let value else { return (try? Item.decode(key: keySpan, value: nil)) ?? nil }
-    // As above.
+    // Safe because `UInt8` has no padding.
     return (try? Item.decode(key: keySpan, value: unsafe value.span.bytes)) ?? nil
 }
 
@@ -51,8 +52,8 @@ private func encode(_ record: some CoordinatorRecord) -> (key: [UInt8], value: [
     }
 }
 
-/// A log of records, each a byte for its kind and pieces for key and value, replayed into a
-/// machine; then it begins to work, and its timers run.
+/// Replays a log into a coordinator, then activates it and runs its timers. Each input record is a
+/// kind byte followed by a length-prefixed key and value.
 private func fuzzReplay<Machine: CoordinatorMachine>(_ bytes: RawSpan, _ machine: Machine) {
     var input = FuzzInput(bytes)
     var replay = CoordinatorReplay()
@@ -96,7 +97,7 @@ private func batch(_ input: inout FuzzInput, at offset: Offset) -> [UInt8]? {
     return try? builder.finish()
 }
 
-/// Subscriptions and assignments: the first byte says who reads them.
+/// Fuzzes subscriptions and assignments. The first byte selects the decoder.
 private func fuzzConsumerProtocol(_ bytes: RawSpan) {
     var input = FuzzInput(bytes)
     let reader = input.byte()
@@ -133,7 +134,8 @@ private func checkAssignment(_ blob: [UInt8]) {
     require(again?.sorted() == read.sorted(), "an assignment changes: \(read)")
 }
 
-/// A pattern, a line end, and names to match: matching a name twice gives the same answer.
+/// The input is a pattern and names to match, one per line. Matching a name twice must give the
+/// same result.
 private func fuzzPattern(_ bytes: RawSpan) {
     let lines = String(decoding: bytes.toArray(), as: UTF8.self).split(
         separator: "\n", omittingEmptySubsequences: false)

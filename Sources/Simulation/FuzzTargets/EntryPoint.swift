@@ -1,14 +1,14 @@
-/// What libFuzzer calls for each input, in the program that `scripts/fuzz` links.
+/// The entry point that libFuzzer calls for each input, in the program that `scripts/fuzz` links.
 ///
-/// The target is the one that the argument `--target=NAME` of the process names; libFuzzer passes
-/// over arguments that begin with two dashes.
+/// The process argument `--target=NAME` selects the target; libFuzzer ignores arguments that start
+/// with two dashes.
 @_cdecl("LLVMFuzzerTestOneInput")
 public func fuzzOneInput(_ data: UnsafeRawPointer?, _ count: Int) -> CInt {
     guard let data = unsafe data else {
         chosen.run(RawSpan())
         return 0
     }
-    // libFuzzer lends `count` bytes at `data` for the time of the call.
+    // libFuzzer keeps `count` bytes at `data` valid for the duration of the call.
     chosen.run(unsafe RawSpan(_unsafeStart: data, byteCount: count))
     return 0
 }

@@ -1,7 +1,7 @@
 import KafkaWire
 import LogStorage
 
-/// The small files of a log directory and of a partition.
+/// Fuzz targets for the small files of log directories and partitions.
 let fileTargets = [
     FuzzTarget("offset-checkpoint", fuzzOffsetCheckpoint),
     FuzzTarget("meta-properties", fuzzMetaProperties),
@@ -12,13 +12,13 @@ let fileTargets = [
     FuzzTarget("directory-names", fuzzDirectoryNames),
 ]
 
-/// A disk with one directory, `/d`, and these files in it.
+/// Returns an in-memory disk with these files in its only directory, `/d`.
 func disk(_ files: [String: [UInt8]]) -> MemoryFileSystem {
     let disk = MemoryFileSystem()
     do throws(FileError) {
         try disk.createDirectory("/d")
         for (name, bytes) in files.sorted(by: { $0.key < $1.key }) {
-            // Bytes have no padding.
+            // Safe because `UInt8` has no padding.
             try unsafe disk.open("/d/\(name)", .create).write(bytes.span.bytes, at: 0)
         }
     } catch {
@@ -62,7 +62,7 @@ private func fuzzEpochCheckpoint(_ bytes: RawSpan) {
     }
 }
 
-/// The first byte chooses whether the checksum is made right, which a fuzzer never does.
+/// The first byte selects whether to repair the checksum, which a fuzzer would never get right.
 private func fuzzProducerSnapshot(_ bytes: RawSpan) {
     var input = FuzzInput(bytes)
     let isRepaired = input.byte() & 1 == 1
@@ -83,7 +83,7 @@ private func fuzzCleanShutdown(_ bytes: RawSpan) {
     require((try? file.read()) == content, "the marker changes: \(epoch)")
 }
 
-/// Names of segments and of partitions' directories, one a line.
+/// The input is segment file names and partition directory names, one per line.
 private func fuzzDirectoryNames(_ bytes: RawSpan) {
     for line in bytes.toArray().split(separator: 10) {
         let name = String(decoding: line, as: UTF8.self)

@@ -3,13 +3,13 @@ import KafkaWire
 import LogStorage
 import Replication
 
-/// A follower's replica, and a leader that may say anything.
+/// Fuzz target for a follower replica whose leader may send anything.
 let followerTargets = [FuzzTarget("follower", fuzzFollower)]
 
 private let leader = BrokerID(2)
 
-/// What a leader answers, one step each: a byte for the kind, then offsets and records. The replica
-/// does with it what a fetcher does.
+/// Applies leader responses to the replica, as a fetcher does. Each step is a kind byte followed by
+/// offsets and records.
 private func fuzzFollower(_ bytes: RawSpan) {
     var input = FuzzInput(bytes)
     let disk = disk([:])
@@ -38,7 +38,7 @@ private func fuzzFollower(_ bytes: RawSpan) {
                     divergingEpoch: diverging, endOffset: Offset(input.number())))
         case 5: cut(replica, at: Offset(max(0, input.number())))
         case 6:
-            // Where a leader's log begins; what is less than 0 is no answer.
+            // The leader's log start offset; a negative one is not a valid response.
             try? replica.truncateFullyAndStart(at: Offset(max(0, input.number())))
         default: try? replica.log.flush()
         }
@@ -49,7 +49,7 @@ private func fuzzFollower(_ bytes: RawSpan) {
     guard let again = try? open(disk, from: start) else {
         return require(false, "a follower's log does not open after a crash")
     }
-    // What was cut off in a gap ends before it.
+    // A log that was truncated inside an offset gap ends before the gap after recovery.
     require(
         isCut ? again.logEndOffset <= end : again.logEndOffset == end,
         "recovery ends at \(again.logEndOffset), not \(end)")
@@ -75,17 +75,18 @@ private func append(
     let end = replica.log.logEndOffset
     let start = replica.log.logStartOffset
     batches.withSpan { _ = try? replica.appendAsFollower($0, epoch: epoch) }
-    // An empty log may begin in the middle of a batch.
+    // An empty log may start in the middle of a batch.
     require(
         replica.log.logEndOffset >= end || start == end, "an append shortened the log")
 }
 
-/// As `FollowerTruncation` does it.
+/// Truncates the replica as `FollowerTruncation` does.
 private func cut(_ replica: PartitionReplica, at end: Offset) {
     guard (try? replica.prepareTruncation(to: end)) != nil else { return }
     let onDisk = replica.log.flushedOffset
     guard (try? replica.truncate(to: end)) != nil else { return }
-    // A cut within a batch takes all of it, and begins before its offset.
+    // Truncating inside a batch removes the whole batch, so the log ends before the requested
+    // offset.
     require(onDisk <= replica.log.logEndOffset, "what is cut off counts as being on disk")
 }
 

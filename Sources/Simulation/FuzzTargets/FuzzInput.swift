@@ -1,7 +1,7 @@
-/// The bytes of an input, taken from the front: numbers that choose, and pieces.
+/// Consumes a fuzzer input from the front, as selector numbers and byte strings ("pieces").
 ///
-/// Never fails: past the end all numbers are 0 and all pieces empty, so that every input means
-/// something.
+/// Never fails: past the end, all numbers are 0 and all pieces are empty, so every input is
+/// meaningful.
 struct FuzzInput {
     private let bytes: [UInt8]
     private var position = 0
@@ -16,13 +16,13 @@ struct FuzzInput {
         return bytes[position]
     }
 
-    /// 0 to 65535.
+    /// Returns a number from 0 to 65535.
     mutating func short() -> Int {
         let high = Int(byte())
         return high << 8 | Int(byte())
     }
 
-    /// An integer of all magnitudes: a byte says how many bytes it has and its sign.
+    /// Returns an integer of any magnitude. A leading byte encodes its length and sign.
     mutating func number() -> Int64 {
         let shape = byte()
         var value: Int64 = 0
@@ -32,7 +32,7 @@ struct FuzzInput {
 
     mutating func pick<T>(_ choices: [T]) -> T { choices[Int(byte()) % choices.count] }
 
-    /// A piece with its length, two bytes, before it.
+    /// Returns a byte string with a two-byte length prefix.
     mutating func piece() -> [UInt8] {
         let count = short()
         return take(count)

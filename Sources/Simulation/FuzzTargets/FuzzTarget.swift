@@ -1,12 +1,13 @@
-/// A parser with the properties that must hold for whatever bytes it is given.
+/// A parser and the properties that must hold for any input.
 ///
-/// A target returns for valid and for invalid input alike; it traps when a property is broken, and
-/// the parser traps when it is at fault itself. Both stop the fuzzer, and a test that replays the
-/// corpus. Inputs of targets that need more than bytes begin with a few that choose (`FuzzInput`).
+/// A target returns normally for both valid and invalid input. It traps when a property is
+/// violated, and the parser traps on its own bugs. Either stops the fuzzer and any test that
+/// replays the corpus. Targets that need more than raw bytes read selectors from the start of the
+/// input (`FuzzInput`).
 public struct FuzzTarget: Sendable {
-    /// What the command line and the folder of the corpus call it.
+    /// The name used on the command line and for the corpus directory.
     public let name: String
-    /// Takes one input.
+    /// Runs the target on one input.
     public let run: @Sendable (RawSpan) -> Void
 
     init(_ name: String, _ run: @escaping @Sendable (RawSpan) -> Void) {
@@ -18,7 +19,7 @@ public struct FuzzTarget: Sendable {
         /// The targets that `scripts/fuzz --schemas` builds without the rest of the library.
         public static let all = schemaTargets
     #else
-        /// All of them, in the order of the layers that they test.
+        /// All targets, in the order of the layers that they test.
         public static let all =
             messageTargets + recordTargets + codecTargets + fileTargets + logTargets
             + followerTargets
@@ -27,7 +28,7 @@ public struct FuzzTarget: Sendable {
             + restTargets + schemaTargets + amqpTargets
     #endif
 
-    /// The target of that name.
+    /// Returns the target with this name, if any.
     public static func named(_ name: String) -> FuzzTarget? { all.first { $0.name == name } }
 }
 
@@ -37,17 +38,17 @@ func require(_ holds: Bool, _ property: @autoclosure () -> String) {
 }
 
 extension RawSpan {
-    /// A copy.
+    /// Returns a copy of the bytes.
     func toArray() -> [UInt8] {
-        // The buffer is that of this span.
+        // Safe because the buffer belongs to this span and is only copied.
         unsafe withUnsafeBytes { unsafe [UInt8]($0) }
     }
 }
 
 extension [UInt8] {
-    /// Lends the bytes as the raw span that parsers take.
+    /// Calls `body` with the bytes as the raw span that parsers take.
     func withSpan(_ body: (RawSpan) -> Void) {
-        // Bytes have no padding.
+        // Safe because `UInt8` has no padding.
         body(unsafe span.bytes)
     }
 }

@@ -2,14 +2,14 @@ import KafkaRecords
 import KafkaWire
 import LogStorage
 
-/// Whole logs: what is in a partition's directory is opened, read, written to and opened again.
+/// Fuzz targets for whole logs: a partition directory is opened, read, written and reopened.
 let logTargets = [FuzzTarget("log", fuzzLog), FuzzTarget("append", fuzzAppend)]
 
 private let topicPartition = TopicPartition(topic: "t", partition: 0)
 private let topicID = KafkaUUID(high: 1, low: 2)
 private let now: Int64 = 1_700_000_000_000
 
-/// How a log is opened, as the first bytes of an input say.
+/// The parameters for opening a log, taken from the first bytes of the input.
 private struct Opening {
     var cleanShutdown: Bool
     var recoveryPoint: Offset
@@ -28,7 +28,7 @@ private struct Opening {
         cleanedOffset = Offset(max(0, input.number()))
     }
 
-    /// Everything that the log gives has been checked when it was opened.
+    /// Whether opening the log validates all of its batches.
     var checksEverything: Bool { !cleanShutdown && recoveryPoint == .zero }
 
     func open(_ disk: MemoryFileSystem) throws(LogError) -> PartitionLog {
@@ -39,8 +39,8 @@ private struct Opening {
     }
 }
 
-/// Files of a partition, each with a byte for its kind, its base offset, and a piece for its bytes.
-/// Opening them ends with an error, or with a log that can be read, used, closed and opened again.
+/// Each input file is a kind byte, a base offset and length-prefixed content. Opening the files
+/// must either fail with an error or yield a log that can be read, used, closed and reopened.
 private func fuzzLog(_ bytes: RawSpan) {
     var input = FuzzInput(bytes)
     var opening = Opening(&input)
@@ -80,7 +80,7 @@ private func fileName(_ kind: UInt8, _ base: Offset) -> String {
     ).text
 }
 
-/// Makes checksums right, which a fuzzer never does.
+/// Repairs the checksums, which a fuzzer would never get right.
 private func repair(_ content: inout [UInt8], _ kind: UInt8) {
     let kinds = SegmentFileKind.allCases
     switch kinds[Int(kind & 0x1F) % kinds.count] {
@@ -90,7 +90,7 @@ private func repair(_ content: inout [UInt8], _ kind: UInt8) {
     }
 }
 
-/// Reads all of the log, whose offsets must grow.
+/// Reads the whole log and checks that its offsets increase.
 private func read(_ log: PartitionLog, isChecked: Bool) {
     require(log.logStartOffset <= log.logEndOffset, "the log ends before it starts")
     require(log.flushedOffset <= log.logEndOffset, "more is flushed than there is")
@@ -140,7 +140,7 @@ private func use(_ log: PartitionLog) {
         builder.append(timestamp: now, key: [1], value: [2])
         guard var batch = try? builder.finish() else { return }
         var span = batch.mutableSpan
-        // Bytes have no padding.
+        // Safe because `UInt8` has no padding.
         var bytes = unsafe span.mutableBytes
         let end = log.logEndOffset
         let epoch = LeaderEpoch(max(0, log.latestEpoch.rawValue))
@@ -159,9 +159,9 @@ private func close(_ log: PartitionLog) -> (start: Offset, end: Offset)? {
     return (try? log.close(clean: true)) == nil ? nil : range
 }
 
-/// Whether a coordinator, which is trusted, would write these batches.
+/// Returns whether a coordinator, which is trusted, could have written these batches.
 private func isCoordinators(_ batches: [UInt8]) -> Bool {
-    // Bytes have no padding.
+    // Safe because `UInt8` has no padding.
     var iterator = unsafe BatchIterator(batches.span.bytes)
     do throws(BatchError) {
         while let batch = try iterator.next() {
@@ -176,8 +176,8 @@ private func isCoordinators(_ batches: [UInt8]) -> Bool {
     }
 }
 
-/// Batches as a producer, a leader or a coordinator sends them, one piece an append. The first byte
-/// of each says who appends and whether its checksums are made right.
+/// Appends batches as from a producer, a leader or a coordinator, one piece per append. A byte
+/// before each piece selects the origin and whether checksums are repaired.
 private func fuzzAppend(_ bytes: RawSpan) {
     var input = FuzzInput(bytes)
     var opening = Opening(&input)
@@ -197,7 +197,7 @@ private func fuzzAppend(_ bytes: RawSpan) {
             batches.withSpan { _ = try? log.appendReplicated($0) }
         } else if mode & 3 == 1 && !batches.isEmpty || isCoordinators(batches) {
             var span = batches.mutableSpan
-            // Bytes have no padding.
+            // Safe because `UInt8` has no padding.
             var bytes = unsafe span.mutableBytes
             _ = try? log.append(
                 &bytes, origin: mode & 3 == 1 ? .client : .coordinator,

@@ -1,7 +1,7 @@
 import KafkaProtocol
 import KafkaWire
 
-/// Frames, requests, responses and the records that have a schema.
+/// Fuzz targets for frames, requests, responses and records that have a schema.
 let messageTargets = [
     FuzzTarget("frame", fuzzFrame),
     FuzzTarget("request") { fuzzMessage($0) { $0.requestType } },
@@ -10,7 +10,7 @@ let messageTargets = [
     FuzzTarget("schema", fuzzSchema),
 ]
 
-/// A request as it stands in a frame: key, version, header, body.
+/// The input is a request frame: API key, version, the rest of the header, and the body.
 private func fuzzFrame(_ frame: RawSpan) {
     do throws(WireError) {
         var peek = WireReader(frame)
@@ -29,7 +29,7 @@ private func fuzzFrame(_ frame: RawSpan) {
     }
 }
 
-/// Two bytes choose API and version, the rest is the body.
+/// The first two bytes select the API and version; the rest is the body.
 private func fuzzMessage(_ bytes: RawSpan, _ type: (APIKey) -> any KafkaMessage.Type) {
     guard bytes.byteCount >= 2 else { return }
     let keys = APIKey.allCases
@@ -50,7 +50,7 @@ private func fuzzMetadataRecord(_ bytes: RawSpan) {
     }
 }
 
-/// A byte chooses among all structures that have a schema and another one the version.
+/// Two bytes select one of the structures that have a schema, and a third selects the version.
 private func fuzzSchema(_ bytes: RawSpan) {
     guard bytes.byteCount >= 3 else { return }
     let types = MessageCatalog.all
@@ -64,10 +64,10 @@ private func version(_ byte: UInt8, of versions: ClosedRange<Int16>) -> Int16 {
     versions.lowerBound + Int16(byte) % Int16(versions.count)
 }
 
-/// What decodes and can be encoded decodes again, to what encodes to the same bytes.
+/// Checks that a decoded message, once encoded, decodes and re-encodes to the same bytes.
 ///
-/// Bytes and not values are compared: a NaN differs from itself. Records in a frame are not
-/// encoded, for the frame is not the message's.
+/// Compares bytes instead of values, because NaN does not equal itself. Records that refer to a
+/// frame are not encoded, because the message does not own the frame.
 private func checkMessage<Message: KafkaMessage>(
     _: Message.Type, _ body: RawSpan, _ version: Int16
 ) {
@@ -81,6 +81,6 @@ private func checkMessage<Message: KafkaMessage>(
 }
 
 extension RawSpan {
-    /// The byte at `index`, which must be there.
+    /// Returns the byte at `index`, which must be in bounds.
     func byte(_ index: Int) -> UInt8 { unsafe unsafeLoad(fromByteOffset: index, as: UInt8.self) }
 }

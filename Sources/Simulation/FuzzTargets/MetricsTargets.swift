@@ -1,10 +1,10 @@
 import BrokerMetrics
 import KafkaWire
 
-/// Metrics that clients push.
+/// Fuzz target for the metrics that clients push.
 let metricsTargets = [FuzzTarget("client-metrics", fuzzClientMetrics)]
 
-/// Whatever is read can be told: each number in a line of its own, and nothing breaks a line.
+/// Checks that any parsed metrics can be exported, with exactly one line per data point.
 private func fuzzClientMetrics(_ bytes: RawSpan) {
     guard let metrics = try? ClientMetrics(bytes.toArray(), labels: [("client_id", "a")]) else {
         return

@@ -2,10 +2,11 @@ import BrokerCore
 import KafkaProtocol
 import KafkaWire
 
-/// The connections of a node to others, which accept, break off and say what the input says.
+/// Fuzz target for a node's connections to peers, which accept, disconnect and respond as the input
+/// dictates.
 ///
-/// Each step begins with a byte that chooses it. Every request has one outcome in the end, and
-/// nothing is sent on a connection that is not there.
+/// The first byte of each step selects the action. Every request must get exactly one outcome, and
+/// nothing may be sent on a connection that is not open.
 let peerTargets = [FuzzTarget("peer-connection", fuzzPeers)]
 
 private func fuzzPeers(_ bytes: RawSpan) {
@@ -16,7 +17,7 @@ private func fuzzPeers(_ bytes: RawSpan) {
 }
 
 private struct PeerRun {
-    /// A frame that was sent and has no answer.
+    /// A request that is awaiting its response.
     private struct Sent {
         var on: PeerConnectionID
         var apiKey: APIKey
@@ -91,7 +92,7 @@ private struct PeerRun {
         bytes.withSpan { connections.received($0, on: id, now: now) }
     }
 
-    /// The oldest frame of a connection is answered: as it should be, or with a piece for a body.
+    /// Responds to the oldest request, either correctly or with a body from the input.
     private mutating func answer(_ input: inout FuzzInput) {
         guard !sent.isEmpty else { return }
         let frame = sent.removeFirst()
@@ -112,7 +113,7 @@ private struct PeerRun {
         framed.write(Int32(payload.count))
         framed.writeRaw(payload)
         let whole = framed.toArray()
-        // In two parts: an answer may come in any.
+        // Deliver the response in two parts, because it may be fragmented anywhere.
         let cut = Int(input.byte()) % whole.count
         receive(Array(whole[..<cut]), on: frame.on)
         receive(Array(whole[cut...]), on: frame.on)
@@ -154,7 +155,7 @@ private struct PeerRun {
         }
     }
 
-    /// All hang up and time passes: nothing waits any longer.
+    /// Disconnects all peers and advances time, then checks that no request is still pending.
     mutating func end() {
         for _ in 0..<20 {
             for id in begun + open { hangUp(id) }

@@ -5,10 +5,10 @@ import KafkaWire
 import LogStorage
 import MetadataQuorum
 
-/// A voter of three among others that send and answer whatever the input says, restarts included.
+/// Fuzz target for one of three voters, whose peers' messages and own restarts the input controls.
 ///
-/// Each step begins with a byte that chooses it. Whatever comes, the member's epoch and high
-/// watermark do not go back, it votes once in an epoch, and what is committed is one unbroken row.
+/// The first byte of each step selects the action. The member's epoch and high watermark must never
+/// decrease, it must vote once per epoch, and committed batches must form one unbroken sequence.
 let quorumMemberTargets = [FuzzTarget("quorum-member", fuzzMember)]
 
 private func fuzzMember(_ bytes: RawSpan) {
@@ -20,7 +20,7 @@ private func fuzzMember(_ bytes: RawSpan) {
     }
 }
 
-/// The member, and what it has done.
+/// The member under test and its observed history.
 private struct MemberRun {
     private var disk = MemoryFileSystem()
     private var member: QuorumReplica
@@ -29,7 +29,7 @@ private struct MemberRun {
     private var tickets: UInt64 = 0
     private var epoch = LeaderEpoch(0)
     private var highWatermark = Offset.zero
-    /// Who got the vote, by epoch; and what votes are asked for, by ticket.
+    /// The candidate granted the vote in each epoch, and the vote request of each ticket.
     private var votes: [Int32: Int32] = [:]
     private var asked: [QuorumTicket: VoteRequest.PartitionData] = [:]
     private var committedEnd = Offset.zero
@@ -87,7 +87,7 @@ private struct MemberRun {
         member.tick(now: now)
     }
 
-    /// Both others agree to whatever is asked for.
+    /// Makes both peers grant every pending vote request.
     private mutating func grant() {
         let asked = pending
         pending = []
@@ -112,11 +112,11 @@ private struct MemberRun {
     private mutating func write() {
         let record = MetadataRecord.topicRecord(
             .init(name: "t", topicID: KafkaUUID(high: 1, low: 2)))
-        // Whoever does not lead says so.
+        // The append throws if the member is not the leader.
         _ = try? member.append([record], now: now) { _ in 0 }
     }
 
-    /// The power is cut, and comes back.
+    /// Simulates a power cut and restarts the member.
     private mutating func restart(seed: UInt64) {
         disk = disk.afterPowerCut(seed: seed)
         pending = []
@@ -126,7 +126,7 @@ private struct MemberRun {
         } catch {
             require(false, "a member does not start after a power cut: \(error)")
         }
-        // It learns anew from a leader what is committed.
+        // After a restart, the member relearns the committed offset from a leader.
         highWatermark = member.highWatermark
         committedEnd = .zero
     }
@@ -162,7 +162,7 @@ private struct MemberRun {
         member.answered(request.id, .answered(version: version, body: body), now: now)
     }
 
-    /// What a leader might say: records, a snapshot, another log.
+    /// Returns a plausible leader response: records, a snapshot id or a diverging epoch.
     private func fetched(_ input: inout FuzzInput) -> FetchResponse {
         var partition = FetchResponse.PartitionData()
         partition.currentLeader = .init(
@@ -217,7 +217,7 @@ private struct MemberRun {
         require(committedEnd <= member.endOffset, "more is given out than there is")
     }
 
-    /// One vote in an epoch, restarts or not.
+    /// Checks that the member grants only one vote per epoch, even across restarts.
     private mutating func noteVote(
         _ response: any KafkaResponse, _ asked: VoteRequest.PartitionData?
     ) {
@@ -231,7 +231,8 @@ private struct MemberRun {
 }
 
 extension MemberRun {
-    /// A request of another node: its bytes, or fields that are near what the member has.
+    /// Returns a request from another node, either decoded from input bytes or built with fields
+    /// close to the member's state.
     private static func message(
         _ input: inout FuzzInput, _ epoch: LeaderEpoch, _ end: Offset
     ) -> (QuorumMessage, Int16)? {

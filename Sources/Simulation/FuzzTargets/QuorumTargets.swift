@@ -3,7 +3,7 @@ import KafkaProtocol
 import KafkaWire
 import MetadataQuorum
 
-/// What a member of the metadata quorum keeps on disk, and the image made of it.
+/// Fuzz targets for the files of a metadata quorum member, and the image built from them.
 let quorumTargets = [
     FuzzTarget("quorum-state", fuzzQuorumState), FuzzTarget("snapshot", fuzzSnapshot),
     FuzzTarget("metadata-image", fuzzImage),
@@ -20,7 +20,7 @@ private func fuzzQuorumState(_ bytes: RawSpan) {
     require(again.votedID == state.votedID, "a vote changes: \(state.text)")
 }
 
-/// The first byte chooses whether checksums are made right.
+/// The first byte selects whether checksums are repaired.
 private func fuzzSnapshot(_ bytes: RawSpan) {
     var input = FuzzInput(bytes)
     let isRepaired = input.byte() & 1 == 1
@@ -37,7 +37,7 @@ private func fuzzSnapshot(_ bytes: RawSpan) {
     apply(contents.records)
 }
 
-/// Records, a piece each, from the first to the last.
+/// The input is a sequence of length-prefixed metadata records.
 private func fuzzImage(_ bytes: RawSpan) {
     var input = FuzzInput(bytes)
     var records: [MetadataRecord] = []
@@ -47,7 +47,8 @@ private func fuzzImage(_ bytes: RawSpan) {
     apply(records)
 }
 
-/// An image's snapshot makes an image with the same snapshot.
+/// Builds an image from the records, and checks that replaying its snapshot yields the same
+/// snapshot.
 private func apply(_ records: [MetadataRecord]) {
     var image = MetadataImage.empty
     for record in records {

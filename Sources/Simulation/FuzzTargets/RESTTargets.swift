@@ -2,12 +2,12 @@ import ClientCore
 import ConnectCore
 import RESTCore
 
-/// What reads the bodies of HTTP requests.
+/// Fuzz targets for the parsers of HTTP request bodies.
 let restTargets = [
     FuzzTarget("rest-records", fuzzRecords), FuzzTarget("rest-documents", fuzzDocuments),
 ]
 
-/// What goes into a record as JSON comes out as JSON.
+/// Checks that records produced as JSON are consumed as valid JSON.
 private func fuzzRecords(_ bytes: RawSpan) {
     let records = try? ProduceBody(bytes.toArray(), .json, to: "t", partition: nil).records
     for record in records ?? [] {
@@ -20,7 +20,8 @@ private func fuzzRecords(_ bytes: RawSpan) {
     }
 }
 
-/// Documents end in the same places however they are cut, and each is a record or refused.
+/// Checks that document boundaries are independent of fragmentation, and that each document is
+/// either a record or rejected.
 private func fuzzDocuments(_ bytes: RawSpan) {
     let bytes = bytes.toArray()
     func documents(_ size: Int) -> [[UInt8]]? {

@@ -1,16 +1,16 @@
 import KafkaRecords
 import KafkaWire
 
-/// Record batches, the control records in them, and what a leader checks.
+/// Fuzz targets for record batches, control records and the leader's validation.
 let recordTargets = [
     FuzzTarget("batches", fuzzBatches), FuzzTarget("batch-builder", fuzzBuilder),
 ]
 
-/// Most bytes that a batch may unpack to here.
+/// The maximum decompressed batch size in these targets.
 private let unpackedLimit = 1 << 20
 private let now: Int64 = 1_700_000_000_000
 
-/// A row of batches of any format, as in a log or in the answer to a fetch.
+/// The input is a sequence of batches of any format, as in a log or a fetch response.
 private func fuzzBatches(_ bytes: RawSpan) {
     var batches = BatchIterator(bytes)
     do throws(BatchError) {
@@ -54,7 +54,7 @@ private func validate(_ bytes: RawSpan, _ position: Int, _ header: RecordBatchHe
     }
 }
 
-/// Records that were read, written again and read again are the same.
+/// Checks that decoded records survive a round trip.
 private func check(_ records: [Record], of header: RecordBatchHeader) {
     if header.isControl {
         for record in records {
@@ -77,11 +77,11 @@ private func check(_ records: [Record], of header: RecordBatchHeader) {
     }
 }
 
-/// Changes in place leave a batch whose checksum is right, or as wrong as it was.
+/// Checks that in-place header changes keep a valid checksum valid, and an invalid one invalid.
 private func patch(_ batch: RawSpan, isIntact: Bool) {
     var copy = batch.toArray()
     var span = copy.mutableSpan
-    // Bytes have no padding.
+    // Safe because `UInt8` has no padding.
     var bytes = unsafe span.mutableBytes
     RecordBatchHeader.setBaseOffset(Offset(77), in: &bytes)
     RecordBatchHeader.setPartitionLeaderEpoch(LeaderEpoch(5), in: &bytes)
@@ -96,7 +96,7 @@ private func patch(_ batch: RawSpan, isIntact: Bool) {
     require(patched.baseOffset == Offset(77), "the base offset was not set")
 }
 
-/// Records made from the input, in any compression, read back.
+/// Builds a batch from the input with any compression, and checks that it reads back unchanged.
 private func fuzzBuilder(_ bytes: RawSpan) {
     var input = FuzzInput(bytes)
     let compression = input.pick(CompressionType.allCases)

@@ -14,7 +14,8 @@ let schemaTargets = [
             guard let value = try? codec.decode(data, budget: smallBudget()),
                 let bytes = try? codec.encode(value, budget: smallBudget())
             else { return }
-            // Maps may have had a key twice, so that only what was written is the same again.
+            // The input's maps may have duplicate keys, so compare the decoded values instead of
+            // the bytes.
             require((try? codec.decode(bytes)) == value, "Avro data changes when it is read")
         }
     },
@@ -94,7 +95,8 @@ private func fuzzSchemas(
     use(schema, data)
 }
 
-/// A schema has one text, which reads the same again, and it reads its own data.
+/// Checks that a schema's canonical text is stable when reparsed, and that the schema is compatible
+/// with itself.
 private func checkTexts(of schema: ParsedSchema, _ imports: [SchemaImport]) {
     let canonical = schema.canonicalText
     let again = try? ParsedSchema(schema.language, canonical, imports: imports)

@@ -1,13 +1,14 @@
 import ClientCore
 import KafkaSecurity
 
-/// What brokers and clients say to each other in a login, and a client's own properties.
+/// Fuzz targets for SASL exchanges between brokers and clients, and for a client's security
+/// properties.
 let securityTargets = [
     FuzzTarget("sasl", fuzzSasl), FuzzTarget("sasl-server", fuzzSaslServer),
     FuzzTarget("security-properties", fuzzSecurityProperties),
 ]
 
-/// The first byte chooses the mechanism; each piece is what the server says next.
+/// The first byte selects the mechanism; each piece is the server's next message.
 private func fuzzSasl(_ bytes: RawSpan) {
     var input = FuzzInput(bytes)
     let password = "pencil"
@@ -34,7 +35,7 @@ private func fuzzSasl(_ bytes: RawSpan) {
     require(false, "an authentication has no end")
 }
 
-/// The only user of a server that is fuzzed.
+/// The only account on the fuzzed server.
 private struct OneUser: SaslAccounts {
     static let name = "user"
     static let password = Secret("pencil")
@@ -53,7 +54,7 @@ private struct OneUser: SaslAccounts {
     }
 }
 
-/// The first byte chooses the mechanism; each piece is what the client says next.
+/// The first byte selects the mechanism; each piece is the client's next message.
 private func fuzzSaslServer(_ bytes: RawSpan) {
     var input = FuzzInput(bytes)
     var nonces = Nonces(secret: [1])
@@ -63,7 +64,7 @@ private func fuzzSaslServer(_ bytes: RawSpan) {
         let message = input.piece()
         guard var step = try? server.take(message, OneUser()) else { return }
         if case .check = step {
-            // Nobody vouches for what the input shows.
+            // The external check rejects all credentials from the input.
             guard let next = try? server.take(.refused(reason: "")) else { return }
             step = next
         }

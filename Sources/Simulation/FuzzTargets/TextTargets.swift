@@ -2,7 +2,7 @@ import ClientCore
 import KafkaConfig
 import KafkaText
 
-/// Configuration files and what stands in them.
+/// Fuzz targets for configuration files and their values.
 let textTargets = [
     FuzzTarget("properties", fuzzProperties), FuzzTarget("node-config", fuzzNodeConfig),
     FuzzTarget("topic-config", fuzzTopicConfig), FuzzTarget("client-config", fuzzClientConfig),
@@ -16,7 +16,7 @@ private func fuzzProperties(_ bytes: RawSpan) {
     require(again == entries, "a properties file changes: \(entries)")
 }
 
-/// A node's file: read, or refused with the key and the reason.
+/// Checks that a node's config file is either accepted or rejected with the key and the reason.
 private func fuzzNodeConfig(_ bytes: RawSpan) {
     guard let entries = try? PropertiesFile.parse(text(bytes)) else { return }
     do throws(ConfigError) {
