@@ -1,9 +1,9 @@
 extension HistoryChecker {
-    /// Transactions that each read what another one of them wrote, in a circle: at least one of
-    /// them saw records that were not committed (Adya's G1c).
+    /// Reports cycles of transactions that read each other's writes, in which at least one read
+    /// uncommitted records (Adya's G1c).
     ///
-    /// Only reads count. That two transactions write to two partitions in opposite order is no
-    /// fault: Kafka does not promise otherwise.
+    /// Only read dependencies count. Two transactions may write to two partitions in opposite
+    /// order, because Kafka does not guarantee otherwise.
     mutating func findCycles() {
         for component in components() where component.count > 1 {
             let members = Set(component)
@@ -18,8 +18,8 @@ extension HistoryChecker {
         }
     }
 
-    /// The strongly connected components of the graph of reads (Tarjan 1972), without recursion:
-    /// histories are long.
+    /// Returns the strongly connected components of the read graph (Tarjan 1972). Iterative,
+    /// because histories are long.
     private func components() -> [[Int]] {
         var found: [[Int]] = []
         var index = [Int?](repeating: nil, count: transactions.count)

@@ -1,8 +1,8 @@
-/// Holds a history of clients against what Kafka promises them (docs/CHECK-HISTORY.md).
+/// Checks a client history against Kafka's guarantees (docs/CHECK-HISTORY.md).
 ///
-/// Events go in one by one, in the order in which they were recorded; only what a record needs to
-/// be recognised is kept of them, some 200 bytes for each. `finish` judges what depends on the
-/// whole: loss, order, torn transactions, cycles. Nothing is assumed of clocks.
+/// Events are added one at a time, in recorded order. Only the data needed to identify a record is
+/// retained, about 200 bytes each. `finish` runs the checks that need the whole history: loss,
+/// ordering, torn transactions and cycles. No assumptions are made about clocks.
 public struct HistoryChecker {
     var report = HistoryReport()
     private(set) var line = 0
@@ -19,10 +19,10 @@ public struct HistoryChecker {
 
     public init() {}
 
-    /// Takes in the event of `line`, counted from 1.
+    /// Processes the event at `line`, counted from 1.
     ///
-    /// - Throws: `HistoryFault` for an event that cannot be, such as the acknowledgement of a
-    ///   record that was not sent.
+    /// - Throws: `HistoryFault` for an impossible event, such as the acknowledgement of a record
+    ///   that was not sent.
     public mutating func take(_ event: HistoryEvent, line: Int) throws(HistoryFault) {
         self.line = line
         report.events += 1
@@ -175,7 +175,8 @@ public struct HistoryChecker {
         sessions[session].endLine = isEnd ? line : nil
     }
 
-    /// Notes that a record lies at an offset: the only one of it, and the only one there.
+    /// Records a write's offset, and checks that the write has no other offset and the offset no
+    /// other write.
     private mutating func place(_ number: Int, _ id: PartitionID, _ offset: Int64) {
         if let known = partitions[id]?.values[offset] {
             guard known.write != number else { return }

@@ -1,20 +1,21 @@
-/// One line of a history: what a client was about to do, was told, or saw (docs/CHECK-HISTORY.md).
+/// One line of a history: an operation that a client was about to start, its result, or an
+/// observation (docs/CHECK-HISTORY.md).
 public enum HistoryEvent: Equatable, Sendable {
-    /// A record is about to be sent. `value` names it and is used once in a history.
+    /// A record is about to be sent. `value` identifies it and is unique within a history.
     case produce(Write)
-    /// The record's producer was told where it lies.
+    /// The record was acknowledged at this partition and offset.
     case acked(value: String, partition: Int32, offset: Int64)
-    /// The record's producer was told that it was not written, and will not be.
+    /// The send failed definitively: the record was not written and never will be.
     case failed(value: String)
     case begin(transaction: String)
-    /// An end is about to be asked for, and was acknowledged.
+    /// A commit or abort is about to be requested (`end`), or was acknowledged (`ended`).
     case end(transaction: String, commits: Bool)
     case ended(transaction: String, commits: Bool)
-    /// A reader goes on at an offset; what it gets from there on is a session of its own.
+    /// A reader seeks to an offset, which starts a new read session.
     case seek(Place, offset: Int64, isCommitted: Bool)
-    /// A reader was given a record; in a transaction of its own when `transaction` names one.
+    /// A reader received a record, within its own transaction if `transaction` is set.
     case read(Place, offset: Int64, value: String, transaction: String?)
-    /// A reader was given everything below `offset`; with `isEnd`, the log ended there.
+    /// A reader has received everything below `offset`. If `isEnd` is set, the log ended there.
     case position(Place, offset: Int64, isEnd: Bool)
     /// Records below `offset` may have been deleted.
     case deleted(topic: String, partition: Int32, before: Int64)
@@ -26,9 +27,9 @@ public enum HistoryEvent: Equatable, Sendable {
         public var process: String
         public var value: String
         public var topic: String
-        /// The transaction that it is a part of.
+        /// The transaction that the record belongs to, if any.
         public var transaction: String?
-        /// Whether its producer promises to write it once and in order.
+        /// Whether the producer guarantees to write the record once and in order.
         public var isIdempotent: Bool
 
         public init(
@@ -56,7 +57,7 @@ public enum HistoryEvent: Equatable, Sendable {
         }
     }
 
-    /// A group's offset of one partition.
+    /// Identifies a group's committed offset for one partition.
     public struct GroupPlace: Hashable, Sendable {
         public var group: String
         public var topic: String

@@ -1,46 +1,47 @@
-/// Something in a history that must never be, with the lines that show it.
+/// A violated guarantee, with the history lines that demonstrate it.
 public struct Anomaly: Equatable, Sendable {
     public enum Kind: String, CaseIterable, Sendable {
-        /// An acknowledged record is not where it was said to be.
+        /// An acknowledged record is missing from its acknowledged offset.
         case lost
-        /// A record is there twice, or was given twice to one reader.
+        /// A record is in the log twice, or was delivered twice to one reader.
         case duplicated
-        /// Records of one producer lie in another order than they were sent, or a reader went back.
+        /// A producer's records are not in send order, or a reader's position moved backwards.
         case reordered
         /// One offset has had two values.
         case diverged
-        /// A reader of committed records saw one that was aborted, or refused, or not committed.
+        /// A `read_committed` reader saw a record that was aborted, rejected or uncommitted.
         case abortedRead = "aborted-read"
-        /// A part of a transaction is visible and another part is not.
+        /// Only part of a transaction is visible.
         case tornTransaction = "torn-transaction"
-        /// Transactions saw each other's records in a circle (G1c).
+        /// Transactions read each other's records in a cycle (G1c).
         case cycle
-        /// A record was read that nobody sent.
+        /// A record was read that no producer sent.
         case phantom
-        /// A committed offset was read back as one that it was not.
+        /// A fetched group offset differs from the committed one.
         case lostOffset = "lost-offset"
     }
     public var kind: Kind
     public var text: String
-    /// Numbers of lines, from 1, in their order.
+    /// The line numbers, counted from 1, in ascending order.
     public var lines: [Int]
 }
 
-/// What a history came to.
+/// The result of checking a history.
 public struct HistoryReport: Equatable, Sendable {
-    /// At most `listed` of each kind.
+    /// The anomalies found, at most `listed` of each kind.
     public internal(set) var anomalies: [Anomaly] = []
-    /// How many there are of each kind.
+    /// The total number of anomalies of each kind.
     public internal(set) var counts: [Anomaly.Kind: Int] = [:]
     public internal(set) var events = 0
     public internal(set) var writes = 0
     public internal(set) var acknowledged = 0
-    /// Acknowledged records that no reader came past: nothing is known of them.
+    /// The number of acknowledged records that no reader reached, which therefore could not be
+    /// checked.
     public internal(set) var unread = 0
     public internal(set) var reads = 0
     public internal(set) var transactions = 0
 
-    /// Most anomalies of a kind that are kept.
+    /// The maximum number of anomalies kept per kind.
     public static let listed = 100
 
     mutating func add(_ kind: Anomaly.Kind, _ text: String, _ lines: [Int]) {
@@ -50,7 +51,7 @@ public struct HistoryReport: Equatable, Sendable {
     }
 }
 
-/// A line that contradicts those before it: the history was not recorded rightly.
+/// A line that contradicts earlier ones, which means that the history was recorded incorrectly.
 public struct HistoryFault: Error, Equatable, Sendable {
     public var text: String
     init(_ text: String) { self.text = text }

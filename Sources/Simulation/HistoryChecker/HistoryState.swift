@@ -1,7 +1,7 @@
-/// What is known of a record, by the order in which they were sent.
+/// The known state of a record. Records are indexed in send order.
 struct WriteState {
     var process: Int
-    /// Counts the records of its process.
+    /// The record's index among those that its process sent.
     var sequence: Int
     var topic: String
     var transaction: Int?
@@ -9,11 +9,11 @@ struct WriteState {
     var line: Int
     var failedLine: Int?
     var ack: (partition: Int32, offset: Int64, line: Int)?
-    /// Where a reader found it first.
+    /// The position at which a reader first found the record.
     var found: (partition: Int32, offset: Int64, line: Int)?
-    /// Seen by a reader of committed records.
+    /// Whether a `read_committed` reader has seen the record.
     var isVisible = false
-    /// A reader of committed records came past its place without it: the line that shows it.
+    /// The line at which a `read_committed` reader passed the record's offset without seeing it.
     var missedLine: Int?
 }
 
@@ -48,17 +48,17 @@ struct TransactionState {
     }
 }
 
-/// What a reader got from one place on.
+/// The records that a reader received since one seek.
 struct ReaderSession {
     var place: HistoryEvent.Place
     var isCommitted: Bool
     var start: Int64
-    /// Everything below was given, or was not there.
+    /// Every offset below this was either delivered or absent.
     var position: Int64
     var positionLine: Int
-    /// The line in which the reader was told that the log ends at `position`.
+    /// The line at which the reader learned that the log ends at `position`.
     var endLine: Int?
-    /// Offsets that were given, in order.
+    /// The delivered offsets, in order.
     var delivered: [Int64] = []
 }
 
@@ -70,7 +70,7 @@ struct PartitionID: Hashable, Comparable {
     }
 }
 
-/// The values that acknowledgements and readers say a partition has.
+/// A partition's contents according to acknowledgements and reads.
 struct PartitionState {
     var values: [Int64: (write: Int, line: Int)] = [:]
     var deletedBefore: Int64 = 0

@@ -1,5 +1,5 @@
 extension HistoryChecker {
-    /// Judges what only the whole history can tell.
+    /// Runs the checks that need the whole history, and returns the report.
     public mutating func finish() -> HistoryReport {
         findLost()
         findAbortedReads()
@@ -9,7 +9,7 @@ extension HistoryChecker {
         return report
     }
 
-    /// The records that an acknowledgement gives a place, by partition and offset.
+    /// Returns the acknowledged records by partition, sorted by offset.
     private func acknowledged() -> [PartitionID: [(offset: Int64, write: Int)]] {
         var placed: [PartitionID: [(offset: Int64, write: Int)]] = [:]
         for (number, write) in writes.enumerated() {
@@ -20,7 +20,7 @@ extension HistoryChecker {
         return placed.mapValues { $0.sorted { ($0.offset, $0.write) < ($1.offset, $1.write) } }
     }
 
-    /// Acknowledged records that a reader came past without seeing them.
+    /// Reports acknowledged records that a reader passed without seeing them.
     private mutating func findLost() {
         let placed = acknowledged()
         var covered = [Bool](repeating: false, count: writes.count)
@@ -55,13 +55,14 @@ extension HistoryChecker {
         return ack.line < line
     }
 
-    /// Whether a reader that comes past may see the record.
+    /// Returns whether the record may be visible to this session.
     private func mustSee(_ number: Int, _ session: ReaderSession) -> Bool {
         guard session.isCommitted, let transaction = writes[number].transaction else { return true }
         return transactions[transaction].mayBeVisible
     }
 
-    /// Whether it has to: in a transaction, only once that is known to be committed.
+    /// Returns whether the session is required to see the record. For a `read_committed` session,
+    /// its transaction must be known to have committed.
     private func isDue(_ number: Int, _ session: ReaderSession) -> Bool {
         guard session.isCommitted, let transaction = writes[number].transaction else { return true }
         return transactions[transaction].isCommitted
@@ -91,7 +92,7 @@ extension HistoryChecker {
         }
     }
 
-    /// Records of one process lie in each partition in the order in which they were sent.
+    /// Checks that each process's records are in send order within each partition.
     private mutating func findReordered() {
         for (id, state) in partitions.sorted(by: { $0.key < $1.key }) {
             var last: [Int: Int] = [:]

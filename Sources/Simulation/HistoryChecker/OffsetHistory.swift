@@ -1,11 +1,11 @@
-/// What a group's offset of one partition may be.
+/// The values that a group's committed offset for one partition may have.
 struct OffsetHistory {
     private struct Ask {
         var offset: Int64
         var transaction: String?
         var line: Int
     }
-    /// Commits that were asked for and not acknowledged: each may have had its effect or not.
+    /// Commits that were requested but not acknowledged. Each may or may not have taken effect.
     private var open: [Ask] = []
     private var last: (offset: Int64, line: Int) = (-1, 0)
 
@@ -20,13 +20,13 @@ struct OffsetHistory {
         last = (offset, line)
     }
 
-    /// The transaction has committed, and its offset with it.
+    /// Applies the offset commits of a transaction that has committed.
     mutating func settle(transaction: String, line: Int) {
         for ask in open where ask.transaction == transaction { last = (ask.offset, line) }
         open.removeAll { $0.transaction == transaction }
     }
 
-    /// What is wrong about an offset that was read back.
+    /// Returns a description of the anomaly if a fetched offset is impossible, otherwise nil.
     func check(_ offset: Int64) -> (text: String, lines: [Int])? {
         if offset == last.offset || open.contains(where: { $0.offset == offset }) { return nil }
         let lines = last.line > 0 ? [last.line] : []
