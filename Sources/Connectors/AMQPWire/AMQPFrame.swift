@@ -1,11 +1,11 @@
-/// A frame of a connection with one channel.
+/// An AMQP frame on a connection that uses a single channel.
 public struct AMQPFrame: Sendable, Hashable {
     /// Nil for a heart-beat.
     public let performative: Performative?
-    /// Of a `transfer`: bytes of a message.
+    /// The message bytes that a `transfer` frame carries.
     public let payload: [UInt8]
 
-    /// Shows that the other side lives.
+    /// An empty frame that keeps the connection alive.
     public static let heartBeat = AMQPFrame(nil)
 
     public init(_ performative: Performative?, payload: [UInt8] = []) {
@@ -20,7 +20,7 @@ public struct AMQPFrame: Sendable, Hashable {
         }
     }
 
-    /// The frame as it goes over the wire.
+    /// The frame's wire encoding.
     public var encoded: [UInt8] {
         let body = performative?.value.encoded ?? []
         var bytes: [UInt8] = []
@@ -31,11 +31,11 @@ public struct AMQPFrame: Sendable, Hashable {
     static let headSize = 8
 }
 
-/// What a connection begins with, and what follows its login.
+/// The header sent at the start of a connection and again after SASL authentication.
 public enum ProtocolHeader: Sendable, Hashable {
     case login
     case messages
-    /// Of AMQP, but none that is known here.
+    /// An AMQP header of an unsupported version.
     case other(version: String)
 
     public var encoded: [UInt8] {
@@ -52,23 +52,23 @@ public enum ProtocolHeader: Sendable, Hashable {
         switch bytes {
         case Self.login.encoded: self = .login
         case Self.messages.encoded: self = .messages
-        // Up to 0.10, the version comes last.
+        // Up to AMQP 0.10, the version is in the last bytes.
         default: self = .other(version: bytes[4...].map { "\($0)" }.joined(separator: "."))
         }
     }
 }
 
-/// Finds the frames in bytes that come in any pieces.
+/// Parses frames from an arbitrarily fragmented byte stream.
 public struct AMQPParser {
     public enum Piece: Sendable, Hashable {
         case header(ProtocolHeader)
         case frame(AMQPFrame)
     }
-    /// Bytes of a frame: what a server is asked not to exceed.
+    /// The maximum frame size in bytes, as advertised to the server.
     public static let frameLimit = 1 << 20
 
     private var bytes: [UInt8] = []
-    /// Of the first byte that belongs to no frame yet.
+    /// The index of the first unparsed byte.
     private var start = 0
 
     public init() {}
@@ -81,7 +81,7 @@ public struct AMQPParser {
         bytes += more
     }
 
-    /// The next header or frame that is there as a whole.
+    /// Returns the next complete header or frame, or nil if more bytes are needed.
     public mutating func next() throws(AMQPError) -> Piece? {
         guard bytes.count - start >= AMQPFrame.headSize else { return nil }
         let head = bytes[start..<(start + AMQPFrame.headSize)]

@@ -6,14 +6,14 @@ public struct AMQPMessage: Sendable, Hashable {
         case sequence([AMQPValue])
     }
 
-    /// Whether it outlives a restart of the server.
+    /// Whether the message survives a server restart.
     public var isDurable = false
     public var priority: UInt8 = 4
-    /// Milliseconds after which the server may drop it; nil for never.
+    /// Milliseconds after which the server may drop the message; nil if it never expires.
     public var timeToLive: UInt32?
-    /// How often it was sent before.
+    /// The number of previous delivery attempts.
     public var earlierDeliveries: UInt32 = 0
-    /// What servers and clients note beside the message, by their names.
+    /// Named metadata that servers and clients attach to the message.
     public var annotations: [AMQPEntry] = []
 
     /// A string, a number, a UUID or bytes.
@@ -21,7 +21,7 @@ public struct AMQPMessage: Sendable, Hashable {
     public var to: String?
     public var subject: String?
     public var replyTo: String?
-    /// Like `id`.
+    /// Has the same possible types as `id`.
     public var correlationID = AMQPValue.null
     public var contentType: String?
     /// Milliseconds since 1970.
@@ -48,7 +48,7 @@ extension AMQPMessage {
         static let footer: UInt64 = 0x78
     }
 
-    /// Reads a message that has come as a whole.
+    /// Decodes a complete message.
     public init(_ bytes: [UInt8]) throws(AMQPError) {
         var reader = ValueReader(bytes[...])
         var data: [UInt8]?
@@ -63,7 +63,7 @@ extension AMQPMessage {
             case (Section.annotations, _): annotations = content.entries
             case (Section.applicationProperties, _): applicationProperties = content.entries
             case (Section.deliveryAnnotations, _), (Section.footer, _): break
-            // Bodies of these two may come in several parts.
+            // Data and sequence bodies may span several sections.
             case (Section.data, .binary(let bytes)): data = (data ?? []) + bytes
             case (Section.sequence, .list(let values)): sequence = (sequence ?? []) + values
             case (Section.value, _): body = .value(content)
@@ -93,7 +93,7 @@ extension AMQPMessage {
         creationTime = fields[9].integer
     }
 
-    /// The message as it goes over the wire.
+    /// The message's wire encoding.
     public var encoded: [UInt8] {
         var sections: [AMQPValue] = [
             .composite(

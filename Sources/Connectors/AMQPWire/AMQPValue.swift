@@ -14,7 +14,7 @@ public enum AMQPValue: Sendable, Hashable {
     case double(Double)
     /// A decimal number of 4, 8 or 16 bytes in IEEE 754.
     case decimal([UInt8])
-    /// A character by its number in Unicode.
+    /// A Unicode code point.
     case char(UInt32)
     /// Milliseconds since 1970.
     case timestamp(Int64)
@@ -28,11 +28,11 @@ public enum AMQPValue: Sendable, Hashable {
     case map([AMQPEntry])
     /// Values of one type.
     case array([AMQPValue])
-    /// A value with what it means.
+    /// A descriptor and the value that it describes.
     indirect case described(AMQPValue, AMQPValue)
 }
 
-/// A key of a map with its value.
+/// A key-value pair of a map.
 public struct AMQPEntry: Sendable, Hashable {
     public let key: AMQPValue
     public let value: AMQPValue
@@ -43,7 +43,7 @@ public struct AMQPEntry: Sendable, Hashable {
     }
 }
 
-/// Bytes that are no AMQP 1.0, or more than anybody should send.
+/// The input is not valid AMQP 1.0 or exceeds a limit.
 public struct AMQPError: Error, Equatable, CustomStringConvertible {
     public let description: String
 
@@ -51,7 +51,7 @@ public struct AMQPError: Error, Equatable, CustomStringConvertible {
 }
 
 extension AMQPValue {
-    /// Of a string or a symbol.
+    /// The content of a string or symbol; nil for other types.
     public var text: String? {
         switch self {
         case .string(let text), .symbol(let text): text
@@ -59,7 +59,7 @@ extension AMQPValue {
         }
     }
 
-    /// Of any type of whole numbers, where it fits.
+    /// The value of any integer type or timestamp, if it fits in `Int64`.
     public var integer: Int64? {
         switch self {
         case .ubyte(let number): Int64(number)
@@ -80,10 +80,10 @@ extension AMQPValue {
 
     var binary: [UInt8]? { if case .binary(let bytes) = self { bytes } else { nil } }
 
-    /// The entries of a map; none for anything else.
+    /// The entries of a map; empty for other types.
     public var entries: [AMQPEntry] { if case .map(let entries) = self { entries } else { [] } }
 
-    /// Several symbols come as an array, and one may come alone.
+    /// The symbols of a field that holds either an array of symbols or a single one.
     var symbols: [String] {
         if case .array(let values) = self {
             values.compactMap(\.text)
@@ -98,6 +98,6 @@ extension AMQPValue {
 }
 
 extension [AMQPEntry] {
-    /// The value of the first key with that text.
+    /// Returns the value of the first entry whose string or symbol key equals `key`.
     public subscript(key: String) -> AMQPValue? { first { $0.key.text == key }?.value }
 }

@@ -1,29 +1,29 @@
-/// The receiving end of a link: puts messages together, and lets the server send as many as may
-/// wait for an answer.
+/// The receiving end of a link. Reassembles messages and grants credit up to a limit of unsettled
+/// messages.
 public struct IncomingLink {
-    /// A message that waits for its answer.
+    /// A received message awaiting its disposition.
     public struct Delivery: Sendable, Hashable {
-        /// What the answer names.
+        /// The delivery id that the disposition refers to.
         public let id: UInt32
-        /// The server wants no answer.
+        /// Whether the server pre-settled the message and expects no disposition.
         public let isSettled: Bool
         public let bytes: [UInt8]
     }
-    /// Bytes of a message; as with STOMP.
+    /// The maximum message size in bytes; the same as for STOMP.
     public static let messageLimit = 128 << 20
 
     private let handle: UInt32
-    /// The most messages without an answer.
+    /// The maximum number of unsettled messages.
     private let limit: Int
     private let messageLimit: Int
-    /// Messages that have come, as the server counts them.
+    /// The number of messages received, continuing from the server's initial count.
     private var deliveryCount: UInt32
-    /// How many the server may still send.
+    /// The number of messages that the server may still send.
     private var credit = 0
     private var unsettled = 0
-    /// The transfer that is next in the session.
+    /// The id of the next transfer expected in the session.
     private var nextIncoming: UInt32
-    /// The message of which more will come.
+    /// The partially received message, if any.
     private var open: (id: UInt32, isSettled: Bool, bytes: [UInt8])?
 
     public init(
@@ -37,7 +37,8 @@ public struct IncomingLink {
         self.messageLimit = messageLimit
     }
 
-    /// What a frame completes; nil while more of the message will come.
+    /// Processes a transfer frame. Returns the message that it completes, or nil if the message is
+    /// incomplete or aborted.
     public mutating func receive(
         _ transfer: Performative.Transfer, _ payload: [UInt8]
     ) throws(AMQPError) -> Delivery? {
@@ -50,7 +51,7 @@ public struct IncomingLink {
             open = (id, false, [])
         }
         guard var message = open else { return nil }
-        // Not held twice while it grows.
+        // Drops the second reference so that appending does not copy the bytes.
         open = nil
         guard message.bytes.count + payload.count <= messageLimit else {
             throw AMQPError("a message has more than \(messageLimit) bytes")
@@ -62,17 +63,18 @@ public struct IncomingLink {
             return nil
         }
         deliveryCount &+= 1
-        // A server that sends more than it may meets the flow control of TCP.
+        // A server that exceeds its credit is throttled by TCP flow control.
         credit = max(0, credit - 1)
         if transfer.isAborted { return nil }
         if !message.isSettled { unsettled += 1 }
         return Delivery(id: message.id, isSettled: message.isSettled, bytes: message.bytes)
     }
 
-    /// Notes that so many messages have their answer.
+    /// Records that `count` messages have been settled.
     public mutating func settle(_ count: Int) { unsettled -= count }
 
-    /// Lets the server send more, where that is worth a frame.
+    /// Returns a flow frame that grants more credit, or nil if the increase is too small to be
+    /// worth sending.
     public mutating func moreCredit() -> Performative? {
         let wanted = max(0, limit - unsettled)
         guard wanted - credit >= max(1, limit / 4) else { return nil }
@@ -80,7 +82,7 @@ public struct IncomingLink {
         return .flow(state)
     }
 
-    /// Tells the server how things stand.
+    /// The current flow state, for sending to the server.
     public var state: Performative.Flow {
         .init(
             nextIncoming: nextIncoming, incomingWindow: Self.window, nextOutgoing: 0,
@@ -88,6 +90,7 @@ public struct IncomingLink {
                 handle: handle, deliveryCount: deliveryCount, credit: UInt32(clamping: credit)))
     }
 
-    /// Transfers that a session takes: credit is what holds the server back.
+    /// The session's incoming window, in transfers. It is large because link credit provides the
+    /// flow control.
     public static let window: UInt32 = 1 << 30
 }

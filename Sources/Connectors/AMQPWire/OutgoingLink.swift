@@ -1,35 +1,36 @@
-/// The sending end of a link: cuts messages into frames, and sends what the server has room for.
+/// The sending end of a link. Splits messages into frames and respects the server's credit and
+/// window.
 public struct OutgoingLink {
     private let handle: UInt32
     private let frameLimit: Int
-    /// Messages that were sent, and how many the server takes until it says more.
+    /// The number of messages sent, and the remaining link credit.
     private var deliveryCount: UInt32 = 0
     private var credit = 0
-    /// Frames likewise, of the whole session.
+    /// The number of frames sent in the session, and the remaining session window.
     private var nextOutgoing: UInt32 = 0
     private var window: Int
-    /// Nothing comes from the server but answers, which do not count.
+    /// Constant, because the server sends only dispositions, which do not count as transfers.
     private let nextIncoming: UInt32
-    /// The frames of the message that is on its way.
+    /// The unsent frames of the current message.
     private var rest: ArraySlice<AMQPFrame> = []
 
-    /// Bytes of a frame beside those of the message.
+    /// Bytes reserved in each frame for everything but the payload.
     private static let overhead = 256
 
     public init(handle: UInt32, frameLimit: UInt32, answering begin: Performative.Begin) {
         self.handle = handle
-        // 512 is the least that the protocol allows.
+        // 512 is the minimum that the protocol allows.
         self.frameLimit = min(max(Int(frameLimit), 512), AMQPParser.frameLimit)
         nextIncoming = begin.nextOutgoing
         window = Int(begin.incomingWindow)
     }
 
-    /// Whether the next message can begin.
+    /// Whether another message can be started.
     public var hasRoom: Bool { rest.isEmpty && credit > 0 && window > 0 }
 
-    /// Begins a message.
+    /// Starts sending a message.
     ///
-    /// - Returns: its number, which the server's answer names.
+    /// - Returns: its delivery id, which the server's disposition refers to.
     public mutating func begin(_ message: [UInt8]) -> UInt32 {
         let id = deliveryCount
         deliveryCount &+= 1
@@ -48,7 +49,7 @@ public struct OutgoingLink {
         return id
     }
 
-    /// The frames that can go now.
+    /// Removes and returns the pending frames that fit in the session window.
     public mutating func frames() -> [AMQPFrame] {
         let ready = rest.prefix(window)
         rest = rest.dropFirst(ready.count)
@@ -57,9 +58,9 @@ public struct OutgoingLink {
         return Array(ready)
     }
 
-    /// The server says what it has room for.
+    /// Updates the window and credit from the server's flow frame.
     public mutating func update(_ flow: Performative.Flow) {
-        // Frames that the server had not seen when it said so are on their way.
+        // Subtract the frames that were still in flight when the server sent this flow frame.
         let unseen = Int(nextOutgoing &- (flow.nextIncoming ?? 0))
         window = max(0, Int(flow.incomingWindow) - unseen)
         guard let link = flow.link, link.handle == handle else { return }
@@ -67,7 +68,7 @@ public struct OutgoingLink {
         credit = max(0, Int(link.credit) - pending)
     }
 
-    /// How things stand, where the server asks.
+    /// The current flow state, sent when the server requests an echo.
     public var state: Performative.Flow {
         .init(
             nextIncoming: nextIncoming, incomingWindow: IncomingLink.window,

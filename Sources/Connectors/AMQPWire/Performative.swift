@@ -1,5 +1,5 @@
-/// What a frame asks for or says (AMQP 1.0, parts 2 and 5). Fields that a connector has no use for
-/// are left out.
+/// The command that a frame carries (AMQP 1.0, parts 2 and 5). Fields that the connectors do not
+/// need are omitted.
 public enum Performative: Sendable, Hashable {
     case open(Open)
     case begin(Begin)
@@ -7,23 +7,24 @@ public enum Performative: Sendable, Hashable {
     case flow(Flow)
     case transfer(Transfer)
     case disposition(Disposition)
-    /// The link has ended; where it is not closed, the server keeps the subscription.
+    /// Detaches the link. Unless `isClosed` is set, the server keeps the subscription.
     case detach(handle: UInt32, isClosed: Bool, Failure?)
     case end(Failure?)
     case close(Failure?)
     case mechanisms([String])
     case login(mechanism: String, response: [UInt8], host: String)
-    /// 0 for a login that succeeded, 1 for a refusal, more for faults of the server.
+    /// The SASL outcome: 0 for success, 1 for failed authentication, higher values for server
+    /// errors.
     case outcome(code: UInt8)
 
     public struct Open: Sendable, Hashable {
         public let container: String
         public var host = ""
-        /// The most bytes of a frame that whoever says this takes.
+        /// The maximum frame size in bytes that the sender accepts.
         public var frameLimit = UInt32.max
-        /// Milliseconds without a frame after which whoever says this gives up; 0 for never.
+        /// The sender's idle timeout in milliseconds; 0 for none.
         public var idleLimit: UInt32 = 0
-        /// What a server says of itself.
+        /// The properties with which a server describes itself.
         public var properties: [AMQPEntry] = []
 
         public init(container: String) { self.container = container }
@@ -31,7 +32,8 @@ public enum Performative: Sendable, Hashable {
 
     public struct Begin: Sendable, Hashable {
         public let nextOutgoing: UInt32
-        /// How many transfers whoever says this takes before it says more.
+        /// The number of transfers that the sender of this frame accepts before its next flow
+        /// update.
         public let incomingWindow: UInt32
 
         public init(nextOutgoing: UInt32, incomingWindow: UInt32) {
@@ -44,12 +46,12 @@ public enum Performative: Sendable, Hashable {
         public let name: String
         public let handle: UInt32
         public let isReceiver: Bool
-        /// Nil where the server refuses it; a `detach` then says why.
+        /// Nil if the server rejects the link; a `detach` with the reason follows.
         public let source: Terminus?
         public let target: Terminus?
-        /// Of senders: where they begin to count.
+        /// The initial delivery count; set only by senders.
         public var deliveryCount: UInt32?
-        /// The most bytes of a message; 0 for any.
+        /// The maximum message size in bytes; 0 for no limit.
         public var messageLimit: UInt64 = 0
 
         public init(
@@ -64,18 +66,18 @@ public enum Performative: Sendable, Hashable {
     }
 
     public struct Flow: Sendable, Hashable {
-        /// The next transfer that is waited for; nil before the other side has begun.
+        /// The next expected transfer id; nil until the peer has begun the session.
         public let nextIncoming: UInt32?
         public let incomingWindow: UInt32
         public let nextOutgoing: UInt32
         public var link: Credit?
-        /// An answer is wanted.
+        /// Whether the peer should respond with its own flow state.
         public var wantsEcho = false
 
         public struct Credit: Sendable, Hashable {
             public let handle: UInt32
             public let deliveryCount: UInt32?
-            /// How many messages may follow after that count.
+            /// The number of messages that may be sent beyond `deliveryCount`.
             public let credit: UInt32
         }
     }
@@ -88,14 +90,14 @@ public enum Performative: Sendable, Hashable {
         public let isSettled: Bool
         /// More frames of the message follow.
         public var hasMore = false
-        /// The message ends here, and is not one.
+        /// Whether the sender aborted the message, which must then be discarded.
         public var isAborted = false
     }
 
     public struct Disposition: Sendable, Hashable {
         public let isReceiver: Bool
         public let first: UInt32
-        /// Nil for the same.
+        /// The last delivery id of the range; nil means the same as `first`.
         public let last: UInt32?
         public let isSettled: Bool
         public let state: Outcome?
@@ -112,7 +114,7 @@ public enum Performative: Sendable, Hashable {
     }
 }
 
-/// Why a connection, session or link has ended, or a message was not taken.
+/// The error that ended a connection, session or link, or caused a message to be rejected.
 public struct Failure: Sendable, Hashable {
     /// Such as `amqp:not-found`.
     public let condition: String
@@ -124,14 +126,14 @@ public struct Failure: Sendable, Hashable {
     }
 }
 
-/// What became of a message.
+/// The outcome of a delivery.
 public enum Outcome: Sendable, Hashable {
     case accepted
     case rejected(Failure?)
-    /// Nobody has looked at it.
+    /// The message was not processed.
     case released
-    /// It could not be delivered now.
+    /// The delivery attempt failed.
     case modified
-    /// Another state, which is not the last.
+    /// Any other, non-terminal state.
     case other
 }

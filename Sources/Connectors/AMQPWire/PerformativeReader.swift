@@ -1,4 +1,4 @@
-/// The fields of a composite value. Those at its end may be left out.
+/// The fields of a composite value. Trailing fields may be omitted.
 struct Fields {
     let code: UInt64
     private let values: [AMQPValue]
@@ -124,9 +124,9 @@ extension Outcome {
         case .accepted: .composite(0x24, [])
         case .rejected(let failure): .composite(0x25, [failure?.value ?? .null])
         case .released: .composite(0x26, [])
-        // Counted as an attempt that failed.
+        // Sets `delivery-failed`, so that this counts as a failed attempt.
         case .modified: .composite(0x27, [.boolean(true)])
-        // Received: nothing but a state on the way.
+        // Encoded as `received`, a non-terminal state.
         case .other: .composite(0x23, [.uint(0), .ulong(0)])
         }
     }

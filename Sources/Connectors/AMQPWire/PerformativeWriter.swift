@@ -1,5 +1,5 @@
 extension AMQPValue {
-    /// A value of several fields, named by its number in the specification.
+    /// Returns a composite value with the descriptor code from the specification.
     static func composite(_ code: UInt64, _ fields: [AMQPValue]) -> AMQPValue {
         .described(.ulong(code), .list(fields))
     }
@@ -13,7 +13,7 @@ extension Performative {
             .composite(
                 0x11,
                 [
-                    // A server says which of our channels it answers; there is only one.
+                    // `remote-channel` is set by the responding server; there is only one channel.
                     .null, .uint(begin.nextOutgoing), .uint(begin.incomingWindow), .uint(.max),
                 ])
         case .attach(let attach): attach.value
@@ -64,7 +64,8 @@ extension Performative.Attach {
             0x12,
             [
                 .string(name), .uint(handle), .boolean(isReceiver),
-                // Each message is settled by an answer, and with the first one.
+                // Settle modes: messages are sent unsettled, and the receiver's first disposition
+                // settles them.
                 .ubyte(0), .ubyte(0), source?.value(0x28) ?? .null,
                 target?.value(0x29) ?? .null, .null, .null,
                 deliveryCount.map { .uint($0) } ?? .null,

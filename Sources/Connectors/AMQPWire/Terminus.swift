@@ -1,14 +1,14 @@
 /// One end of a link: a queue or topic of the server, or the connector.
 public struct Terminus: Sendable, Hashable {
-    /// What JMS calls a selector, by its registered name and number.
+    /// The registered name and code of the JMS selector filter.
     private static let selectorKey = "jms-selector"
     private static let selectorCode: UInt64 = 0x0000_468C_0000_0004
 
     /// Nil for the connector's own end.
     public var address: String?
-    /// Whether the server keeps messages while nobody is there.
+    /// Whether the server retains messages while no receiver is attached.
     public var isDurable = false
-    /// Which messages to send; empty for all.
+    /// The JMS selector that filters messages; empty to receive all.
     public var selector = ""
     /// `queue` or `topic`.
     public var capabilities: [String] = []
@@ -34,7 +34,7 @@ public struct Terminus: Sendable, Hashable {
     /// - Parameter code: 0x28 for a source, 0x29 for a target.
     func value(_ code: UInt64) -> AMQPValue {
         let address = address.map { AMQPValue.string($0) } ?? .null
-        // Durable: the messages too, not only the link's settings.
+        // Durability level 2 retains the messages as well as the link's configuration.
         let common: [AMQPValue] = [
             address, .uint(isDurable ? 2 : 0),
             .symbol(isDurable ? "never" : code == 0x28 ? "link-detach" : "session-end"),
@@ -52,7 +52,7 @@ public struct Terminus: Sendable, Hashable {
             common + [
                 .null, .null, .null, isDurable ? .symbol("copy") : .null,
                 selector.isEmpty ? .null : filter,
-                // What the server does with messages that it gets no answer for.
+                // The default outcome, which the server applies to messages that are never settled.
                 Outcome.modified.value,
                 .symbols([
                     "amqp:accepted:list", "amqp:rejected:list", "amqp:released:list",

@@ -1,8 +1,8 @@
-/// Reads values one after another.
+/// Decodes a sequence of AMQP values.
 public struct ValueReader {
-    /// How deep values may lie in each other.
+    /// The maximum nesting depth.
     static let depthLimit = 32
-    /// How many values there may be: the smallest needs a byte on the wire and many in memory.
+    /// The maximum number of values. A value can take one byte on the wire but many in memory.
     static let countLimit = 1 << 20
 
     private let bytes: ArraySlice<UInt8>
@@ -14,13 +14,13 @@ public struct ValueReader {
         place = bytes.startIndex
     }
 
-    /// Whether all has been read.
+    /// Whether all input has been consumed.
     public var isAtEnd: Bool { place == bytes.endIndex }
 
     /// The index of the next byte.
     var position: Int { place }
 
-    /// The next value.
+    /// Decodes the next value.
     public mutating func value() throws(AMQPError) -> AMQPValue { try value(depth: 0) }
 
     private mutating func value(depth: Int) throws(AMQPError) -> AMQPValue {
@@ -31,7 +31,7 @@ public struct ValueReader {
         return try content(constructor, depth: depth)
     }
 
-    /// A type, and what the value means.
+    /// A format code and its descriptors.
     private struct Constructor {
         let code: UInt8
         var descriptors: [AMQPValue] = []
@@ -97,7 +97,7 @@ public struct ValueReader {
         }
     }
 
-    /// A value whose length comes first, in one byte or in four.
+    /// Decodes a value with a length prefix of one or four bytes.
     private mutating func sized(_ code: UInt8, depth: Int) throws(AMQPError) -> AMQPValue {
         let isWide = code & 0x10 != 0
         switch code {
@@ -109,7 +109,7 @@ public struct ValueReader {
             guard end <= bytes.endIndex - place else { throw Self.tooShort }
             let limit = place + end
             let count = try length(isWide)
-            // Each part has a byte at least; arrays of nothing are of no use.
+            // Require at least one byte per element; arrays of zero-width elements are of no use.
             guard place <= limit, count <= limit - place else {
                 throw AMQPError("a list says that it has \(count) parts in \(end) bytes")
             }

@@ -1,5 +1,5 @@
 extension AMQPValue {
-    /// The value as it goes over the wire.
+    /// The value's wire encoding.
     public var encoded: [UInt8] {
         var bytes: [UInt8] = []
         write(to: &bytes)
@@ -8,7 +8,7 @@ extension AMQPValue {
 
     func write(to bytes: inout [UInt8]) {
         switch self {
-        // RabbitMQ 3 knows these in their short forms only.
+        // RabbitMQ 3 supports only the compact encodings of these.
         case .boolean(let value): bytes.append(value ? 0x41 : 0x42)
         case .ulong(let number) where number < 256: bytes += [0x53, UInt8(number)]
         default:
@@ -17,7 +17,7 @@ extension AMQPValue {
         }
     }
 
-    /// Says which type follows. One value of a type has the same as the next, as arrays need it.
+    /// Writes the type constructor. All values of a type use the same one, as arrays require.
     private func writeConstructor(to bytes: inout [UInt8]) {
         if case .described(let descriptor, let value) = self {
             bytes.append(0)
@@ -104,7 +104,7 @@ extension [UInt8] {
         self += content
     }
 
-    /// A compound value: its size, the count of its parts, and these.
+    /// Appends a compound value: its size, its element count and its elements.
     fileprivate mutating func append(count: Int, _ write: (inout [UInt8]) -> Void) {
         var content: [UInt8] = []
         content.append(bigEndian: UInt32(count))
