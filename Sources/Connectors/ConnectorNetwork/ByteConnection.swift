@@ -3,16 +3,16 @@ import NIOPosix
 public import NIOSSL
 import Synchronization
 
-/// A TCP connection to the server of a connector, with TLS where wanted. One task reads; any thread
-/// may write.
+/// A TCP connection to a connector's server, optionally with TLS. One task reads; any thread may
+/// write.
 public final class ByteConnection: Sendable {
     private struct Upkeep {
-        /// Written but not yet given to the socket.
+        /// Bytes written but not yet passed to the socket.
         var outgoing = ByteBuffer()
         var lastWrite = NIODeadline.now()
-        /// What to send when nothing else was sent for so long.
+        /// The heartbeat to send after this interval without writes.
         var pulse: (bytes: [UInt8], every: TimeAmount)?
-        /// The longest that the server may be silent.
+        /// The maximum time without data from the server.
         var silenceLimit: TimeAmount?
     }
     private static let clock = TimeAmount.milliseconds(250)
@@ -22,10 +22,11 @@ public final class ByteConnection: Sendable {
     private let inbox: Inbox
     private let upkeep = Mutex(Upkeep())
 
-    /// Connects. The TLS handshake goes on; where it fails, `read` says why.
+    /// Opens a connection. The TLS handshake continues in the background; if it fails, `read`
+    /// throws the error.
     ///
-    /// - Parameter patience: how long connecting may take, and then each answer until `keepAlive`
-    ///   says otherwise.
+    /// - Parameter patience: the connect timeout, and the read timeout until `keepAlive` changes
+    ///   it.
     /// - Throws: `ConnectionFailure`.
     public static func open(
         _ address: ServerAddress, tls: NIOSSLContext?, patience: Duration
@@ -68,7 +69,7 @@ public final class ByteConnection: Sendable {
     /// False once the connection has ended, though bytes may be left to read.
     public var isOpen: Bool { inbox.isOpen }
 
-    /// The next bytes, however many have come.
+    /// Waits for data and returns all bytes that are available.
     ///
     /// - Throws: `ConnectionFailure` when the connection has ended, `CancellationError`.
     public func read() async throws -> [UInt8] {
@@ -85,13 +86,13 @@ public final class ByteConnection: Sendable {
         }
     }
 
-    /// Sends bytes after all that was written before. A failure shows when reading.
+    /// Queues bytes for sending, in order. A write failure is reported by `read`.
     public func write(_ bytes: [UInt8]) {
         let isFirst = upkeep.withLock { upkeep in
             defer { upkeep.outgoing.writeBytes(bytes) }
             return upkeep.outgoing.readableBytes == 0
         }
-        // What many threads write until the loop gets to it goes out at once.
+        // Writes from all threads are coalesced until the event loop flushes them.
         if isFirst { channel.eventLoop.execute { self.flush() } }
     }
 
@@ -104,11 +105,11 @@ public final class ByteConnection: Sendable {
         channel.writeAndFlush(bytes, promise: nil)
     }
 
-    /// Shows the server that the client lives, and ends the connection when the server does not.
+    /// Configures heartbeats, and the timeout after which a silent server is disconnected.
     ///
     /// - Parameters:
-    ///   - pulse: what to send when nothing was sent for the time of `every`; nil for nothing.
-    ///   - silenceLimit: the longest time without a byte from the server; nil for any.
+    ///   - pulse: the heartbeat, sent after `every` without writes; none is sent if `every` is nil.
+    ///   - silenceLimit: the maximum time without a byte from the server; nil for no limit.
     public func keepAlive(
         pulse: [UInt8] = [], every: Duration? = nil, silenceLimit: Duration?
     ) {
@@ -135,11 +136,11 @@ public final class ByteConnection: Sendable {
         }
     }
 
-    /// Ends the connection; what was not sent is lost.
+    /// Closes the connection. Unsent bytes are lost.
     public func close() { channel.close(promise: nil) }
 }
 
-/// Why there is no connection, or no longer.
+/// The connection could not be established or was lost.
 public struct ConnectionFailure: Error, CustomStringConvertible {
     public let description: String
 

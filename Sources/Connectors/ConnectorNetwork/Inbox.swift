@@ -11,8 +11,8 @@ import Synchronization
     import Darwin
 #endif
 
-/// Bytes of a connection that wait for their reader. When many do, the socket is left alone, so
-/// that a fast server meets TCP's own flow control.
+/// Buffers a connection's received bytes for the reader. When the buffer is full, socket reads
+/// pause, so that TCP flow control throttles a fast server.
 final class Inbox: Sendable {
     enum Outcome {
         case bytes(ByteBuffer)
@@ -24,7 +24,7 @@ final class Inbox: Sendable {
     private struct State {
         var buffer = ByteBuffer()
         var reader: Reader?
-        /// Why no more bytes will come.
+        /// The reason that the stream ended; nil while it is open.
         var end: String?
         var isReadHeld = false
         var lastRead = NIODeadline.now()
@@ -37,7 +37,7 @@ final class Inbox: Sendable {
             return end.map { .ended($0) }
         }
     }
-    /// Bytes that may wait before the socket is left alone.
+    /// The number of buffered bytes at which socket reads pause.
     private static let readAhead = 1 << 20
     private let state = Mutex(State())
 
@@ -68,7 +68,7 @@ final class Inbox: Sendable {
         if let (reader, outcome) = waiting { reader.resume(returning: outcome) }
     }
 
-    /// No more bytes will come. The first reason counts.
+    /// Ends the stream. Only the first reason is kept.
     func end(_ reason: String) {
         let reader = state.withLock { state in
             state.end = state.end ?? reason
@@ -77,7 +77,7 @@ final class Inbox: Sendable {
         reader?.resume(returning: .ended(reason))
     }
 
-    /// Whether the socket is to be left alone until `releaseRead` says otherwise.
+    /// Returns whether socket reads must pause until `releaseRead` returns true.
     func holdsRead() -> Bool {
         state.withLock { state in
             state.isReadHeld = state.buffer.readableBytes >= Self.readAhead
@@ -85,7 +85,7 @@ final class Inbox: Sendable {
         }
     }
 
-    /// Whether the socket was left alone, and is to be read again.
+    /// Returns true if socket reads were paused and should now resume.
     func releaseRead() -> Bool {
         state.withLock { state in
             guard state.isReadHeld, state.buffer.readableBytes < Self.readAhead else {
@@ -99,13 +99,14 @@ final class Inbox: Sendable {
 
     func restartSilence() { state.withLock { $0.lastRead = .now() } }
 
-    /// Whether nothing has come since then though it was waited for.
+    /// Returns whether no data has arrived since `time` although the connection is open and reads
+    /// are not paused.
     func isSilent(since time: NIODeadline) -> Bool {
         state.withLock { !$0.isReadHeld && $0.end == nil && $0.lastRead < time }
     }
 }
 
-/// Fills an inbox.
+/// Passes a channel's inbound bytes to an `Inbox`.
 final class InboxHandler: ChannelDuplexHandler {
     typealias InboundIn = ByteBuffer
     typealias OutboundIn = ByteBuffer
@@ -130,14 +131,14 @@ final class InboxHandler: ChannelDuplexHandler {
     }
 
     func errorCaught(context: ChannelHandlerContext, error: any Error) {
-        // Many servers end TLS without saying so.
+        // Many servers close TLS without sending `close_notify`.
         if case NIOSSLError.uncleanShutdown? = error as? NIOSSLError { return }
         inbox.end(reason(error))
         context.close(promise: nil)
     }
 }
 
-/// The words of the system or of TLS for an error.
+/// Returns the operating system's or the TLS library's description of an error.
 func reason(_ error: any Error) -> String {
     if let error = error as? IOError {
         return strerror(error.errnoCode).map { String(cString: $0) } ?? "\(error)"

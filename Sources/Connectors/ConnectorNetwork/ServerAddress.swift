@@ -1,23 +1,23 @@
-/// Where a server listens: `ssl://host:61614/path`, as configs of connectors have it.
+/// A server URL from a connector config, such as `ssl://host:61614/path`.
 public struct ServerAddress: Sendable, Hashable, CustomStringConvertible {
-    /// In small letters, such as `tcp`.
+    /// The lowercase scheme, such as `tcp`.
     public let scheme: String
-    /// A name or an address; one of IPv6 without its brackets.
+    /// A host name or IP address. IPv6 addresses have no brackets.
     public let host: String
     public let port: Int
-    /// What follows the port, without the slash in front.
+    /// The path, without its leading slash.
     public let path: String
-    /// What follows a question mark, as `name=value&name=value`.
+    /// The query parameters, parsed from `name=value&name=value`.
     public let options: [String: String]
 
     public var description: String {
         host.contains(":") ? "[\(host)]:\(port)" : "\(host):\(port)"
     }
 
-    /// Reads a URL.
+    /// Parses a URL.
     ///
-    /// - Parameter ports: for each scheme that will do, the port of URLs without one.
-    /// - Returns: nil for anything else.
+    /// - Parameter ports: the default port of each accepted scheme.
+    /// - Returns: nil if the URL is malformed or has another scheme.
     public init?(_ url: String, ports: [String: Int]) {
         let parts = url.split(separator: "://", maxSplits: 1, omittingEmptySubsequences: false)
         guard parts.count == 2, let usual = ports[parts[0].lowercased()] else { return nil }

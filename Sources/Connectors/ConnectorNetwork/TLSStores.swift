@@ -2,14 +2,14 @@ import KafkaTLS
 import NIOCore
 public import NIOSSL
 
-/// Whom a connector trusts, and how it shows who it is: files in PEM, PKCS12 or JKS.
+/// A connector's trust store and key store, as PEM, PKCS12 or JKS files.
 public struct TLSStores: Sendable {
     /// A file with its password.
     public struct Store: Sendable {
         let path: String
         let password: String
 
-        /// Nil for an empty path.
+        /// Returns nil if the path is empty.
         public init?(_ path: String, password: String) {
             guard !path.isEmpty else { return nil }
             self.path = path
@@ -22,17 +22,17 @@ public struct TLSStores: Sendable {
     private let keyPassword: String
 
     /// - Parameters:
-    ///   - trusted: nil for the certificates that the system trusts.
-    ///   - own: nil for a client without a certificate.
+    ///   - trusted: the trust store; nil to use the system's trust roots.
+    ///   - own: the key store; nil for a client without a certificate.
     public init(trusted: Store?, own: Store?, keyPassword: String) {
         self.trusted = trusted
         self.own = own
         self.keyPassword = keyPassword
     }
 
-    /// Reads the files.
+    /// Loads the stores and creates a TLS context.
     ///
-    /// - Throws: `StoreError`, or what TLS does not accept of them.
+    /// - Throws: `StoreError`, or the TLS library's error if it rejects their content.
     public func context() throws -> NIOSSLContext {
         var configuration = TLSConfiguration.makeClientConfiguration()
         configuration.minimumTLSVersion = .tlsv12
