@@ -1,23 +1,23 @@
 import KafkaText
 import MartletConnect
 
-/// What became of one action.
+/// The outcome of one bulk action.
 enum BulkOutcome: Equatable {
-    /// The index has the record, or something newer.
+    /// The index contains the record or a newer version.
     case done
-    /// It may work later.
+    /// The action failed with a retriable error.
     case later(String)
-    /// The document does not fit the index.
+    /// The index rejected this particular document.
     case refused(String)
-    /// No document would do.
+    /// The action failed with an error that any document would cause.
     case failed(String)
 }
 
-/// Reads answers of `_bulk`, which have the status 200 even when no action went well.
+/// Parses `_bulk` responses, which have status 200 even if every action failed.
 enum BulkAnswer {
-    /// The outcomes of the actions, in their order.
+    /// Returns the outcome of each action, in request order.
     ///
-    /// - Throws: `DataError` when the answer is not one to these actions.
+    /// - Throws: `DataError` if the response does not match the actions.
     static func outcomes(
         _ body: [UInt8], of items: ArraySlice<BulkItem>
     ) throws(DataError) -> [BulkOutcome] {
@@ -27,7 +27,8 @@ enum BulkAnswer {
             throw DataError("the answer does not have an item for each of \(items.count) actions")
         }
         var outcomes = zip(items, answers).map { outcome($0, $1.object?.members.first?.value) }
-        // An older change must not come after a newer one of the same document.
+        // A retried change must not overwrite a newer one, so later changes of that document are
+        // retried too.
         var waiting = UTF8Set()
         for (index, item) in items.enumerated() where !item.isVersioned {
             guard let document = item.document else { continue }
@@ -49,10 +50,10 @@ enum BulkAnswer {
         switch status {
         case 200..<300: return .done
         case 404 where item.action == .delete && error == nil: return .done
-        // The document is there in this version or a newer one.
+        // The document already exists with this version or a newer one.
         case 409 where item.isVersioned || item.action == .create: return .done
         case 409, 429, 500...: return .later(reason)
-        // Such as an index that is read-only while the disk is full.
+        // For example, the index is read-only while the disk is full.
         case 403 where type == "cluster_block_exception": return .later(reason)
         case 400 where type == "index_closed_exception": return .later(reason)
         case 400 where isCausedByDocument(type, error?["reason"]?.string ?? ""):
@@ -86,8 +87,9 @@ enum BulkAnswer {
 /// Divides actions into requests.
 enum BulkRequests {
     /// - Parameters:
-    ///   - count: most actions of a request.
-    ///   - size: most bytes of a request, which a single action may exceed; nil for no limit.
+    ///   - count: the maximum number of actions per request.
+    ///   - size: the maximum request size in bytes, which a single action may exceed; nil for no
+    ///     limit.
     static func ranges(_ items: [BulkItem], count: Int, size: Int?) -> [Range<Int>] {
         var ranges: [Range<Int>] = []
         var start = 0

@@ -1,7 +1,7 @@
 import KafkaText
 import MartletConnect
 
-/// Where a record was read: what it is known by from one attempt to the next.
+/// A record's topic, partition and offset, which identify it across retries.
 struct RecordPlace: Hashable, CustomStringConvertible {
     let topic: String
     let partition: Int32
@@ -24,15 +24,16 @@ struct BulkItem {
 
     let place: RecordPlace
     let action: Action
-    /// Index and id; nil when Elasticsearch makes the id.
+    /// The document's index and id; nil if Elasticsearch generates the id.
     let document: String?
-    /// An older version than the one that is there is refused, so that replays do no harm.
+    /// Whether the action has an external version. Elasticsearch then rejects older versions, so
+    /// replays are harmless.
     let isVersioned: Bool
-    /// The action and its document, a line each.
+    /// The action and its document, on one line each.
     let lines: [UInt8]
 }
 
-/// Makes the actions for records.
+/// Converts records to bulk actions.
 struct BulkItems {
     private let settings: ElasticsearchSettings
     private let topicsWithoutKey: Set<String>
@@ -46,9 +47,9 @@ struct BulkItems {
         documents = try DocumentWriter(settings)
     }
 
-    /// The action for a record; nil for one that changes nothing.
+    /// Returns the action for a record, or nil if the record changes nothing.
     ///
-    /// - Throws: `DataError` for a record that cannot become a document.
+    /// - Throws: `DataError` if the record cannot be converted to a document.
     mutating func item(
         _ record: SinkRecord, to resource: Resource
     ) throws(DataError) -> BulkItem? {
@@ -67,7 +68,8 @@ struct BulkItems {
         return item(record, action, resource, id, version, body)
     }
 
-    /// Documents whose ids are not the records' keys are never deleted: no record names them.
+    /// Handles a tombstone. Documents whose ids are not record keys are never deleted, because no
+    /// tombstone identifies them.
     private func deletion(
         _ record: SinkRecord, _ resource: Resource
     ) throws(DataError) -> BulkItem? {
@@ -80,7 +82,7 @@ struct BulkItems {
                     "the record has no value, and data streams delete nothing; to leave such "
                         + "records out set behavior.on.null.values=ignore")
             }
-            // Updates count versions by themselves, which may be ahead of the offset.
+            // Updates use internal versioning, so the version may be ahead of the offset.
             let version = isUpsert ? nil : try version(record)
             return item(record, .delete, resource, try id(record), version, nil)
         default:

@@ -1,9 +1,9 @@
 import MartletConnect
 
-/// Turns records' values into documents.
+/// Converts record values to documents.
 ///
-/// With `schema.ignore` they are what Connect's JSON converter writes. Otherwise they fit the
-/// mapping that is made from the schema: decimals are numbers, dates are milliseconds.
+/// With `schema.ignore`, documents are the output of Connect's JSON converter. Otherwise they match
+/// the mapping derived from the schema: decimals are numbers, dates are milliseconds.
 struct DocumentWriter {
     private let settings: ElasticsearchSettings
     private let topicsWithoutSchema: Set<String>
@@ -20,14 +20,14 @@ struct DocumentWriter {
         self.json = json
     }
 
-    /// Whether records of the topic say nothing about an index's mapping.
+    /// Returns whether the topic's schemas are ignored when creating an index mapping.
     func ignoresSchema(_ topic: String) -> Bool {
         settings.ignoresSchema || topicsWithoutSchema.contains(topic)
     }
 
-    /// The document as JSON in one line.
+    /// Returns the document as single-line JSON.
     ///
-    /// - Throws: `DataError` for a value that is no object, or has no place in JSON.
+    /// - Throws: `DataError` if the value is not an object or cannot be represented in JSON.
     mutating func document(
         _ record: ConnectRecord, isDataStream: Bool
     ) throws(DataError) -> [UInt8] {
@@ -64,7 +64,7 @@ struct DocumentWriter {
         return document["@timestamp"]
     }
 
-    /// The value without a schema, as the mapping expects it.
+    /// Returns the schemaless form of the value that the mapping expects.
     private func plain(
         _ value: ConnectValue, _ schema: ConnectSchema?
     ) throws(DataError) -> ConnectValue {
@@ -97,7 +97,7 @@ struct DocumentWriter {
             let value = try plain(entry.value, schema?.valueSchema)
             entries.append(ConnectMap.Entry(entry.key, value))
         }
-        // Without a schema it is an object of plain JSON.
+        // A schemaless map is written as a plain JSON object.
         guard let keySchema = schema?.keySchema,
             keySchema.type != .string || !settings.compactsMaps
         else { return .map(ConnectMap(uniqueEntries: entries)) }

@@ -1,6 +1,6 @@
 public import MartletConnect
 
-/// The keys of Confluent's connector. Their values may be written in any case.
+/// The configuration keys of Confluent's connector. Enumerated values are case-insensitive.
 public struct ElasticsearchSettings: ConnectorSettings {
     var urls: [String]
     var username: String?
@@ -47,7 +47,7 @@ public struct ElasticsearchSettings: ConnectorSettings {
     var hostNameCheck: String
     var principal: String?
 
-    /// Malformed documents go to the dead letter queue rather than nowhere.
+    /// Whether malformed documents go to the dead letter queue instead of being dropped.
     var hasDeadLetters = false
 
     enum CodingKeys: String, CodingKey {
@@ -93,8 +93,8 @@ public struct ElasticsearchSettings: ConnectorSettings {
         case principal = "kerberos.user.principal"
     }
 
-    /// Keys that are taken and change nothing: how much is sent at once follows from the worker,
-    /// which also tries again for as long as it takes.
+    /// Keys that are accepted but ignored: the worker determines how much is sent at once, and
+    /// retries indefinitely.
     public static let prefixes = [
         "max.in.flight.requests", "max.buffered.records", "linger.ms", "flush.timeout.ms",
         "flush.synchronously", "max.retries", "retry.backoff.ms", "log.sensitive.data",

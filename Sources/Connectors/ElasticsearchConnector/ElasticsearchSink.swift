@@ -1,8 +1,8 @@
 import KafkaText
 public import MartletConnect
 
-/// Writes records to indices and data streams of Elasticsearch or OpenSearch, under the name and
-/// with the keys of Confluent's connector.
+/// Writes records to Elasticsearch or OpenSearch indices and data streams. Uses the class name and
+/// configuration keys of Confluent's connector.
 public actor ElasticsearchSink: SinkConnector {
     public static let className =
         "io.confluent.connect.elasticsearch.ElasticsearchSinkConnector"
@@ -12,12 +12,12 @@ public actor ElasticsearchSink: SinkConnector {
     private let names: ResourceNames
     private var items: BulkItems
     private let client: SearchClient
-    /// Indices and data streams that are there.
+    /// The indices and data streams known to exist.
     private var existing = UTF8Set()
     /// Indices that have a mapping.
     private var mapped = UTF8Set()
-    /// Of a write that has to come again: the records that need nothing more, and why those among
-    /// them were refused that were.
+    /// The finished records of the current write, which a retry skips. The value is the reason if
+    /// the record was rejected.
     private var settled: [RecordPlace: String?] = [:]
 
     public init(_ settings: ElasticsearchSettings, _ task: TaskContext) throws {
@@ -47,7 +47,7 @@ public actor ElasticsearchSink: SinkConnector {
         if !reasons.isEmpty { throw RejectedRecords(reasons) }
     }
 
-    /// Nil for a record that is settled without a request.
+    /// Returns the record's action, or nil if the record is settled without a request.
     private func action(_ record: SinkRecord) async throws -> BulkItem? {
         let resource = names[record.topic]
         let action: BulkItem?
@@ -63,7 +63,7 @@ public actor ElasticsearchSink: SinkConnector {
         return action
     }
 
-    /// Leaves a record out, or has the worker decide what becomes of it.
+    /// Skips a record, or passes it to the worker's error handling.
     private func refuse(_ place: RecordPlace, _ reason: String, isDropped: Bool) {
         guard isDropped, !settings.hasDeadLetters else {
             settled[place] = .some(reason)
@@ -79,7 +79,7 @@ public actor ElasticsearchSink: SinkConnector {
     // MARK: Requests
 
     private func send(_ actions: ArraySlice<BulkItem>) async throws {
-        // What the answer says of documents that went well is of no use here.
+        // Filter the response down to the status and error of each item.
         let path = "/_bulk?filter_path=errors,items.*.status,items.*.error"
         let answer = try await client.send(
             "POST", path, actions.flatMap(\.lines), type: "application/x-ndjson")
@@ -118,7 +118,7 @@ public actor ElasticsearchSink: SinkConnector {
 
     // MARK: Indices
 
-    /// Makes an index or a data stream that is not there, and the mapping of an empty index.
+    /// Creates the index or data stream if it is missing, and the mapping if the index has none.
     private func prepare(_ resource: Resource, for record: SinkRecord) async throws {
         let path = "/" + resource.name.percentEncoded
         if !existing.contains(resource.name) {
@@ -154,7 +154,7 @@ public actor ElasticsearchSink: SinkConnector {
         }
         let answer = try await client.send(
             "PUT", resource.isDataStream ? "/_data_stream" + path : path)
-        // Another task may have been faster.
+        // Another task may have created it concurrently.
         guard answer.status == 200 || answer.text.contains("already_exists") else {
             throw RunFailure("\(resource.name) cannot be made: \(answer.status) \(answer.text)")
         }

@@ -1,9 +1,10 @@
 import KafkaText
 import MartletConnect
 
-/// Field types of an index, from the schema of the records that go there.
+/// Derives an index's field types from the schema of its records.
 enum IndexMapping {
-    /// The mapping of a struct; nil for other schemas, which are no documents.
+    /// Returns the mapping for a struct schema, or nil for other schemas, which do not describe
+    /// documents.
     static func properties(
         of schema: ConnectSchema, compactsMaps: Bool
     ) -> JSONValue? {
@@ -24,7 +25,7 @@ enum IndexMapping {
         // An array's type is that of its elements.
         case .array: return schema.valueSchema.flatMap { field($0, compactsMaps) }
         case .map:
-            // The names in an object are not known before they come.
+            // The object's field names are not known in advance.
             if compactsMaps, schema.keySchema?.type == .string {
                 return .members(["type": .string("object")])
             }

@@ -1,11 +1,11 @@
 import MartletConnect
 
-/// Where the records of a topic go.
+/// The index or data stream that receives a topic's records.
 struct Resource: Hashable {
     let name: String
-    /// Documents are only added, and have an `@timestamp`.
+    /// Whether this is a data stream, which is append-only and requires an `@timestamp`.
     let isDataStream: Bool
-    /// Was there before the connector, which does not make it.
+    /// Whether the resource must already exist; the connector does not create it.
     let isExternal: Bool
 }
 
@@ -15,7 +15,7 @@ struct ResourceNames {
     private let external: [String: String]
     private let indices: [String: String]
 
-    /// - Throws: `RunFailure` naming the key whose value makes no sense.
+    /// - Throws: `RunFailure` naming the key whose value is invalid.
     init(_ settings: ElasticsearchSettings) throws(RunFailure) {
         self.settings = settings
         external = try Self.external(settings)
@@ -34,7 +34,7 @@ struct ResourceNames {
         return Resource(name: Self.index(name), isDataStream: false, isExternal: false)
     }
 
-    /// The topic's name as indices may have it.
+    /// Converts a topic name to a valid index name.
     private static func index(_ topic: String) -> String {
         var name = String(topic.lowercased().prefix(255))
         if name.first == "-" || name.first == "_" { name.removeFirst() }
@@ -77,7 +77,7 @@ struct ResourceNames {
 }
 
 extension ElasticsearchSettings {
-    /// Topics without an entry in the mapping go to data streams of their own.
+    /// Whether each topic without an entry in the mapping is written to its own data stream.
     var writesStreams: Bool {
         streamType.lowercased() != "none" && !(streamDataset ?? "").isEmpty
     }

@@ -4,7 +4,8 @@ import KafkaText
 import MartletConnect
 import Synchronization
 
-/// Requests to a cluster, at one node until it does not answer.
+/// Sends requests to one node of a cluster, and fails over to the next when that node stops
+/// responding.
 final class SearchClient: Sendable {
     private let calls: HTTPCalls
     private let urls: [String]
@@ -30,8 +31,8 @@ final class SearchClient: Sendable {
 
     /// Sends a request.
     ///
-    /// - Throws: `RetriableError` when the cluster does not answer or has too much to do;
-    ///   `RunFailure` when it does not let the user in.
+    /// - Throws: `RetriableError` if the cluster does not respond or is overloaded; `RunFailure` if
+    ///   authentication or authorization fails.
     func send(
         _ method: String, _ path: String, _ body: [UInt8] = [],
         type: String = "application/json"
@@ -70,7 +71,7 @@ final class SearchClient: Sendable {
 }
 
 extension ElasticsearchSettings {
-    /// Addresses without a slash at the end. When one is `https`, all are.
+    /// The node URLs without trailing slashes. If any uses `https`, all do.
     var nodes: [String] {
         let isSecure = urls.contains { $0.lowercased().hasPrefix("https://") }
         return urls.map { url in
@@ -83,7 +84,7 @@ extension ElasticsearchSettings {
 
     var http: HTTPOptions {
         var options = HTTPOptions()
-        // Java's clients take 0 for ever.
+        // In Java clients, 0 means no timeout.
         options.connectTimeout = connectTimeout == 0 ? 43_200_000 : connectTimeout
         options.readTimeout = readTimeout == 0 ? 604_800_000 : readTimeout
         options.idleTimeout = idleTimeout < 0 ? 86_400_000 : idleTimeout
