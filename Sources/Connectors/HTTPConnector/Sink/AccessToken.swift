@@ -1,7 +1,8 @@
 import KafkaSecurity
 import MartletConnect
 
-/// The token that a server for OAuth 2 gives for a client's id and secret, until it ends.
+/// Fetches an OAuth 2 access token with the client credentials grant and caches it until it
+/// expires.
 actor AccessToken {
     private let settings: HTTPSinkSettings
     private let headers: HeaderList
@@ -14,10 +15,10 @@ actor AccessToken {
         self.calls = calls
     }
 
-    /// The next request asks for a new one.
+    /// Discards the cached token, so that the next request fetches a new one.
     func forget() { known = nil }
 
-    /// - Throws: `RunFailure` when the server gives none, `RetriableError` when it does not answer.
+    /// - Throws: `RunFailure` if the server issues no token, `RetriableError` if it is unavailable.
     func value() async throws -> String {
         if let known, known.end > .now { return known.token }
         var fields = [("grant_type", "client_credentials"), ("scope", settings.scope)]
@@ -45,7 +46,7 @@ actor AccessToken {
                 "the answer of oauth2.token.url has no \(settings.tokenProperty); see "
                     + "oauth2.token.property")
         }
-        // One that ends soon is not begun with.
+        // Refresh 30 seconds early, so that no request starts with a token that is about to expire.
         let seconds = members?["expires_in"]?.integer ?? 3600
         known = (token, .now + .seconds(max(30, seconds) - 30))
         return token
@@ -53,7 +54,7 @@ actor AccessToken {
 }
 
 extension String {
-    /// The value of `Authorization` for a user and a password.
+    /// Returns the `Authorization` value for basic authentication.
     static func basic(_ user: String, _ password: String) -> String {
         "Basic " + Base64.encode(Array("\(user):\(password)".utf8))
     }

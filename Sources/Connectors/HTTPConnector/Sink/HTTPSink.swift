@@ -1,6 +1,6 @@
 public import MartletConnect
 
-/// Sends records to a server in requests, under the name and with the keys of Confluent's
+/// Sends records to an HTTP server. Uses the class name and configuration keys of Confluent's
 /// connector.
 public actor HTTPSink: SinkConnector {
     public static let className = "io.confluent.connect.http.HttpSinkConnector"
@@ -27,10 +27,10 @@ public actor HTTPSink: SinkConnector {
     private let reports: ResponseReports?
     private var texts: RecordTexts
     private var body: RequestBody
-    /// Of a write that has to come again: the records that need nothing more, and why those among
-    /// them were refused that were.
+    /// The finished records of the current write, which a retry skips. The value is the reason if
+    /// the record was rejected.
     private var settled: [Place: String?] = [:]
-    /// Failures in a row of the request that is next, and when to try it again.
+    /// The number of consecutive failures of the next request, and the time of its next retry.
     private var attempts = 0
     private var nextAttempt: ContinuousClock.Instant?
     /// A batch of the current write was rejected, so its remaining records are sent one at a time.
@@ -62,7 +62,7 @@ public actor HTTPSink: SinkConnector {
         await report { try await $0.close() }
     }
 
-    /// Reports are there before their records count as delivered.
+    /// Flushes the reports, which must be written before their records count as delivered.
     public func flush() async throws {
         await report { try await $0.flush() }
         try reports?.checkErrorReports()
@@ -144,7 +144,7 @@ public actor HTTPSink: SinkConnector {
             }
             answer = found
             reason = "\(request.method) \(request.url): \(found.status) \(found.text)"
-            // It may have been withdrawn.
+            // The token may have been revoked.
             if found.status == 401 { await token?.forget() }
         } catch let error as RetriableError { reason = error.description }
         let isRetried = answer.map { retriedCodes.contains($0.status) } ?? true

@@ -25,7 +25,7 @@ extension HTTPSink {
         verify(.retriedCodes, settings.retriedCodes) { () throws(DataError) in
             _ = try StatusCodes(settings.retriedCodes)
         }
-        // Headers may hold secrets, which no message shows.
+        // Headers may contain secrets, so error messages hide them.
         verify(.headers, "[hidden]") { () throws(DataError) in
             _ = try HeaderList(settings.headers, separator: settings.headerSeparator)
         }
@@ -76,7 +76,8 @@ extension HTTPSinkSettings {
 }
 
 extension String {
-    /// The host may not come from a record: it would decide who gets the login.
+    /// Whether this is an HTTP(S) URL with a fixed host. A host taken from a record would let the
+    /// record choose who receives the credentials.
     fileprivate var isWebAddress: Bool {
         guard let scheme = ["http://", "https://"].first(where: { lowercased().hasPrefix($0) })
         else { return false }

@@ -45,7 +45,8 @@ public struct HTTPSinkSettings: ConnectorSettings {
     var keyPassword: HiddenText
     var hostNameCheck: String
 
-    /// Not properties: configs trim them, and blanks count.
+    /// Read in `take` instead of being decoded, because decoding trims whitespace, which is
+    /// significant here.
     var batchPrefix = ""
     var batchSuffix = ""
     var batchSeparator = ","
@@ -93,8 +94,8 @@ public struct HTTPSinkSettings: ConnectorSettings {
         case hostNameCheck = "https.ssl.endpoint.identification.algorithm"
     }
 
-    /// Keys that are taken and change nothing, after those that `take` reads: records are always
-    /// sent in their order, and waits between attempts always grow.
+    /// The keys that `take` reads, followed by keys that are accepted but ignored: records are
+    /// always sent in order, and the retry backoff always grows.
     public static let prefixes = [
         "batch.prefix", "batch.suffix", "batch.separator", "reporter.", "confluent.",
         "deletes.send.in.order", "retry.backoff.policy", "regex.replacements", "regex.separator",

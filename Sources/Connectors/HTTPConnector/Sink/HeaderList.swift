@@ -1,10 +1,10 @@
 import MartletConnect
 
-/// Headers as configs have them: `Name: value|Other: value`.
+/// HTTP headers parsed from the config format `Name: value|Other: value`.
 struct HeaderList {
     private(set) var headers: [(String, String)] = []
 
-    /// - Throws: `DataError` for a part without a name, and for characters that no header has.
+    /// - Throws: `DataError` if a header has no name or contains a line break.
     init(_ text: String, separator: String) throws(DataError) {
         let parts = separator.isEmpty ? [text[...]] : text.split(separator: separator)
         for part in parts where !part.allSatisfy(\.isWhitespace) {

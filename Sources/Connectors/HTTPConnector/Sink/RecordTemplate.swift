@@ -1,7 +1,7 @@
 import MartletConnect
 
-/// A text with variables that stand for parts of a record: `${topic}`, `${key}`, and fields of the
-/// value by their names, nested ones as `${address.city}`.
+/// A string template whose variables refer to a record: `${topic}`, `${key}`, and value fields by
+/// name, such as `${address.city}` for a nested field.
 struct RecordTemplate {
     private enum Part {
         case text(String)
@@ -37,8 +37,8 @@ struct RecordTemplate {
         hasKey || parts.contains { if case .field = $0 { true } else { false } }
     }
 
-    /// - Parameter encode: applied to what comes from the record.
-    /// - Throws: `DataError` for a record without the key or field.
+    /// - Parameter encode: applied to each value substituted from the record.
+    /// - Throws: `DataError` if the record lacks the key or field.
     func text(
         _ record: ConnectRecord, _ texts: inout RecordTexts, encode: (String) -> String = { $0 }
     ) throws(DataError) -> String {
@@ -55,7 +55,7 @@ struct RecordTemplate {
     }
 }
 
-/// Writes keys and fields as text, as the converter for strings does.
+/// Formats keys and fields as strings, as `StringConverter` does.
 struct RecordTexts {
     private var converter: any Converter
 
@@ -66,12 +66,12 @@ struct RecordTexts {
         self.converter = converter
     }
 
-    /// Empty for null.
+    /// Returns the value as a string, which is empty for null.
     mutating func text(_ data: SchemaAndValue) throws(DataError) -> String {
         String(decoding: try bytes(data), as: UTF8.self)
     }
 
-    /// Bytes stay as they are.
+    /// Returns the value's string form as bytes. A bytes value is returned unchanged.
     mutating func bytes(_ data: SchemaAndValue) throws(DataError) -> [UInt8] {
         if let bytes = data.value.bytes { return bytes }
         return try converter.fromConnect(topic: "", data) ?? []

@@ -1,6 +1,6 @@
 import MartletConnect
 
-/// Writes values for requests (`request.body.format`), alone and together.
+/// Serializes record values, singly or in batches, into request bodies (`request.body.format`).
 struct RequestBody {
     private let isJSON: Bool
     private let prefix: [UInt8]
@@ -27,7 +27,7 @@ struct RequestBody {
         texts = try RecordTexts()
     }
 
-    /// What `Content-Type` says where the config does not.
+    /// The default `Content-Type`, used unless the config sets one.
     var type: String { isJSON ? "application/json" : "text/plain; charset=utf-8" }
 
     mutating func content(_ record: ConnectRecord) throws(DataError) -> [UInt8] {

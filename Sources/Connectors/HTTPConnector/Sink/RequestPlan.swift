@@ -1,6 +1,6 @@
 import MartletConnect
 
-/// A request that is to be sent, and the records that are in it.
+/// A pending request and the records that it contains.
 struct PlannedRequest {
     let method: String
     let url: String
@@ -8,10 +8,10 @@ struct PlannedRequest {
     var contents: [[UInt8]]
 }
 
-/// Puts the records of a write into requests, as many together as the config allows.
+/// Batches the records of a write into requests, up to the configured batch size.
 struct RequestPlan {
     private(set) var requests: [PlannedRequest] = []
-    /// Requests that have room, by the bytes of their URL and batch key.
+    /// The index of the request that is being filled, by the bytes of its URL and batch key.
     private var open: [[UInt8]: Int] = [:]
     private let method: String
     private let size: Int
@@ -34,7 +34,8 @@ struct RequestPlan {
         }
     }
 
-    /// What was there before is written before, and what comes later after.
+    /// Adds a DELETE request. Closes all open batches, so that earlier records are sent before it
+    /// and later ones after it.
     mutating func delete(_ record: SinkRecord, url: String) {
         open = [:]
         requests.append(

@@ -2,17 +2,17 @@ import MartletClient
 import MartletConnect
 import Synchronization
 
-/// Tells in two topics what became of each record (`reporter.*`): what the server answered, and
-/// what went wrong.
+/// Reports each record's outcome (`reporter.*`): server responses go to one topic and errors to
+/// another.
 final class ResponseReports: Sendable {
-    /// A topic, and how its values are written.
+    /// A report topic and its value format.
     private struct Topic {
         let name: String
         let isJSON: Bool
         let copies: Int16
         let partitions: Int32
 
-        /// Nil where the config leaves the name empty.
+        /// Returns nil if the configured topic name is empty.
         init?(_ kind: String, _ config: [String: String], connector: String) {
             let prefix = "reporter.\(kind).topic."
             let pattern =
@@ -27,7 +27,7 @@ final class ResponseReports: Sendable {
     }
 
     private static let serversKey = "reporter.bootstrap.servers"
-    /// Bytes of a body in a header.
+    /// The maximum number of request body bytes copied into a header.
     private static let headerLimit = 100_000
 
     private let results: Topic?
@@ -36,7 +36,7 @@ final class ResponseReports: Sendable {
     /// The first failed write to the error topic, which may hold a record's only copy.
     private let errorTopicFailure = Mutex<ClientError?>(nil)
 
-    /// Nil where the config names no servers, or no topic.
+    /// Returns nil if no bootstrap servers or no topics are configured.
     ///
     /// - Throws: `RunFailure` when a topic cannot be created.
     init?(_ config: [String: String], _ task: TaskContext) async throws {
@@ -79,7 +79,7 @@ final class ResponseReports: Sendable {
         }
     }
 
-    /// The server has taken a request.
+    /// Reports the records of a request that the server accepted.
     func succeeded(_ request: PlannedRequest, _ answer: HTTPCalls.Answer) async throws {
         guard let results else { return }
         for record in request.records {
@@ -88,9 +88,9 @@ final class ResponseReports: Sendable {
         }
     }
 
-    /// The records of a request are given up.
+    /// Reports the records of a request that failed permanently.
     ///
-    /// - Parameter answer: nil when there was none.
+    /// - Parameter answer: the response, or nil if none was received.
     func failed(
         _ request: PlannedRequest, _ payload: [UInt8], _ answer: HTTPCalls.Answer?,
         _ reason: String
@@ -135,7 +135,7 @@ final class ResponseReports: Sendable {
             headers: all.map { RecordHeader(key: $0, value: Array($1.utf8)) })
     }
 
-    /// Waits until Kafka has all reports.
+    /// Waits until all reports have been written to Kafka.
     func flush() async throws { try await producer.flush() }
 
     func close() async throws { try await producer.close() }

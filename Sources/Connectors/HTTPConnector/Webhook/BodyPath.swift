@@ -1,6 +1,6 @@
 import MartletConnect
 
-/// A path into JSON: `$.order.ids[0]`, `$['order']`.
+/// A JSON path, such as `$.order.ids[0]` or `$['order']`.
 struct BodyPath {
     private enum Step {
         case member(String)
@@ -9,7 +9,7 @@ struct BodyPath {
 
     private var steps: [Step] = []
 
-    /// - Throws: `DataError` for what is none of the forms above.
+    /// - Throws: `DataError` if the path has none of these forms.
     init(_ text: String) throws(DataError) {
         guard text.first == "$" else { throw Self.failure(text) }
         var rest = text.dropFirst()
@@ -40,7 +40,7 @@ struct BodyPath {
         DataError("\(text) is no path such as $.order.ids[0]")
     }
 
-    /// Nil where the path leads nowhere.
+    /// Returns the value at the path, or nil if it is missing or null.
     func value(in body: ConnectValue) -> ConnectValue? {
         var value = body
         for step in steps {

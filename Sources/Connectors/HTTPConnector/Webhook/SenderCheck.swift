@@ -1,6 +1,7 @@
-/// Who may send (`auth.*`).
+/// Authenticates webhook requests (`auth.*`).
 struct SenderCheck {
-    /// Values of `Authorization` and `X-API-Key` of which one has to be there; none lets all in.
+    /// The accepted `Authorization` and `X-API-Key` values, one of which must match. If empty, all
+    /// requests are allowed.
     private let allowed: [(header: String, value: [UInt8])]
 
     init(_ settings: WebhookSettings) {
@@ -16,7 +17,7 @@ struct SenderCheck {
         self.allowed = allowed
     }
 
-    /// - Parameter header: gives the value of a header by its name in lower case.
+    /// - Parameter header: returns a header's value, given its lowercase name.
     func allows(_ header: (String) -> String?) -> Bool {
         if allowed.isEmpty { return true }
         return allowed.contains { name, value in
@@ -25,7 +26,7 @@ struct SenderCheck {
         }
     }
 
-    /// Takes as long wherever the first difference is: time would tell the secret.
+    /// Compares in constant time, so that timing does not leak the secret.
     private static func isSame(_ given: [UInt8], _ secret: [UInt8]) -> Bool {
         guard given.count == secret.count else { return false }
         return zip(given, secret).reduce(0) { $0 | $1.0 ^ $1.1 } == 0

@@ -1,30 +1,32 @@
 import MartletConnect
 import Synchronization
 
-/// Requests whose records are on their way to Kafka, and who waits for them. Any thread may call.
+/// Tracks the requests whose records are in flight to Kafka, and their waiting handlers.
+/// Thread-safe.
 final class WaitingRequests: Sendable {
-    /// What became of a record.
+    /// The outcome of delivering a record.
     enum Outcome { case stored, busy, stopped }
 
     private struct State {
         var isStopped = false
         var lastID: Int64 = 0
-        /// Bytes of all bodies that wait.
+        /// The total size of the pending bodies, in bytes.
         var size = 0
         var waiting: [Int64: (size: Int, answer: CheckedContinuation<Outcome, Never>)] = [:]
-        /// Records that nobody has taken yet.
+        /// Records not yet returned by `next`.
         var records: [SourceRecord] = []
         var reader: CheckedContinuation<Void, Never>?
     }
 
     private let state = Mutex(State())
-    /// Bytes of bodies that may wait together.
+    /// The maximum total size of the pending bodies, in bytes.
     private let limit: Int
     private static let offsetKey = "request"
 
     init(limit: Int) { self.limit = limit }
 
-    /// Hands over a record; returns once Kafka has it, or why it will not.
+    /// Queues a record and waits until Kafka has stored it. Returns `.busy` or `.stopped` if that
+    /// cannot be confirmed.
     func deliver(_ record: ConnectRecord, size: Int) async -> Outcome {
         await withCheckedContinuation { answer in
             let (refusal, reader) = state.withLock {
@@ -34,7 +36,7 @@ final class WaitingRequests: Sendable {
                 state.lastID += 1
                 state.size += size
                 state.waiting[state.lastID] = (size, answer)
-                // The offset says which request a record belongs to; nothing begins at it.
+                // The offset only identifies the record's request; it is never used to resume.
                 state.records.append(
                     SourceRecord(
                         record, sourcePartition: [:],
@@ -46,7 +48,7 @@ final class WaitingRequests: Sendable {
         }
     }
 
-    /// The records that came since, once there are any.
+    /// Waits for records and returns all that were queued since the last call.
     func next() async throws -> [SourceRecord] {
         while true {
             let (records, isStopped) = state.withLock { state in
@@ -72,7 +74,7 @@ final class WaitingRequests: Sendable {
         }
     }
 
-    /// A record has come to its end.
+    /// Completes the request of a record that was delivered or skipped.
     func end(_ record: SourceRecord) {
         guard let id = record.sourceOffset[Self.offsetKey]?.integer else { return }
         let found = state.withLock { state in
@@ -83,7 +85,7 @@ final class WaitingRequests: Sendable {
         found?.answer.resume(returning: .stored)
     }
 
-    /// Sends away who waits, and who comes later.
+    /// Fails all pending and future requests with `.stopped`.
     func stop() {
         let (waiting, reader) = state.withLock { state in
             state.isStopped = true

@@ -2,14 +2,14 @@ import Hummingbird
 import MartletConnect
 import NIOCore
 
-/// Answers POST requests once Kafka has their records.
+/// Responds to POST requests once their records are stored in Kafka.
 struct WebhookResponder: HTTPResponder {
     let settings: WebhookSettings
     let senders: SenderCheck
     let keyPath: BodyPath?
     let requests: WaitingRequests
 
-    /// Why a request is not taken.
+    /// The status and reason with which a request is rejected.
     private struct Refusal: Error {
         let status: HTTPResponse.Status
         let message: String
@@ -75,7 +75,7 @@ struct WebhookResponder: HTTPResponder {
             !name.isEmpty
         {
             topic = name.replacing(/[^A-Za-z0-9._\-]+/, with: "_")
-            // Kafka's own topics are not for senders.
+            // Senders must not write to Kafka's internal topics.
             guard topic.utf8.count <= 249, !topic.hasPrefix("__"), topic != ".", topic != ".."
             else {
                 throw Refusal(

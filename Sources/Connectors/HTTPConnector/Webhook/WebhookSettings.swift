@@ -1,6 +1,7 @@
 public import MartletConnect
 
-/// The keys of Platformatory's webhook connector, and a few of our own: who may send, and how much.
+/// The keys of Platformatory's webhook connector, plus Martlet's own for authentication and the
+/// request size limit.
 public struct WebhookSettings: ConnectorSettings {
     var port: Int
     var topic: String
@@ -31,7 +32,7 @@ public struct WebhookSettings: ConnectorSettings {
         case bodyLimit = "max.request.size"
     }
 
-    /// Nothing is polled here: records go to Kafka as they come.
+    /// Accepted but ignored: records are sent to Kafka as they arrive, without polling.
     public static let prefixes = ["poll.interval"]
 
     public static let documentation: [SettingText] = [

@@ -2,11 +2,12 @@ import HTTPListening
 public import MartletClient
 public import MartletConnect
 
-/// Listens for requests, each of which becomes a record, under the name and with the keys of
-/// Platformatory's connector.
+/// Listens for HTTP requests and produces a record for each. Uses the class name and configuration
+/// keys of Platformatory's connector.
 public struct WebhookSource: SourceConnector {
     public static let className = "com.platformatory.kafka.connect.WebhookSourceConnector"
-    /// Bytes of bodies that may wait for Kafka together; a larger one waits alone.
+    /// The maximum total bytes of bodies in flight to Kafka. A larger body is accepted only when no
+    /// other is pending.
     private static let waitingSize = 64 << 20
 
     private let requests: WaitingRequests
@@ -59,7 +60,8 @@ public struct WebhookSource: SourceConnector {
         requests.end(record)
     }
 
-    /// The config leaves the record out: to send it again would change nothing.
+    /// Acknowledges a record that the config filtered out, because resending it would change
+    /// nothing.
     public func leftOut(_ record: SourceRecord) { requests.end(record) }
 
     public func stop() async {
@@ -70,7 +72,7 @@ public struct WebhookSource: SourceConnector {
     }
 }
 
-/// The records of requests.
+/// The sequence of records created from requests.
 public struct WebhookRecords: AsyncSequence {
     let requests: WaitingRequests
 
