@@ -1,6 +1,6 @@
 public import MartletConnect
 
-/// Connectors for the servers of JMS, under the names that their configs have.
+/// The JMS connectors, registered under the class names that configs use.
 public enum JMSConnectors {
     public static let all = [
         ConnectorPlugin(source: JMSSource<ActiveMQKeys>.self),

@@ -2,16 +2,16 @@ import ConnectorNetwork
 import MartletConnect
 import NIOSSL
 
-/// Where a server is, what it speaks, and how to log in.
+/// A JMS server's addresses, protocol and credentials.
 struct JMSServer: Sendable {
-    /// To be tried in order.
+    /// The addresses, in the order in which they are tried.
     let addresses: [ServerAddress]
     let wire: JMSURL.Wire
     let username: String
     let password: HiddenText
-    /// For addresses with TLS.
+    /// The context for addresses that use TLS.
     let tls: NIOSSLContext?
-    /// What the config calls these, for messages.
+    /// The config key names of these settings, for error messages.
     let keys: Keys
 
     struct Keys: Sendable {
@@ -20,13 +20,12 @@ struct JMSServer: Sendable {
         let password: String
     }
 
-    /// How long a server may take to answer while there are no heart-beats.
+    /// The response timeout that applies until heartbeats are negotiated.
     private static let patience = Duration.seconds(15)
 
-    /// Begins to read a queue or a topic.
+    /// Subscribes to a queue or a topic.
     ///
-    /// - Throws: `RetriableError` for what may work later, `RunFailure` for what the config has to
-    ///   say differently.
+    /// - Throws: `RetriableError` for transient failures, `RunFailure` for configuration errors.
     func read(_ subscription: Subscription) async throws -> any JMSReader {
         switch wire {
         case .stomp:
@@ -66,7 +65,7 @@ struct JMSServer: Sendable {
                 try await AMQPSession(connection, to: address, of: self), destination)
         }
         if writer.mayLoseMessages {
-            // Only who reads from a queue hears that there is none.
+            // Only a receiver gets an error for a missing queue, so probe with one.
             do { await (try await readByAMQP(Subscription(looking: destination))).close() } catch {
                 writer.abandon()
                 throw error
@@ -75,11 +74,11 @@ struct JMSServer: Sendable {
         return writer
     }
 
-    /// What is wrong when a server greets in another protocol than the URL says; nil when it does
-    /// not.
+    /// Returns an error if the server's greeting belongs to a different protocol than the URL
+    /// specifies, otherwise nil.
     func wrongPort(_ address: ServerAddress, greeting: [UInt8]) -> RunFailure? {
         let found: String
-        // OpenWire greets with a length, the type of the frame and its magic.
+        // An OpenWire greeting starts with a length, a frame type and the magic string.
         if greeting.dropFirst(5).starts(with: "ActiveMQ".utf8) {
             found = "OpenWire"
         } else if greeting.starts(with: "AMQP".utf8), wire == .stomp {
@@ -95,7 +94,7 @@ struct JMSServer: Sendable {
                 + "(tcp://\(address.host):61613)")
     }
 
-    /// Connects to the first server that answers and takes the login.
+    /// Connects to the first server that responds and accepts the credentials.
     private func connect<Session>(
         _ begin: (ByteConnection, ServerAddress) async throws -> Session
     ) async throws -> Session {
@@ -118,21 +117,22 @@ struct JMSServer: Sendable {
     }
 }
 
-/// What a source reads, and how.
+/// The destination that a source reads, and its subscription options.
 struct Subscription: Sendable {
     let destination: JMSDestination
-    /// Empty for all messages.
+    /// The JMS selector; empty to receive all messages.
     let selector: String
-    /// Under which a topic keeps messages while nobody is there; nil for not at all.
+    /// The name under which a topic retains messages while the subscriber is offline; nil if not
+    /// durable.
     let durableName: String?
-    /// By which the server knows a durable subscriber again.
+    /// Identifies a durable subscriber to the server across connections.
     let clientID: String?
-    /// The most messages that the server sends without an acknowledgement.
+    /// The maximum number of unacknowledged messages that the server may send.
     let pendingLimit: Int
 }
 
 extension Subscription {
-    /// Gets no messages: for a look whether there is a queue.
+    /// Creates a subscription that receives no messages, to check whether a queue exists.
     init(looking destination: JMSDestination) {
         self.init(
             destination: destination, selector: "", durableName: nil, clientID: nil,
@@ -142,15 +142,15 @@ extension Subscription {
 
 /// A connection that reads a queue or a topic. One task reads; any thread may acknowledge.
 protocol JMSReader: Sendable {
-    /// The next message, once it has come.
+    /// Waits for and returns the next message.
     func next() async throws -> ReceivedMessage
-    /// The next message, if it has come already.
+    /// Returns the next message if one is already buffered.
     func nextAtHand() throws -> ReceivedMessage?
-    /// Logs out. The server sends again what was not acknowledged.
+    /// Disconnects. The server redelivers unacknowledged messages.
     func close() async
 }
 
-/// A message, and how to tell the server that it may forget it.
+/// A message and the callback that acknowledges it.
 struct ReceivedMessage: Sendable {
     let message: JMSMessage
     let acknowledge: @Sendable () -> Void
@@ -160,12 +160,12 @@ struct ReceivedMessage: Sendable {
 protocol JMSWriter: Sendable {
     /// False once the connection has ended.
     var isOpen: Bool { get }
-    /// Returns once the server has the messages.
+    /// Sends the messages and waits for the server's acknowledgement.
     ///
-    /// - Returns: why it never takes some of them, by their places.
+    /// - Returns: the reasons for permanently rejected messages, by index.
     func write(_ messages: [OutgoingMessage]) async throws -> [Int: String]
-    /// Ends the connection at once.
+    /// Closes the connection immediately.
     func abandon()
-    /// Logs out.
+    /// Disconnects gracefully.
     func close() async
 }

@@ -2,8 +2,8 @@ import MartletClient
 import MartletConnect
 import Synchronization
 
-/// Reads a queue or a topic. Messages are acknowledged once Kafka has their records: what was not,
-/// the server sends again.
+/// Reads a queue or a topic. Messages are acknowledged once their records are in Kafka; the server
+/// redelivers unacknowledged ones.
 struct JMSSource<Server: ServerKeys>: SourceConnector {
     typealias Settings = JMSSettings<Server, SourceKeys>
 
@@ -16,7 +16,7 @@ struct JMSSource<Server: ServerKeys>: SourceConnector {
 
     static func check(_ settings: Settings) -> [(key: String, error: String)] { settings.check() }
 
-    /// Tasks share a queue. Of a topic, each would get all messages.
+    /// Tasks can share a queue. A topic gets one task, because each would receive every message.
     static func tasks(_ settings: Settings, atMost count: Int) -> [[String: String]] {
         Array(repeating: [:], count: settings.work.from.destination.kind == .queue ? count : 1)
     }
@@ -50,10 +50,10 @@ struct JMSSource<Server: ServerKeys>: SourceConnector {
     func stop() async { await unacknowledged.close() }
 }
 
-/// Messages that the server waits to hear of.
+/// Tracks the received messages that have not been acknowledged yet.
 final class Unacknowledged: Sendable {
-    /// Messages with the same id. Senders may use one twice, or none at all; which of the records
-    /// is whose cannot be told, so the server hears of them once Kafka has all.
+    /// Messages with the same id. Senders may reuse or omit ids, which makes the records
+    /// indistinguishable, so these messages are acknowledged only once all of them are in Kafka.
     private struct Pending {
         var messages: [ReceivedMessage] = []
         var delivered = 0
@@ -72,7 +72,7 @@ final class Unacknowledged: Sendable {
         }
     }
 
-    /// Tells the server that it may forget a message.
+    /// Acknowledges the record's message once all records with its id are delivered.
     func acknowledge(_ record: SourceRecord) {
         guard let id = JMSMessage.id(of: record).map({ Array($0.utf8) }) else { return }
         let messages = state.withLock { state -> [ReceivedMessage] in
@@ -85,7 +85,7 @@ final class Unacknowledged: Sendable {
         for message in messages { message.acknowledge() }
     }
 
-    /// The server sends again what was not acknowledged.
+    /// Closes the reader. The server redelivers unacknowledged messages.
     func close() async {
         let reader = state.withLock { state in
             defer { state = State() }

@@ -2,7 +2,8 @@ import AMQPWire
 import ConnectorNetwork
 import MartletConnect
 
-/// The first words with a server: both sides' protocol, the login, and what each says of itself.
+/// Performs the connection handshake: protocol headers, SASL authentication and the exchange of
+/// `open` frames.
 struct AMQPLogin {
     let connection: ByteConnection
     let address: ServerAddress
@@ -15,10 +16,11 @@ struct AMQPLogin {
         self.server = server
     }
 
-    /// Logs in by SASL: with the password, else as nobody or by the certificate of TLS.
+    /// Authenticates with SASL: PLAIN if a user is configured, otherwise ANONYMOUS or EXTERNAL (the
+    /// TLS certificate).
     mutating func authenticate() async throws {
         do { try await agree(on: .login) } catch let error as ConnectionFailure {
-            // Servers of other protocols may just wait for more.
+            // A server for another protocol may simply wait for more bytes.
             throw RetriableError(
                 "\(server.keys.url): \(error), or port \(address.port) is not for AMQP 1.0, which "
                     + "usually has 5672")
@@ -49,7 +51,7 @@ struct AMQPLogin {
 
     /// Opens the connection.
     ///
-    /// - Returns: what the server says of itself.
+    /// - Returns: the server's `open` performative.
     mutating func open(
         as container: String, _ fill: (inout Performative.Open) -> Void
     ) async throws -> Performative.Open {
@@ -73,7 +75,7 @@ struct AMQPLogin {
         connection.write(AMQPFrame(performative).encoded)
     }
 
-    /// Says which protocol follows, and waits for the server to say the same.
+    /// Sends a protocol header and waits for the server to echo it.
     private mutating func agree(on header: ProtocolHeader) async throws {
         connection.write(header.encoded)
         let answer = try await piece()
@@ -86,7 +88,7 @@ struct AMQPLogin {
 
     private mutating func next() async throws -> Performative? {
         while true {
-            // Heart-beats have none.
+            // Heartbeat frames have no performative.
             if case .frame(let frame) = try await piece(), let found = frame.performative {
                 return found
             }

@@ -14,7 +14,7 @@ private enum Annotation {
 }
 
 extension JMSMessage {
-    /// - Parameter source: where the message was read.
+    /// - Parameter source: the destination from which the message was read.
     init(_ message: AMQPMessage, _ names: AMQPNames, from source: JMSDestination) {
         self.init(Self.body(message))
         id = message.id.messageID
@@ -37,7 +37,8 @@ extension JMSMessage {
         properties = message.applicationProperties.map(JMSProperty.init)
     }
 
-    /// The annotation says which type of JMS it is; without one, the body does.
+    /// Converts the body. The JMS type is taken from the annotation, or inferred from the body if
+    /// there is none.
     private static func body(_ message: AMQPMessage) -> Body {
         let type = message.annotations[Annotation.messageType]?.integer
         switch message.body {
@@ -66,7 +67,8 @@ extension JMSProperty {
 }
 
 extension JMSValue {
-    /// Numbers without a sign get the next type that has room for all of them, as in Java.
+    /// Converts an AMQP value. Unsigned integers are widened to the next signed type that holds
+    /// their range, as in Java.
     fileprivate init(_ value: AMQPValue) {
         switch value {
         case .null: self = .string(nil)
@@ -87,7 +89,7 @@ extension JMSValue {
         case .binary(let value), .decimal(let value): self = .bytes(value)
         case .uuid(let value): self = .string(value.uuidText)
         case .described(_, let value): self = JMSValue(value)
-        // JMS has no values in values.
+        // JMS has no nested values.
         case .list, .map, .array: self = .bytes(value.encoded)
         }
     }
@@ -108,7 +110,7 @@ extension JMSValue {
 }
 
 extension AMQPMessage {
-    /// - Parameter destination: where it goes.
+    /// - Parameter destination: the queue or topic to which the message is sent.
     init(_ message: OutgoingMessage, _ names: AMQPNames, to destination: JMSDestination) {
         self.init()
         let type: Int64

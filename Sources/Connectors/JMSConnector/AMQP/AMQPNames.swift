@@ -1,25 +1,26 @@
 import AMQPWire
 
-/// How a server calls its queues and topics.
+/// Maps queue and topic names to and from a server's AMQP addresses.
 struct AMQPNames: Sendable {
-    /// RabbitMQ 3 repeats what it is asked for and does less: it has no selectors and no durable
-    /// subscriptions. It also accepts messages for queues that are not there.
+    /// True for RabbitMQ 3, which confirms selectors and durable subscriptions although it supports
+    /// neither. It also accepts messages for queues that do not exist.
     let promisesTooMuch: Bool
     private let queuePrefix: String
     private let topicPrefix: String
 
-    /// - Parameter server: what it says of itself.
+    /// - Parameter server: the server's `open` performative.
     init(_ server: Performative.Open) {
         let properties = server.properties
         let isRabbitMQ = properties["product"]?.text == "RabbitMQ"
         promisesTooMuch = isRabbitMQ && properties["version"]?.text?.hasPrefix("3.") == true
-        // ActiveMQ says how its names begin. For `/queue/`, RabbitMQ would make a queue, with
-        // settings that an existing one may not have.
+        // ActiveMQ advertises its prefixes. With `/queue/`, RabbitMQ would declare a queue whose
+        // settings may conflict with an existing one.
         queuePrefix = properties["queue-prefix"]?.text ?? (isRabbitMQ ? "/amq/queue/" : "")
         topicPrefix = properties["topic-prefix"]?.text ?? (isRabbitMQ ? "/topic/" : "")
     }
 
-    /// A name that begins with a slash is one of RabbitMQ's own addresses already.
+    /// Returns the destination's AMQP address. A name that starts with a slash is already a
+    /// RabbitMQ address.
     func address(of destination: JMSDestination) -> String {
         let prefix = destination.kind == .queue ? queuePrefix : topicPrefix
         let isAddress = destination.name.hasPrefix("/") || destination.name.hasPrefix(prefix)
@@ -27,8 +28,8 @@ struct AMQPNames: Sendable {
     }
 
     /// - Parameters:
-    ///   - type: what the message says that it is: 0 and 2 for queues, 1 and 3 for topics.
-    ///   - usual: what it is where nobody says.
+    ///   - type: the message's destination type annotation: 0 and 2 for queues, 1 and 3 for topics.
+    ///   - usual: the kind to assume if neither the annotation nor a prefix determines it.
     func destination(
         _ address: String, type: AMQPValue?, usual: JMSDestination.Kind
     ) -> JMSDestination {

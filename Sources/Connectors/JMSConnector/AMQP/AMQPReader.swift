@@ -2,8 +2,8 @@ import AMQPWire
 import MartletConnect
 import Synchronization
 
-/// Reads a queue or a topic. Messages are accepted one by one, and the server gets credit for as
-/// many more.
+/// Reads a queue or a topic. Messages are accepted individually, and the server's credit is
+/// replenished accordingly.
 final class AMQPReader: JMSReader {
     private let session: AMQPSession
     private let names: AMQPNames
@@ -32,7 +32,7 @@ final class AMQPReader: JMSReader {
         giveCredit()
     }
 
-    /// A server answers with what it will do, which may be less than it was asked for.
+    /// Verifies the source that the server granted, which may lack features that were requested.
     private static func check(_ granted: Terminus?, _ subscription: Subscription) throws {
         if !subscription.selector.isEmpty, granted?.selector != subscription.selector {
             throw RunFailure(
@@ -87,14 +87,15 @@ final class AMQPReader: JMSReader {
     }
 
     private func giveCredit() {
-        // Sent with the lock held: what the server hears last has to be the newest.
+        // Send while holding the lock, so that the last flow frame that the server receives is the
+        // newest.
         link.withLock { link in
             if let flow = link.moreCredit() { session.send(flow) }
         }
     }
 
     func close() async {
-        // A link that is not closed is a subscription that the server keeps.
+        // Detaching without closing makes the server keep the subscription.
         session.send(
             .detach(
                 handle: AMQPSession.handle, isClosed: subscription.durableName == nil, nil))

@@ -3,24 +3,24 @@ import ConnectorNetwork
 import MartletConnect
 import Synchronization
 
-/// A connection that has logged in and begun its one session. One task reads; any thread may send.
+/// An authenticated connection with a single session. One task reads; any thread may send.
 final class AMQPSession: Sendable {
-    /// Of the one link that each connection has.
+    /// The handle of the connection's only link.
     static let handle: UInt32 = 0
-    /// Milliseconds without a frame after which the client gives up, as the server is told: the
-    /// network may take as long again.
+    /// The idle timeout advertised to the server, in milliseconds. The client waits twice as long,
+    /// to allow for network delay.
     private static let idleLimit: UInt32 = 15_000
 
     let server: JMSServer
-    /// What the server says of itself.
+    /// The server's `open` performative.
     let peer: Performative.Open
     private let connection: ByteConnection
     private let parser: Mutex<AMQPParser>
 
-    /// Logs in.
+    /// Authenticates and opens the connection.
     ///
-    /// - Parameter clientID: by which the server knows a durable subscription again.
-    /// - Throws: `RetriableError` for what may work later, `RunFailure` for a wrong port or
+    /// - Parameter clientID: identifies a durable subscription to the server across connections.
+    /// - Throws: `RetriableError` for transient failures, `RunFailure` for a wrong port or
     ///   password.
     init(
         _ connection: ByteConnection, to address: ServerAddress, of server: JMSServer,
@@ -48,9 +48,9 @@ final class AMQPSession: Sendable {
         connection.write(AMQPFrame(performative, payload: payload).encoded)
     }
 
-    /// Begins the session, and a link to or from a queue or a topic.
+    /// Begins the session and attaches a link to a queue or a topic.
     ///
-    /// - Returns: what the server says to both.
+    /// - Returns: the server's responses to both frames.
     func attach(
         _ attach: Performative.Attach, _ destination: JMSDestination
     ) async throws -> (begin: Performative.Begin, attach: Performative.Attach) {
@@ -62,14 +62,14 @@ final class AMQPSession: Sendable {
             case .begin(let answer): begin = answer
             case .attach(let answer):
                 let end = attach.isReceiver ? answer.source : answer.target
-                // Else a frame follows that says why there is none.
+                // Without a terminus, a frame with the reason follows.
                 if let begin, end != nil { return (begin, answer) }
             default: break
             }
         }
     }
 
-    /// The next frame but heart-beats, once it has come.
+    /// Waits for and returns the next frame, skipping heartbeats.
     func next(_ destination: JMSDestination) async throws -> AMQPFrame {
         while true {
             if let frame = try nextAtHand(destination) { return frame }
@@ -82,7 +82,7 @@ final class AMQPSession: Sendable {
         }
     }
 
-    /// The next frame but heart-beats, if it has come already.
+    /// Returns the next frame if one is already buffered, skipping heartbeats.
     func nextAtHand(_ destination: JMSDestination) throws -> AMQPFrame? {
         while let piece = try parser.withLock({ try $0.next() }) {
             guard case .frame(let frame) = piece else { continue }
@@ -96,7 +96,7 @@ final class AMQPSession: Sendable {
         return nil
     }
 
-    /// Why the server has ended the link, the session or the connection.
+    /// Returns the error to throw when the server ends the link, the session or the connection.
     private func refusal(_ failure: Failure?, _ destination: JMSDestination) -> any Error {
         guard let failure else { return RetriableError("the server has ended the connection") }
         let reason = "the server says: \(failure.description) (\(failure.condition))"
@@ -117,14 +117,14 @@ final class AMQPSession: Sendable {
         }
     }
 
-    /// Ends the connection at once.
+    /// Closes the connection immediately.
     func abandon() { connection.close() }
 
-    /// Logs out, once the server has handled all that was sent before, or is too slow for that.
+    /// Closes the connection after the server has processed everything sent, or after a timeout.
     func close() async {
         connection.keepAlive(silenceLimit: .seconds(5))
         send(.close(nil))
-        // Without an answer, messages may come again: nothing is lost.
+        // If the server does not respond, messages may be redelivered, but none is lost.
         while (try? await connection.read()) != nil {}
         connection.close()
     }

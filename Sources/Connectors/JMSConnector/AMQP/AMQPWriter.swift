@@ -27,12 +27,12 @@ final class AMQPWriter: JMSWriter {
 
     var isOpen: Bool { session.isOpen }
 
-    /// Whether the server accepts messages for a queue that is not there.
+    /// Whether the server accepts messages for a queue that does not exist.
     var mayLoseMessages: Bool { names.promisesTooMuch && destination.kind == .queue }
 
     func write(_ messages: [OutgoingMessage]) async throws -> [Int: String] {
         var rejected: [Int: String] = [:]
-        /// Places of messages without an answer, by their numbers.
+        /// The indices of the unsettled messages, by delivery id.
         var waiting: [UInt32: Int] = [:]
         var next = 0
         while next < messages.count || !waiting.isEmpty {
@@ -69,7 +69,8 @@ final class AMQPWriter: JMSWriter {
         if flow.wantsEcho { session.send(.flow(state)) }
     }
 
-    /// The messages that an answer is about.
+    /// Removes the messages that a disposition settles from `waiting`, and returns their indices
+    /// and outcomes.
     private static func settle(
         _ disposition: Performative.Disposition, _ waiting: inout [UInt32: Int]
     ) -> [(place: Int, outcome: Outcome)] {
@@ -80,11 +81,12 @@ final class AMQPWriter: JMSWriter {
         return settled.map { ($0.value, outcome) }
     }
 
-    /// Why the server never takes a message; nil where it has it.
+    /// Returns the reason if the server permanently rejected the message, or nil if it was
+    /// accepted.
     private func refusal(_ outcome: Outcome) throws -> String? {
         switch outcome {
         case .accepted, .other: return nil
-        // Nobody listens to the topic, which is not the sender's fault.
+        // The topic has no subscribers, which is not an error for the sender.
         case .released where destination.kind == .topic: return nil
         case .rejected(let failure): return try Self.rejection(failure)
         case .released, .modified:

@@ -1,17 +1,17 @@
 import AMQPWire
 
-/// Ids as texts. JMS has only texts, which begin with `ID:` where they name a message; AMQP has
-/// numbers, UUIDs and bytes too. The prefixes are those of other clients for JMS over AMQP.
+/// Converts AMQP ids to strings. JMS ids are always strings, and message ids start with `ID:`; AMQP
+/// ids can also be numbers, UUIDs or bytes. The prefixes match other JMS-over-AMQP clients.
 extension AMQPValue {
     private static let types = ["UUID", "ULONG", "BINARY", "STRING", "NO_PREFIX"]
 
-    /// Of a message; empty where there is none.
+    /// The value as a JMS message id; empty if there is none.
     var messageID: String {
         guard let text else { return otherID ?? "" }
         return text.hasPrefix("ID:") ? text.escapedID : "ID:AMQP_NO_PREFIX:\(text)"
     }
 
-    /// Of what a message answers; any text will do.
+    /// The value as a JMS correlation id, which may be any string.
     var correlationID: String? { text?.escapedID ?? otherID }
 
     private var otherID: String? {
@@ -29,7 +29,7 @@ extension AMQPValue {
 }
 
 extension String {
-    /// A text that looks like an id of another type says that it is none.
+    /// The string, escaped if it could be mistaken for an encoded id of another type.
     fileprivate var escapedID: String {
         AMQPValue.isTyped(self) ? "ID:AMQP_STRING:\(self)" : self
     }
@@ -43,7 +43,7 @@ extension [UInt8] {
         }.joined()
     }
 
-    /// Of 16 bytes, in groups.
+    /// The 16 bytes in hyphenated UUID notation.
     var uuidText: String {
         [0..<4, 4..<6, 6..<8, 8..<10, 10..<count].map { Array(self[$0]).hexadecimal }
             .joined(separator: "-")

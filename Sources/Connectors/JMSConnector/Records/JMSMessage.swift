@@ -1,36 +1,36 @@
 import MartletConnect
 
-/// A message that was received, in the words of JMS.
+/// A received message, in JMS terms.
 struct JMSMessage: Sendable {
     enum Body: Sendable {
         case text(String)
         case bytes([UInt8])
         case map([JMSProperty])
-        /// Values one after another.
+        /// A sequence of values.
         case stream([JMSValue])
-        /// An object of Java, as it was serialized.
+        /// A serialized Java object.
         case object([UInt8])
     }
-    /// Empty where the sender gave none.
+    /// Empty if the sender set no id.
     var id = ""
     var body: Body
-    /// When it was sent, in milliseconds since 1970.
+    /// The send time, in milliseconds since 1970.
     var timestamp: Int64 = 0
-    /// Whether it outlives a restart of the server.
+    /// Whether the message survives a server restart.
     var isPersistent = false
     var correlationID: String?
     var replyTo: JMSDestination?
     var destination: JMSDestination?
     var isRedelivered = false
     var type: String?
-    /// In milliseconds since 1970; 0 for never.
+    /// The expiration time in milliseconds since 1970; 0 if the message never expires.
     var expiration: Int64 = 0
     var priority: Int32 = 4
     var properties: [JMSProperty] = []
 
     init(_ body: Body) { self.body = body }
 
-    /// The record, with the message's id as its key.
+    /// Returns the message as a record, keyed by the message id.
     func record(for topic: String) -> SourceRecord {
         let (messageType, bytes, map, text) = content
         let value = ConnectStruct(
@@ -43,7 +43,7 @@ struct JMSMessage: Sendable {
                 .int32(priority), .map(properties.connectMap), bytes, map, text,
             ])
         let key = ConnectStruct(JMSSchemas.key, [.string(id)])
-        // The server knows what was read: there is no offset to store.
+        // The server tracks consumption, so there is no offset to store.
         return SourceRecord(
             ConnectRecord(
                 topic: topic, key: .init(JMSSchemas.key, .struct(key)),
@@ -59,7 +59,7 @@ struct JMSMessage: Sendable {
         case .bytes(let bytes): ("bytes", .bytes(bytes), .null, .null)
         case .map(let entries): ("map", .null, .map(entries.connectMap), .null)
         case .stream(let values):
-            // The schema has no lists: the places are the keys.
+            // The schema has no list type, so use a map keyed by index.
             (
                 "stream", .null,
                 .map(values.enumerated().map { JMSProperty("\($0)", $1) }.connectMap), .null
@@ -68,7 +68,7 @@ struct JMSMessage: Sendable {
         }
     }
 
-    /// The id of the message that a record was made of.
+    /// Returns the id of the message from which a record was created.
     static func id(of record: SourceRecord) -> String? {
         record.record.key.value.struct?.values.first?.string
     }

@@ -1,6 +1,6 @@
 import MartletConnect
 
-/// The schemas of records that come from messages.
+/// The schemas of the records created from JMS messages.
 enum JMSSchemas {
     static let key = ConnectSchema.struct(
         name: "io.confluent.connect.jms.Key", ["messageID": .string])

@@ -1,6 +1,6 @@
 import MartletConnect
 
-/// A value that properties and maps of JMS have.
+/// The value of a JMS property or map entry.
 enum JMSValue: Sendable, Equatable {
     case boolean(Bool)
     case byte(Int8)
@@ -13,7 +13,7 @@ enum JMSValue: Sendable, Equatable {
     case string(String?)
     case bytes([UInt8])
 
-    /// With its type, which is also the name of the field that has it.
+    /// The value and its type name, which is also the name of the struct field that holds it.
     private var typed: (type: String, value: ConnectValue) {
         switch self {
         case .boolean(let value): ("boolean", .boolean(value))
@@ -28,7 +28,7 @@ enum JMSValue: Sendable, Equatable {
         }
     }
 
-    /// As records have it.
+    /// The value as a `PropertyValue` struct.
     var connectValue: ConnectValue {
         let (type, value) = typed
         var property = ConnectStruct(JMSSchemas.property)
@@ -37,7 +37,7 @@ enum JMSValue: Sendable, Equatable {
         return .struct(property)
     }
 
-    /// Nil for what is no single value.
+    /// Returns nil unless the value is a Boolean, an integer, a floating-point number or a string.
     init?(_ value: ConnectValue) {
         switch value {
         case .boolean(let value): self = .boolean(value)
@@ -65,7 +65,7 @@ struct JMSProperty: Sendable, Equatable {
 }
 
 extension [JMSProperty] {
-    /// Where a name comes twice, the first counts.
+    /// The properties as a map. If a name is duplicated, the first occurrence wins.
     var connectMap: ConnectMap {
         var names: Set<ConnectValue> = []
         return ConnectMap(

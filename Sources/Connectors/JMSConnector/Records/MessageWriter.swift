@@ -10,21 +10,22 @@ struct OutgoingMessage: Sendable {
     struct Property: Sendable {
         let name: String
         let value: JMSValue
-        /// For protocols that know no other values.
+        /// The value's string form, for protocols without typed properties.
         let text: String
     }
-    /// The same when the record comes again.
+    /// The message id, which is the same when the record is redelivered.
     let id: String
     let body: Body
     let isPersistent: Bool
     let priority: Int32
-    /// Milliseconds until the server may drop it, and when that is; nil for never.
+    /// The time to live in milliseconds and the resulting expiration time; nil if the message never
+    /// expires.
     let lifetime: (milliseconds: Int64, end: Int64)?
     var correlationID: String?
     var properties: [Property] = []
 }
 
-/// Makes messages of records.
+/// Converts records to JMS messages.
 struct MessageWriter {
     private let keys: SinkKeys
     private var texts: any Converter
@@ -46,10 +47,10 @@ struct MessageWriter {
         return converter
     }
 
-    /// The message for a record.
+    /// Returns the message for a record.
     ///
     /// - Parameter now: milliseconds since 1970.
-    /// - Throws: `DataError` for a value that cannot be sent so.
+    /// - Throws: `DataError` if the value cannot be sent in the configured format.
     mutating func message(
         _ record: SinkRecord, now: Int64
     ) throws(DataError) -> OutgoingMessage {
@@ -106,7 +107,7 @@ struct MessageWriter {
         return try texts.fromConnect(topic: "", value) ?? []
     }
 
-    /// Nil for null.
+    /// Returns the value as a string, or nil for null.
     private mutating func text(of value: SchemaAndValue) throws(DataError) -> String? {
         if value.value.isNull { return nil }
         return String(decoding: try bytes(of: value), as: UTF8.self)

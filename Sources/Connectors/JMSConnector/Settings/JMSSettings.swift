@@ -1,15 +1,15 @@
 import ConnectorNetwork
 import MartletConnect
 
-/// What a source or a sink has to know beside its server.
+/// The settings specific to a source or a sink, as opposed to those of its server.
 protocol WorkKeys: Codable, Sendable {
     static var texts: [SettingText] { get }
-    /// Keys of the original that change nothing here.
+    /// Keys of Confluent's connector that are accepted but ignored.
     static var ignored: [String] { get }
     func check() -> [(key: String, error: String)]
 }
 
-/// The settings of one class: keys of the server, of TLS and of the work.
+/// The settings of one connector class: its server, TLS and source or sink keys.
 struct JMSSettings<Server: ServerKeys, Work: WorkKeys>: ConnectorSettings {
     private(set) var server: Server
     let tls: TLSKeys
@@ -31,7 +31,7 @@ struct JMSSettings<Server: ServerKeys, Work: WorkKeys>: ConnectorSettings {
 
     static var documentation: [SettingText] { Server.texts + Work.texts + TLSKeys.texts }
 
-    /// Licences and Java's ways to connect have no meaning here.
+    /// License and Java connection keys, which are accepted but ignored.
     static var prefixes: [String] {
         [
             "confluent.", "connection.factory.", "connectionfactory.", "jndi.", "java.naming.",
@@ -41,7 +41,7 @@ struct JMSSettings<Server: ServerKeys, Work: WorkKeys>: ConnectorSettings {
 
     func check() -> [(key: String, error: String)] { server.check() + work.check() }
 
-    /// The server that the settings name.
+    /// Returns the server that the settings describe.
     func jmsServer() throws -> JMSServer {
         guard let url = JMSURL(server.url) else {
             throw RunFailure(server.checkURL().first?.error ?? server.url)
@@ -93,7 +93,7 @@ struct DestinationKeys: Codable, Sendable {
 }
 
 extension SettingText {
-    /// Texts of both protocols are UTF-8.
+    /// The `character.encoding` setting. Both protocols always use UTF-8.
     static let encoding = SettingText(
         "character.encoding", default: "UTF-8", allowed: .oneOfIgnoringCase(["UTF-8", "UTF8"]),
         "Character set of texts: UTF-8.")

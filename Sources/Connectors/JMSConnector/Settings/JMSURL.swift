@@ -1,11 +1,11 @@
 import ConnectorNetwork
 
-/// Reads where servers are: `amqp://host:5672`, `tcp://host:61613`, or several in `failover:(…)`.
-/// The scheme says which protocol they speak.
+/// A parsed server URL: `amqp://host:5672`, `tcp://host:61613`, or several in `failover:(…)`. The
+/// scheme determines the protocol.
 struct JMSURL {
     enum Wire { case stomp, amqp }
 
-    /// To be tried in order.
+    /// The addresses, in the order in which they are tried.
     let addresses: [ServerAddress]
     let wire: Wire
 
@@ -22,7 +22,7 @@ struct JMSURL {
         address.scheme.hasSuffix("ssl") || address.scheme == "amqps"
     }
 
-    /// Nil for a text that is no such URL.
+    /// Returns nil if the string is not such a URL.
     init?(_ text: String) {
         var urls = text[...]
         if text.hasPrefix("failover:") {

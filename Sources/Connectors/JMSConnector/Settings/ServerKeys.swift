@@ -1,7 +1,7 @@
 import ConnectorNetwork
 import MartletConnect
 
-/// The keys that say where the server is and how to log in: they differ between the classes.
+/// The keys for the server's address and credentials, which differ between connector classes.
 protocol ServerKeys: Codable, Sendable {
     static var sourceClass: String { get }
     static var sinkClass: String { get }
@@ -12,10 +12,10 @@ protocol ServerKeys: Codable, Sendable {
     var username: String { get }
     var password: HiddenText { get }
 
-    /// Gets the whole config, for keys that have no names of their own.
+    /// Receives the whole config, to read keys whose names are not fixed.
     mutating func take(_ config: [String: String])
 
-    /// What is wrong with the values, by their keys.
+    /// Returns the validation errors, each with its key.
     func check() -> [(key: String, error: String)]
 }
 
@@ -37,7 +37,7 @@ extension ServerKeys {
 }
 
 extension SettingText {
-    /// What the key of the URL means.
+    /// The documentation of the URL key.
     fileprivate static let url =
         "Where the server is: amqp://host:5672 for AMQP 1.0, tcp://host:61613 for STOMP, amqps:// "
         + "and ssl:// with TLS, or several in failover:(…)."
@@ -69,7 +69,7 @@ struct ActiveMQKeys: ServerKeys {
     func check() -> [(key: String, error: String)] { checkURL() }
 }
 
-/// Keys of the connectors for any JMS server, whose Java classes are named.
+/// Keys of the generic JMS connectors, which identify the server by its Java classes.
 struct JNDIKeys: ServerKeys {
     static let sourceClass = "io.confluent.connect.jms.JmsSourceConnector"
     static let sinkClass = "io.confluent.connect.jms.JmsSinkConnector"
@@ -101,7 +101,7 @@ struct JNDIKeys: ServerKeys {
             "The password of java.naming.security.principal."),
     ]
 
-    /// Qpid has the URL under the name of the factory: `connectionfactory.NAME`.
+    /// Reads Qpid's URL, which is keyed by the factory name: `connectionfactory.NAME`.
     mutating func take(_ config: [String: String]) {
         let prefix = "connectionfactory."
         let name = config["connection.factory.name"] ?? "ConnectionFactory"
@@ -126,7 +126,7 @@ struct JNDIKeys: ServerKeys {
     }
 }
 
-/// Keys for connections with TLS, as Kafka's clients have them.
+/// The TLS keys, named as in Kafka's clients.
 struct TLSKeys: Codable, Sendable {
     let trustStore: String
     let trustStorePassword: HiddenText

@@ -1,6 +1,6 @@
 import MartletConnect
 
-/// Where to write, and what becomes of a record.
+/// The sink's destination, and how records are converted to messages.
 struct SinkKeys: WorkKeys {
     let to: DestinationKeys
     let message: Message

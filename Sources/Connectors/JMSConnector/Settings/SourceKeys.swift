@@ -1,6 +1,6 @@
 import MartletConnect
 
-/// What to read, and how much at once.
+/// The source's destination, subscription and batch limits.
 struct SourceKeys: WorkKeys {
     let topic: String
     let from: DestinationKeys
@@ -63,7 +63,8 @@ struct SourceKeys: WorkKeys {
             .encoding,
         ]
 
-    /// Of topics only: a queue keeps messages anyway.
+    /// The durable subscription's name. Applies only to topics, because a queue always retains
+    /// messages.
     var durableName: String? {
         reading.isDurable && from.destination.kind == .topic ? reading.subscription : nil
     }

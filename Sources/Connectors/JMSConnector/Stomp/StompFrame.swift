@@ -11,7 +11,7 @@ struct StompFrame: Sendable, Equatable {
     }
 
     let command: String
-    /// Where a name comes twice, the first counts.
+    /// The headers. If a name is repeated, the first occurrence wins.
     var headers: [Header]
     var body: [UInt8] = []
 
@@ -27,7 +27,7 @@ struct StompFrame: Sendable, Equatable {
 
     subscript(name: String) -> String? { headers.first { $0.name == name }?.value }
 
-    /// The frame as it goes over the wire.
+    /// The frame's wire encoding.
     var encoded: [UInt8] {
         var bytes = Array(command.utf8)
         bytes.append(UInt8(ascii: "\n"))
@@ -43,7 +43,8 @@ struct StompFrame: Sendable, Equatable {
         return bytes
     }
 
-    /// Frames that log in have no escapes, as in STOMP 1.0.
+    /// Returns whether a frame's headers are escaped. CONNECT and CONNECTED headers are not, as in
+    /// STOMP 1.0.
     static func hasEscapes(_ command: String) -> Bool {
         command != "CONNECT" && command != "CONNECTED"
     }
@@ -65,7 +66,7 @@ struct StompFrame: Sendable, Equatable {
     }
 }
 
-/// Bytes that are no STOMP, or more than anybody should send.
+/// The input is not valid STOMP or exceeds a limit.
 struct StompError: Error, Equatable, CustomStringConvertible {
     let description: String
 

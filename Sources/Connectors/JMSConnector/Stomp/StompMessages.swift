@@ -6,9 +6,9 @@ extension JMSMessage {
         "priority", "receipt", "transformation",
     ]
 
-    /// From a MESSAGE frame.
+    /// Creates a message from a MESSAGE frame.
     init(_ frame: StompFrame) {
-        // With `content-length` it was a message of bytes, else of text.
+        // A `content-length` header indicates a bytes message; otherwise it is a text message.
         self.init(
             frame["content-length"] != nil
                 ? .bytes(frame.body) : .text(String(decoding: frame.body, as: UTF8.self)))
@@ -31,7 +31,8 @@ extension JMSMessage {
 }
 
 extension StompFrame {
-    /// The SEND frame for a message; nil for a text that STOMP cannot carry.
+    /// Creates the SEND frame for a message. Returns nil for text with a zero byte, which STOMP
+    /// cannot carry.
     init?(_ message: OutgoingMessage, to destination: JMSDestination) {
         let content: [UInt8]
         switch message.body {
@@ -47,13 +48,13 @@ extension StompFrame {
         if case .bytes = message.body { headers.append(.init("content-length", "\(body.count)")) }
         if let lifetime = message.lifetime { headers.append(.init("expires", "\(lifetime.end)")) }
         if let id = message.correlationID { headers.append(.init("correlation-id", id)) }
-        // What comes after STOMP's own headers of the same name does not count.
+        // Properties are appended last, so they cannot override STOMP headers of the same name.
         headers += message.properties.map { Header($0.name, $0.text) }
     }
 }
 
 extension JMSDestination {
-    /// From `/queue/name`; nil for anything else.
+    /// Parses a STOMP destination such as `/queue/name`. Returns nil for any other form.
     init?(stompName: String) {
         let parts = stompName.split(separator: "/", maxSplits: 1)
         guard stompName.first == "/", parts.count == 2 else { return nil }

@@ -1,18 +1,18 @@
-/// Finds the frames in bytes that come in any pieces. Ends of lines between frames are heart-beats,
-/// and left out.
+/// Parses frames from an arbitrarily fragmented byte stream. Line breaks between frames are
+/// heartbeats and are skipped.
 struct StompParser {
-    /// Bytes of a frame before its body.
+    /// The maximum size of a frame's command and headers, in bytes.
     static let headLimit = 256 << 10
-    /// Bytes of a body; ActiveMQ and RabbitMQ take no more by default.
+    /// The maximum body size in bytes; ActiveMQ and RabbitMQ accept no more by default.
     static let bodyLimit = 128 << 20
 
     private let bodyLimit: Int
     private var bytes: [UInt8] = []
-    /// Of the first byte that belongs to no frame yet.
+    /// The index of the first unparsed byte.
     private var start = 0
-    /// Up to where the end of a head or a body was not found.
+    /// The index at which the search for the end of the headers or body resumes.
     private var searched = 0
-    /// The frame whose body has not ended.
+    /// The frame whose body is still incomplete.
     private var open: (frame: StompFrame, length: Int?)?
 
     init(bodyLimit: Int = StompParser.bodyLimit) { self.bodyLimit = bodyLimit }
@@ -26,7 +26,7 @@ struct StompParser {
         bytes += more
     }
 
-    /// The next frame that is there as a whole.
+    /// Returns the next complete frame, or nil if more bytes are needed.
     mutating func next() throws(StompError) -> StompFrame? {
         if open == nil {
             guard let head = try takeHead() else { return nil }
@@ -55,7 +55,7 @@ struct StompParser {
         StompError("a message has more than \(bodyLimit) bytes")
     }
 
-    /// The lines up to the empty one.
+    /// Consumes the command and header lines, up to the empty line.
     private mutating func takeHead() throws(StompError) -> ArraySlice<UInt8>? {
         while start < bytes.count, bytes[start] == lineFeed || bytes[start] == carriageReturn {
             start += 1
@@ -75,7 +75,7 @@ struct StompParser {
         return nil
     }
 
-    /// Where the zero byte after the body is.
+    /// Returns the index of the zero byte that ends the body, or nil if it has not arrived.
     private mutating func endOfBody(_ length: Int?) throws(StompError) -> Int? {
         if let length {
             guard start + length < bytes.count else { return nil }

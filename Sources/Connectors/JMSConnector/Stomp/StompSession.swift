@@ -2,19 +2,19 @@ import ConnectorNetwork
 import MartletConnect
 import Synchronization
 
-/// A connection that has logged in. One task reads; any thread may send.
+/// An authenticated STOMP connection. One task reads; any thread may send.
 final class StompSession: Sendable {
-    /// From one heart-beat to the next, in milliseconds: of the client, and wanted of the server.
+    /// The heartbeat interval in milliseconds that the client offers and requests.
     private static let beat = 10_000
 
     private let connection: ByteConnection
     private let parser = Mutex(StompParser())
     private let server: JMSServer
 
-    /// Logs in.
+    /// Connects and authenticates.
     ///
-    /// - Parameter clientID: by which the server knows a durable subscription again.
-    /// - Throws: `RetriableError` for what may work later, `RunFailure` for a wrong port or
+    /// - Parameter clientID: identifies a durable subscription to the server across connections.
+    /// - Throws: `RetriableError` for transient failures, `RunFailure` for a wrong port or
     ///   password.
     init(
         _ connection: ByteConnection, to address: ServerAddress, of server: JMSServer,
@@ -44,11 +44,11 @@ final class StompSession: Sendable {
         keepAlive(answer["heart-beat"] ?? "0,0")
     }
 
-    /// Agrees on heart-beats with what the server can send and wants to get.
+    /// Negotiates heartbeat intervals from the server's `heart-beat` header.
     private func keepAlive(_ offer: String) {
         let times = offer.split(separator: ",").map { Int(Int32(clamping: Int($0) ?? 0)) }
         let (sends, wants) = times.count == 2 ? (times[0], times[1]) : (0, 0)
-        // The network may take as long again.
+        // Allow twice the interval, to account for network delay.
         let limit = sends == 0 ? nil : Duration.milliseconds(2 * max(sends, Self.beat))
         let every = wants == 0 ? nil : Duration.milliseconds(max(wants, Self.beat))
         connection.keepAlive(
@@ -60,7 +60,7 @@ final class StompSession: Sendable {
 
     func send(_ frame: StompFrame) { connection.write(frame.encoded) }
 
-    /// The next frame, once it has come.
+    /// Waits for and returns the next frame.
     func next() async throws -> StompFrame {
         while true {
             if let frame = try nextAtHand() { return frame }
@@ -73,14 +73,14 @@ final class StompSession: Sendable {
         }
     }
 
-    /// The next frame, if it has come already.
+    /// Returns the next frame if one is already buffered.
     func nextAtHand() throws -> StompFrame? {
         guard let frame = try parser.withLock({ try $0.next() }) else { return nil }
         guard frame.command != "ERROR" else { throw failure(frame) }
         return frame
     }
 
-    /// What an ERROR frame says. The server closes the connection after it.
+    /// Converts an ERROR frame to an error. The server closes the connection after sending it.
     private func failure(_ frame: StompFrame) -> any Error {
         let text = frame["message"] ?? ""
         let body = String(decoding: frame.body.prefix { $0 != UInt8(ascii: "\n") }, as: UTF8.self)
@@ -97,7 +97,8 @@ final class StompSession: Sendable {
             "\(server.keys.username)=\(server.username): the server says: \(reason)")
     }
 
-    /// Returns once the server has handled all that was sent.
+    /// Sends a frame and waits for its receipt, which confirms that the server has processed
+    /// everything sent so far.
     func confirm(_ frame: StompFrame, receipt: String) async throws {
         var frame = frame
         frame.headers.append(.init("receipt", receipt))
@@ -108,13 +109,13 @@ final class StompSession: Sendable {
         }
     }
 
-    /// Ends the connection at once: the server rolls back what was not committed.
+    /// Closes the connection immediately. The server rolls back uncommitted transactions.
     func abandon() { connection.close() }
 
-    /// Logs out, once the server has handled all that was sent before, or is too slow for that.
+    /// Disconnects after the server has processed everything sent, or after a timeout.
     func close() async {
         connection.keepAlive(silenceLimit: .seconds(5))
-        // Without an answer, messages may come again: nothing is lost.
+        // If the server does not respond, messages may be redelivered, but none is lost.
         _ = try? await confirm(StompFrame("DISCONNECT", []), receipt: "bye")
         connection.close()
     }

@@ -1,8 +1,8 @@
 import MartletConnect
 import Synchronization
 
-/// Writes to a queue or a topic. Each write is one transaction of the server, so messages that come
-/// again after a failure were not there in part.
+/// Writes to a queue or a topic. Each write is one server transaction, so a failed write leaves no
+/// partial batch to be duplicated by the retry.
 final class StompWriter: JMSWriter {
     private let session: StompSession
     private let destination: JMSDestination
