@@ -1,6 +1,6 @@
 public import MartletConnect
 
-/// Connectors for servers that speak MQTT 3.1.1, under the names that their configs have.
+/// The MQTT 3.1.1 connectors, registered under the class names that configs use.
 public enum MQTTConnectors {
     /// `io.confluent.connect.mqtt.MqttSourceConnector`
     public static let source = ConnectorPlugin(source: MQTTSource.self)

@@ -16,10 +16,10 @@ final class MQTTSession: Sendable {
         self.receipts = Mutex(receipts)
     }
 
-    /// Connects to the first server that answers, and subscribes.
+    /// Connects to the first server that responds, and subscribes.
     ///
-    /// - Parameter previous: the session that this one goes on with.
-    /// - Throws: `RetriableError` for what may work later, `RunFailure` for a wrong password or
+    /// - Parameter previous: the session that this one resumes.
+    /// - Throws: `RetriableError` for transient failures, `RunFailure` for a wrong password or
     ///   topic.
     static func open(
         _ settings: MQTTSettings, clientID: String, after previous: MQTTSession?
@@ -80,14 +80,14 @@ final class MQTTSession: Sendable {
         }
     }
 
-    /// The next message that Kafka does not have, once it has come.
+    /// Waits for and returns the next message that is not already in Kafka.
     func next() async throws -> MQTTMessage {
         while true {
             if let message = try handle(try await nextPacket()) { return message }
         }
     }
 
-    /// The next such message, if it has come already.
+    /// Returns the next new message if one is already buffered.
     func nextAtHand() throws -> MQTTMessage? {
         while let packet = try parser.withLock({ try $0.next() }) {
             if let message = try handle(packet) { return message }
@@ -107,7 +107,7 @@ final class MQTTSession: Sendable {
         }
     }
 
-    /// Answers a packet; returns a message that is new.
+    /// Handles a packet and responds if needed. Returns the packet's message if it is new.
     private func handle(_ packet: ServerPacket) throws -> MQTTMessage? {
         switch packet {
         case .publish(let message):
@@ -129,14 +129,14 @@ final class MQTTSession: Sendable {
         return nil
     }
 
-    /// Tells the server that Kafka has a message.
+    /// Acknowledges a message that is stored in Kafka.
     func acknowledge(_ id: UInt16) {
         let answer = receipts.withLock { $0.store(id) }
         if !answer.isEmpty { connection.write(answer) }
     }
 
-    /// Logs out. Returns once the server has closed the connection, and so read all that was sent
-    /// before, or is too slow for that.
+    /// Disconnects. Returns after a timeout, or once the server has closed the connection and has
+    /// therefore read everything sent.
     func close() async {
         connection.keepAlive(silenceLimit: .seconds(2))
         connection.write(ClientPacket.disconnect.encoded)

@@ -1,7 +1,7 @@
 import ConnectorNetwork
 import MartletConnect
 
-/// The keys of the source.
+/// The configuration keys of the MQTT source.
 struct MQTTSettings: ConnectorSettings {
     var servers: [String]
     var topics: [String]
@@ -35,7 +35,7 @@ struct MQTTSettings: ConnectorSettings {
         case keyPassword = "mqtt.ssl.key.password"
     }
 
-    /// Licences and the original's own buffers have no meaning here.
+    /// The license and buffer keys of Confluent's connector, which are accepted but ignored.
     static let prefixes = ["confluent.", "records.buffer.", "max.retry.time"]
 
     static let documentation: [SettingText] = [

@@ -2,11 +2,12 @@ import MartletClient
 import MartletConnect
 import Synchronization
 
-/// Subscribes to topics. With QoS 1 and 2, messages are acknowledged once Kafka has their records.
+/// Subscribes to MQTT topics. With QoS 1 and 2, messages are acknowledged once their records are in
+/// Kafka.
 struct MQTTSource: SourceConnector {
     static let className = "io.confluent.connect.mqtt.MqttSourceConnector"
     private static let idHeader = "mqtt.message.id"
-    /// Messages that are handed over at once.
+    /// The maximum number of messages per batch.
     private static let batchLimit = 1000
 
     private let settings: MQTTSettings
@@ -21,8 +22,8 @@ struct MQTTSource: SourceConnector {
         settings.check()
     }
 
-    /// Each task has a part of the topics. Shared subscriptions are for all tasks: the server
-    /// divides their messages.
+    /// Divides the topics among the tasks. Every task gets the shared subscriptions, because the
+    /// server distributes their messages.
     static func tasks(_ settings: MQTTSettings, atMost count: Int) -> [[String: String]] {
         let shared = settings.topics.filter(TopicFilter.isShared)
         let others = settings.topics.filter { !TopicFilter.isShared($0) }
@@ -41,7 +42,8 @@ struct MQTTSource: SourceConnector {
     func batches(after offsets: SourceOffsets) async throws -> MQTTMessages {
         let previous = session.current.withLock { $0 }
         await previous?.close()
-        // The server knows a subscriber again by its id. Where it need not, it makes one up.
+        // The client id identifies a persistent session. For a clean session, the server generates
+        // one.
         let fresh = try await MQTTSession.open(
             settings, clientID: settings.startsAnew ? "" : "\(task.id)", after: previous)
         session.current.withLock { $0 = fresh }
@@ -50,7 +52,7 @@ struct MQTTSource: SourceConnector {
         }
     }
 
-    /// The message's payload, with its topic as the key.
+    /// Returns a record with the message's payload as the value and its MQTT topic as the key.
     static func record(_ message: MQTTMessage, for topic: String) -> SourceRecord {
         SourceRecord(
             ConnectRecord(
@@ -62,7 +64,7 @@ struct MQTTSource: SourceConnector {
                     .init("mqtt.retained", .init(.boolean, .boolean(message.isRetained))),
                     .init("mqtt.duplicate", .init(.boolean, .boolean(message.isDuplicate))),
                 ]),
-            // The server knows what was read: there is no offset to store.
+            // The server tracks consumption, so there is no offset to store.
             sourcePartition: [:], sourceOffset: [:])
     }
 

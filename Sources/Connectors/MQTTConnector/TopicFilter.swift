@@ -1,10 +1,10 @@
-/// Checks for topic filters, which many servers answer by closing the connection.
+/// Validates topic filters, because many servers just close the connection on an invalid one.
 enum TopicFilter {
     static let sharedPrefix = "$share/"
 
     static func isShared(_ filter: String) -> Bool { filter.hasPrefix(sharedPrefix) }
 
-    /// Why a filter cannot be subscribed to; nil when it can.
+    /// Returns the reason that a filter is invalid, or nil if it is valid.
     static func fault(_ filter: String) -> String? {
         guard !filter.isEmpty, filter.utf8.count <= String.mqttLimit else {
             return "a topic has 1 to \(String.mqttLimit) bytes"

@@ -4,44 +4,44 @@ struct MQTTMessage: Sendable, Equatable {
     let payload: [UInt8]
     /// 0 for at most once, 1 for at least once, 2 for exactly once.
     let qos: UInt8
-    /// 0 with QoS 0.
+    /// The packet id; 0 with QoS 0.
     let id: UInt16
-    /// The server had kept it for new subscribers.
+    /// Whether the server retained the message for new subscribers.
     let isRetained: Bool
-    /// The server has sent it before.
+    /// Whether this is a redelivery.
     let isDuplicate: Bool
 }
 
-/// What a server sends to a subscriber (MQTT 3.1.1, chapter 3).
+/// A packet that a server sends to a subscriber (MQTT 3.1.1, chapter 3).
 enum ServerPacket: Sendable, Equatable {
-    /// The code is 0 for a login that succeeded.
+    /// CONNACK. The code is 0 if the connection was accepted.
     case connectAck(hasSession: Bool, code: UInt8)
-    /// A code for each topic filter: the QoS, or 128 for a refusal.
+    /// SUBACK, with a code for each topic filter: the granted QoS, or 128 if it was rejected.
     case subscribeAck(codes: [UInt8])
     case publish(MQTTMessage)
-    /// The server will not send the message with QoS 2 again.
+    /// PUBREL: the server will not resend this QoS 2 message.
     case release(id: UInt16)
     case pong
 }
 
-/// What a subscriber sends.
+/// A packet that a subscriber sends.
 enum ClientPacket {
     case connect(Login)
     case subscribe(id: UInt16, filters: [String], qos: UInt8)
-    /// QoS 1.
+    /// PUBACK: acknowledges a QoS 1 message.
     case publishAck(id: UInt16)
-    /// QoS 2: the message is safe.
+    /// PUBREC: the QoS 2 message is stored.
     case received(id: UInt16)
-    /// QoS 2: the id is free.
+    /// PUBCOMP: the QoS 2 packet id may be reused.
     case complete(id: UInt16)
     case ping
     case disconnect
 
     struct Login {
-        /// Empty for one that the server makes up.
+        /// Empty to have the server generate one.
         let clientID: String
         let startsAnew: Bool
-        /// Seconds.
+        /// The keep-alive interval in seconds.
         let keepAlive: UInt16
         let username: String
         let password: String
@@ -90,10 +90,10 @@ extension UInt16 {
 }
 
 extension String {
-    /// Longest text of the protocol, in bytes of UTF-8.
+    /// The maximum length of an MQTT string, in UTF-8 bytes.
     static let mqttLimit = Int(UInt16.max)
 
-    /// With its length in front.
+    /// The string's UTF-8 bytes with a length prefix.
     fileprivate var mqttBytes: [UInt8] {
         let text = Array(utf8)
         precondition(text.count <= Self.mqttLimit, "a text is too long for MQTT")
@@ -101,7 +101,7 @@ extension String {
     }
 }
 
-/// Bytes that are no MQTT, or more than anybody should send.
+/// The input is not valid MQTT or exceeds a limit.
 struct MQTTError: Error, Equatable, CustomStringConvertible {
     let description: String
 

@@ -1,14 +1,14 @@
-/// Finds the packets in bytes that come in any pieces.
+/// Parses packets from an arbitrarily fragmented byte stream.
 struct MQTTParser {
-    /// Bytes of a packet. The protocol allows twice as many.
+    /// The maximum packet size in bytes. The protocol allows twice as much.
     static let packetLimit = 128 << 20
 
-    /// Of packets that a server sends to a subscriber.
+    /// The types of the packets that a server sends to a subscriber.
     private static let types: Set<UInt8> = [2, 3, 6, 9, 13]
 
     private let limit: Int
     private var bytes: [UInt8] = []
-    /// Of the first byte that belongs to no packet yet.
+    /// The index of the first unparsed byte.
     private var start = 0
 
     init(limit: Int = MQTTParser.packetLimit) { self.limit = limit }
@@ -21,7 +21,7 @@ struct MQTTParser {
         bytes += more
     }
 
-    /// The next packet that is there as a whole.
+    /// Returns the next complete packet, or nil if more bytes are needed.
     mutating func next() throws(MQTTError) -> ServerPacket? {
         if start < bytes.count, !Self.types.contains(bytes[start] >> 4) {
             throw MQTTError("the server does not speak MQTT")
@@ -35,7 +35,7 @@ struct MQTTParser {
         return try Self.packet(first, &body)
     }
 
-    /// The length of the packet's body, and where that begins.
+    /// Returns the length and start index of the packet's body, or nil if more bytes are needed.
     private func length() throws(MQTTError) -> (Int, Int)? {
         var length = 0
         for index in 0..<4 {

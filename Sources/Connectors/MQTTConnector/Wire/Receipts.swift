@@ -1,15 +1,15 @@
-/// What a subscriber owes the server for messages with QoS 1 and 2.
+/// Tracks the pending acknowledgements of QoS 1 and 2 messages.
 ///
-/// A message is acknowledged once Kafka has it, and after those that came before it, as the
-/// protocol wants. One with QoS 2 is known by its id until the server releases that: it is not
-/// delivered again though the connection has broken in between.
+/// A message is acknowledged once it is in Kafka, in arrival order, as the protocol requires. A QoS
+/// 2 message is remembered by id until the server releases it, so it is not delivered again even
+/// after a reconnection.
 struct Receipts {
     enum Answer: Equatable {
         /// The message is new.
         case deliver
-        /// Kafka has the message already.
+        /// The message is already in Kafka; send this acknowledgement.
         case send([UInt8])
-        /// The message is on its way to Kafka.
+        /// The message is in flight to Kafka.
         case ignore
     }
     private struct Message {
@@ -17,14 +17,15 @@ struct Receipts {
         let qos: UInt8
         var isStored = false
     }
-    /// Not acknowledged on this connection, in the order in which they came.
+    /// The messages not yet acknowledged on this connection, in arrival order.
     private var waiting: [Message] = []
-    /// With QoS 2: Kafka has them, and the server has not released them.
+    /// The ids of QoS 2 messages that are in Kafka but that the server has not released.
     private var unreleased: Set<UInt16> = []
 
-    /// A connection begins.
+    /// Resets the state for a new connection.
     ///
-    /// - Parameter hasSession: the server remembers what was not acknowledged, and sends it again.
+    /// - Parameter hasSession: the server has kept the session and will resend unacknowledged
+    ///   messages.
     mutating func begin(hasSession: Bool) {
         waiting = []
         if !hasSession { unreleased = [] }
@@ -42,9 +43,9 @@ struct Receipts {
         return .deliver
     }
 
-    /// Kafka has a message, or will never have it.
+    /// Marks a message as stored in Kafka or permanently skipped.
     ///
-    /// - Returns: what can be sent now.
+    /// - Returns: the acknowledgements that can be sent now.
     mutating func store(_ id: UInt16) -> [UInt8] {
         guard let index = waiting.firstIndex(where: { $0.id == id && !$0.isStored }) else {
             return []
@@ -60,9 +61,9 @@ struct Receipts {
         }
     }
 
-    /// The server releases an id.
+    /// Handles the server's release of an id.
     ///
-    /// - Returns: what to send.
+    /// - Returns: the PUBCOMP packet to send.
     mutating func release(_ id: UInt16) -> [UInt8] {
         unreleased.remove(id)
         return ClientPacket.complete(id: id).encoded
