@@ -2,11 +2,11 @@ import ConnectCore
 import Foundation
 import PostgresWire
 
-/// Makes records of what happens to rows.
+/// Builds Debezium-format records from row changes.
 struct ChangeRecords {
     let settings: PostgresSourceSettings
 
-    /// Key of the stored position.
+    /// The source partition under which the position is stored.
     var partition: ConnectMap { ["server": .string(settings.prefix)] }
 
     func source(_ position: LogPosition, _ table: TableName?, snapshot: String = "false")
@@ -18,7 +18,8 @@ struct ChangeRecords {
             transaction: position.transaction, time: position.time, table: table)
     }
 
-    /// One change of a row: `r` and `c` have a row after it, `d` one before it, `u` may have both.
+    /// Returns the record for one row change. `r` and `c` have an `after` row, `d` has a `before`
+    /// row, and `u` may have both.
     func change(
         _ operation: String, _ format: TableFormat, before: TableFormat.Row?,
         after: TableFormat.Row?,
@@ -38,7 +39,8 @@ struct ChangeRecords {
             headers: headers)
     }
 
-    /// The changes of an update: where the key is another, the old row goes and a new one comes.
+    /// Returns the records for an update. If the key changed, these are a delete of the old row and
+    /// a create of the new one.
     func update(
         _ format: TableFormat, old: TableFormat.Row?, isOldWhole: Bool, new: TableFormat.Row,
         _ source: SourceFields
@@ -54,7 +56,7 @@ struct ChangeRecords {
         ]
     }
 
-    /// A delete and the null record that lets compaction forget the key.
+    /// Returns a delete record and, if enabled, the tombstone that lets compaction remove the key.
     func delete(
         _ format: TableFormat, _ old: TableFormat.Row, _ source: SourceFields,
         headers: [ConnectHeader] = []
@@ -82,7 +84,7 @@ struct ChangeRecords {
             "transaction": SourceFields.transaction, "message": messageContent,
         ])
 
-    /// What `pg_logical_emit_message` has put into the log.
+    /// Returns the record for a message written with `pg_logical_emit_message`.
     func message(_ prefix: String, _ content: [UInt8], _ source: SourceFields) -> ConnectRecord {
         let message = ConnectStruct(Self.messageContent, [.string(prefix), .bytes(content)])
         let value = ConnectStruct(
@@ -115,8 +117,8 @@ struct ChangeRecords {
 }
 
 enum WallClock {
-    /// Since 1970.
+    /// The current time in microseconds since 1970.
     static var microseconds: Int64 { Int64(Date().timeIntervalSince1970 * 1_000_000) }
-    /// From 1970 to 2000, where PostgreSQL's clock begins.
+    /// PostgreSQL's epoch, 2000-01-01, in microseconds since 1970.
     static let postgresEpoch: Int64 = 946_684_800_000_000
 }

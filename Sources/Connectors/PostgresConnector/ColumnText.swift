@@ -1,10 +1,11 @@
 import KafkaText
 
-/// Reads the text forms of PostgreSQL's compound values.
+/// Parses the text format of PostgreSQL's compound values.
 enum ColumnText {
-    /// The elements of an array; nil for null. Arrays within it stay text in braces.
+    /// Returns the elements of an array, with nil for NULL. Nested arrays are returned as text in
+    /// braces.
     static func elements(_ text: ArraySlice<UInt8>) -> [(isArray: Bool, text: [UInt8])?] {
-        // Bounds may come first: [0:2]={1,2,3}.
+        // Skip the optional bounds prefix, as in [0:2]={1,2,3}.
         guard let open = text.firstIndex(of: UInt8(ascii: "{")) else { return [] }
         var rest = text[(open + 1)...].dropLast()
         var elements: [(isArray: Bool, text: [UInt8])?] = []
@@ -24,7 +25,7 @@ enum ColumnText {
         return elements
     }
 
-    /// What stands in quotes, where a backslash takes the next character as it is.
+    /// Consumes a quoted string, in which a backslash escapes the next character.
     private static func quoted(_ rest: inout ArraySlice<UInt8>) -> [UInt8] {
         rest.removeFirst()
         var text: [UInt8] = []
@@ -55,7 +56,7 @@ enum ColumnText {
         return text
     }
 
-    /// An hstore as a JSON object.
+    /// Converts an hstore to a JSON object.
     static func json(hstore text: ArraySlice<UInt8>) -> String {
         var rest = text
         var json = [UInt8(ascii: "{")]
@@ -75,7 +76,7 @@ enum ColumnText {
         return String(decoding: json + [UInt8(ascii: "}")], as: UTF8.self)
     }
 
-    /// The bytes of `\x00ff`.
+    /// Decodes a `bytea` in hex format, such as `\x00ff`.
     static func bytes(_ text: ArraySlice<UInt8>) -> [UInt8] {
         var bytes: [UInt8] = []
         bytes.reserveCapacity(text.count / 2)
@@ -92,7 +93,7 @@ enum ColumnText {
         return bytes
     }
 
-    /// The bytes of `1011`, the last bit first, without zeros at the end.
+    /// Decodes a bit string such as `1011` to little-endian bytes, without trailing zero bytes.
     static func bits(_ text: ArraySlice<UInt8>) -> [UInt8] {
         var bytes: [UInt8] = []
         for (place, bit) in text.reversed().enumerated() where bit == UInt8(ascii: "1") {

@@ -1,19 +1,20 @@
 import ConnectCore
 import KafkaSecurity
 
-/// How the values of a column become Connect's: the types, names and forms of Debezium's connector.
+/// Maps a column's values to Connect values, with the same types, schema names and formats as
+/// Debezium's connector.
 struct ColumnType: Sendable {
     typealias Reader = @Sendable (ArraySlice<UInt8>) -> ConnectValue
 
-    /// Of a value that has to be there.
+    /// The schema for a non-null value.
     var schema: SchemaBuilder
-    /// Makes a value of its text.
+    /// Parses a value from its text format.
     var read: Reader
-    /// What stands for a value that has to be there and is not known.
+    /// The substitute for a required value that is unknown.
     var zero: ConnectValue
-    /// What the schema says where the default is computed; null for none.
+    /// The schema's default if the column's default is computed; null for none.
     var computedDefault: ConnectValue
-    /// Whether the schema tells defaults at all.
+    /// Whether the schema includes the column's default at all.
     var hasDefaults = true
 
     private init(
@@ -30,7 +31,7 @@ struct ColumnType: Sendable {
 
     // MARK: By PostgreSQL's types
 
-    /// Nil for a type that has no form in records: such columns are left out.
+    /// Returns nil for a type that records cannot represent; such columns are omitted.
     init?(_ oid: UInt32, _ modifier: Int32, _ types: PostgresTypes, _ forms: ValueForms) {
         guard let (entry, modifier) = types.resolve(oid, modifier) else { return nil }
         if entry.element != 0 {
@@ -93,7 +94,7 @@ struct ColumnType: Sendable {
         }
     }
 
-    /// Types whose values stay text, and the name that the schema has.
+    /// The types whose values remain strings, with their schema names.
     private static let texts: [String: String?] = [
         "bpchar": nil, "varchar": nil, "text": nil, "citext": nil, "name": nil, "char": nil,
         "inet": nil, "cidr": nil, "macaddr": nil, "macaddr8": nil,
@@ -120,7 +121,7 @@ struct ColumnType: Sendable {
         items.isOptional = true
         let schema = (try? items.build()) ?? .optionalString
         var type = ColumnType(.array, zero: .array([])) { text in
-            // Arrays of more than one dimension have no form: their rows are null.
+            // Multidimensional arrays are not supported: their nested arrays become null.
             .array(
                 ColumnText.elements(text).map { item in
                     guard let item, !item.isArray else { return .null }
@@ -166,7 +167,7 @@ struct ColumnType: Sendable {
         return type
     }
 
-    /// A number with so many digits behind the point, which defaults may lack.
+    /// Pads a number to `scale` fractional digits, which default values may lack.
     private static func padded(_ text: String, to scale: Int) -> String {
         let digits = text.firstIndex(of: ".").map { text.distance(from: $0, to: text.endIndex) - 1 }
         guard scale > digits ?? 0, text.last?.isNumber ?? false else { return text }
@@ -174,7 +175,7 @@ struct ColumnType: Sendable {
         return digits == nil ? text + "." + zeros : text + zeros
     }
 
-    /// Numbers without a scale of their column, each with its own.
+    /// The type of a `numeric` column without a declared scale, where each value has its own.
     private static var freeDecimal: ColumnType {
         let schema = ConnectSchema.struct(
             name: "io.debezium.data.VariableScaleDecimal", version: 1,
@@ -216,7 +217,7 @@ struct ColumnType: Sendable {
         return type
     }
 
-    /// With its well-known binary form beside the coordinates.
+    /// A point, with its well-known binary (WKB) encoding in addition to the coordinates.
     private static var point: ColumnType {
         var builder = SchemaBuilder(
             .struct(
@@ -248,7 +249,8 @@ struct ColumnType: Sendable {
 }
 
 extension ConnectValue {
-    /// A struct with the very schema of its place: whether that may be null is part of it.
+    /// Returns a struct value with exactly the schema of its field, which includes whether it is
+    /// optional.
     func fitted(to schema: ConnectSchema) -> ConnectValue {
         guard case .struct(let value) = self else { return self }
         return .struct(ConnectStruct(schema, value.values))
@@ -326,7 +328,7 @@ extension ColumnType {
         (value - ((value % unit) + unit) % unit) / unit
     }
 
-    /// Since 1970. Endless dates are what Debezium's connector makes of them.
+    /// Parses a date to days since 1970. Infinite dates map to the same values as in Debezium.
     static func days(_ text: ArraySlice<UInt8>) -> Int32 {
         if text.elementsEqual("infinity".utf8) { return -622_191_234 }
         if text.elementsEqual("-infinity".utf8) { return -625_821_272 }
@@ -334,13 +336,14 @@ extension ColumnType {
         return Int32(truncatingIfNeeded: reader.date().days)
     }
 
-    /// µs since midnight.
+    /// Parses a time to µs since midnight.
     static func ofDay(_ text: ArraySlice<UInt8>) -> Int64 {
         var reader = TimeText(text)
         return reader.time()
     }
 
-    /// µs since 1970; endless ones are those of PostgreSQL's driver for Java.
+    /// Parses a timestamp to µs since 1970. Infinite ones map to the same values as in PostgreSQL's
+    /// JDBC driver.
     static func moment(_ text: ArraySlice<UInt8>) -> Int64 {
         if text.elementsEqual("infinity".utf8) { return 9_223_372_036_825_200_000 }
         if text.elementsEqual("-infinity".utf8) { return -9_223_372_036_832_400_000 }
@@ -360,8 +363,8 @@ extension ColumnType {
 // MARK: Defaults
 
 extension ColumnType {
-    /// The default that the schema tells for an expression such as `'abc'::text` or `now()`; null
-    /// for none.
+    /// Returns the schema's default for an expression such as `'abc'::text` or `now()`; null for
+    /// none.
     func defaultValue(_ expression: String) -> ConnectValue {
         guard hasDefaults else { return .null }
         if let literal = Self.literal(expression) { return read(Array(literal.utf8)[...]) }
@@ -372,7 +375,8 @@ extension ColumnType {
         return isCall || expression.hasPrefix("CURRENT_") ? computedDefault : .null
     }
 
-    /// The text of a constant, as if it were a column's value; nil for what is computed.
+    /// Returns a constant expression in the text format of a column value, or nil if the expression
+    /// is computed.
     private static func literal(_ expression: String) -> String? {
         if expression == "true" { return "t" }
         if expression == "false" { return "f" }
@@ -390,7 +394,7 @@ extension ColumnType {
             text.append("'")
             rest.removeFirst()
         }
-        // Nothing may follow but a cast.
+        // Only a cast may follow.
         let isCast = rest.hasPrefix("::") && !rest.contains { "|+*/'".contains($0) }
         return rest.isEmpty || isCast ? text : nil
     }

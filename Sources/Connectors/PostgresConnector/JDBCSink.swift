@@ -6,7 +6,7 @@ import Logging
 import MartletConnect
 import PostgresWire
 
-/// The names that one connector has in configs.
+/// A class name under which a connector is registered.
 protocol ClassName: Sendable { static var text: String { get } }
 enum ConfluentJDBCSink: ClassName {
     static let text = "io.confluent.connect.jdbc.JdbcSinkConnector"
@@ -33,9 +33,9 @@ actor JDBCSink<Name: ClassName>: SinkConnector {
     private let zones: SQLText.Zones
     private let log: Logger
     private var connection: PostgresConnection?
-    /// Statements that the server keeps for this connection, with their names.
+    /// The names of this connection's prepared statements, by SQL text.
     private var statements: UTF8Dictionary<String> = [:]
-    /// Columns that are known to be there.
+    /// The columns known to exist in each table.
     private var tables: [TableName: UTF8Set] = [:]
 
     init(_ settings: JDBCSinkSettings, _ task: TaskContext) throws {
@@ -76,7 +76,7 @@ actor JDBCSink<Name: ClassName>: SinkConnector {
 
     func stop() { connection = nil }
 
-    /// Writes rows; those that the server does not take are left out and named.
+    /// Writes rows. Those that the server rejects are skipped and added to `rejected`.
     private func write(
         _ rows: [(place: Int, row: RowStatement)], _ rejected: inout [Int: String]
     ) async throws {
@@ -94,7 +94,7 @@ actor JDBCSink<Name: ClassName>: SinkConnector {
                 throw RunFailure("cannot write to \(table) because \(cause): \(failure)")
             }
             rejected[rows.remove(at: done).place] = failure.description
-            // The server has not seen the statements behind the failure.
+            // The server skipped the statements after the failure, so they were never prepared.
             try await connection.query("DEALLOCATE ALL")
             statements = [:]
         }
@@ -124,7 +124,7 @@ actor JDBCSink<Name: ClassName>: SinkConnector {
 
     // MARK: Tables
 
-    /// Makes sure that the table has a row's columns.
+    /// Ensures that the table exists and has the row's columns.
     private func prepare(_ row: RowStatement, _ connection: PostgresConnection) async throws {
         let wanted = row.keys + (row.columns ?? [])
         if let known = tables[row.table], wanted.allSatisfy({ known.contains($0.name) }) { return }

@@ -70,7 +70,8 @@ struct JDBCSinkSettings: ConnectorSettings {
         unsupportedKeyErrors = Self.unsupported.errors(in: config)
     }
 
-    /// Keys that change nothing here: retries are the worker's.
+    /// Keys that are accepted but ignored, because the worker handles retries, followed by keys
+    /// that `take` reads.
     static let prefixes =
         [
             "max.retries", "retry.backoff.ms", "dialect.name", "connection.attempts",

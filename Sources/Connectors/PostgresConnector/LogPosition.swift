@@ -1,20 +1,21 @@
 import ConnectCore
 import PostgresWire
 
-/// How far the log was read: what is stored with each record, under the names that Debezium's
-/// connector has.
+/// The WAL read position, stored as each record's source offset with the same field names as in
+/// Debezium.
 struct LogPosition: Sendable, Equatable {
-    /// End of the last transaction before this one.
+    /// The end of the previous transaction.
     var lastCommit: LSN?
     var place: LSN
     var transaction: UInt32?
     /// In µs since 1970.
     var time: Int64
-    /// Records of the transaction up to here. Places do not tell: rows of one statement share them.
+    /// The number of the transaction's changes so far. The LSN is not enough, because rows of one
+    /// statement share it.
     var event = 0
-    /// What the tables were read with, while the log may still have something of it.
+    /// The transactions visible to the snapshot, kept while the WAL may still contain some of them.
     var visible: VisibleTransactions?
-    /// Set while the tables are read; true for their last record.
+    /// Non-nil during the snapshot; true for its last record.
     var isSnapshotDone: Bool?
     /// The furthest position that may be confirmed to the slot once this offset is stored. A slot
     /// beyond it was moved by another client. Nil in offsets of Debezium and of earlier releases.
@@ -34,7 +35,7 @@ struct LogPosition: Sendable, Equatable {
         self.time = time
     }
 
-    /// Nil for an offset without a place.
+    /// Returns nil if the offset has no LSN.
     init?(_ offset: ConnectMap) {
         guard let place = offset["lsn"]?.integer else { return nil }
         self.place = LSN(UInt64(bitPattern: place))
@@ -72,15 +73,15 @@ struct LogPosition: Sendable, Equatable {
     private func number(_ lsn: LSN) -> ConnectValue { .int64(Int64(bitPattern: lsn.rawValue)) }
 }
 
-/// The transactions whose changes a reader of tables has seen: the log has some of them, too.
+/// The transactions whose changes a snapshot has seen. Some of them also appear in the WAL stream.
 struct VisibleTransactions: Sendable, Equatable, CustomStringConvertible {
-    /// Where the log ended then: all that commits behind it is new.
+    /// The end of the WAL at the time of the snapshot. Everything that commits after it is new.
     let end: LSN
     private let least: UInt64
     private let next: UInt64
     private let running: Set<UInt64>
 
-    /// - Parameter snapshot: what `txid_current_snapshot()` says, such as `10:20:10,14`.
+    /// - Parameter snapshot: the result of `txid_current_snapshot()`, such as `10:20:10,14`.
     init?(snapshot: String, end: LSN) {
         let parts = snapshot.split(separator: ":", omittingEmptySubsequences: false)
         guard parts.count == 3, let least = UInt64(parts[0]), let next = UInt64(parts[1]) else {
@@ -92,7 +93,7 @@ struct VisibleTransactions: Sendable, Equatable, CustomStringConvertible {
         running = Set(parts[2].split(separator: ",").compactMap { UInt64($0) })
     }
 
-    /// As `description` has it.
+    /// Parses the format of `description`.
     init?(_ text: String) {
         guard let at = text.firstIndex(of: "@"),
             let end = LSN(String(text[text.index(after: at)...]))
@@ -104,9 +105,9 @@ struct VisibleTransactions: Sendable, Equatable, CustomStringConvertible {
         "\(least):\(next):\(running.sorted().map(String.init).joined(separator: ","))@\(end)"
     }
 
-    /// - Parameter transaction: the lower half of its number, as the log has it.
+    /// - Parameter transaction: the lower 32 bits of the transaction id, as in the WAL.
     func contains(_ transaction: UInt32) -> Bool {
-        // The upper half is that of the snapshot, or one beside it.
+        // The upper 32 bits (the epoch) equal the snapshot's or differ by one.
         let distance = Int32(bitPattern: transaction &- UInt32(truncatingIfNeeded: next))
         let number = next &+ UInt64(bitPattern: Int64(distance))
         return number < least || (number < next && !running.contains(number))

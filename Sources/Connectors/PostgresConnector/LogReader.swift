@@ -5,7 +5,7 @@ import MartletConnect
 import PostgresWire
 import Synchronization
 
-/// The offset that was stored last. Until it is there, the server keeps its log.
+/// The most recently stored offset. The server retains its WAL until an offset is stored.
 final class StoredOffset: Sendable {
     private let offset = Mutex<ConnectMap?>(nil)
 
@@ -13,10 +13,10 @@ final class StoredOffset: Sendable {
     func set(_ new: ConnectMap?) { offset.withLock { $0 = new } }
 }
 
-/// Follows the changes that a slot has.
+/// Streams the changes from a replication slot.
 struct LogReader {
     private let log: PostgresConnection
-    /// For questions about tables.
+    /// The connection for catalog queries.
     private let control: PostgresConnection
     private let records: ChangeRecords
     private let partition: ConnectMap
@@ -27,22 +27,22 @@ struct LogReader {
     /// Partitions whose changes are produced under the name of a partitioned table.
     private var routedPartitions: Set<UInt32> = []
     private var snapshot: IncrementalSnapshot?
-    /// The relation of the signal table, once the log has named it.
+    /// The relation id of the signal table, once the stream has announced it.
     private var signals: UInt32?
     /// Set for `provide.transaction.metadata`.
     private var events: TransactionEvents?
-    /// Came with the answer that began the log.
+    /// Messages that arrived together with the response to START_REPLICATION.
     private var early: [ServerMessage]
 
     private var position: LogPosition
     /// Set within a transaction.
     private var isInTransaction = false
-    /// The transaction within which the last process stopped, and how many of its changes it sent.
+    /// The transaction in which the previous run stopped, and how many of its changes were sent.
     private var begun: LogPosition?
     private var skips = false
-    /// The change that is being read was sent by the last process.
+    /// Whether the previous run already sent the current change.
     private var isSent = false
-    /// How far the server has looked, with all before it taken.
+    /// The position up to which the server has scanned the WAL and all changes have been processed.
     private var end: LSN {
         get { position.processed }
         set { position.flushLimit = newValue }
@@ -75,7 +75,8 @@ struct LogReader {
         self.position.isSnapshotDone = nil
         self.position.tableFilterHash = records.settings.tableFilterHash
         begun = position.isSnapshotDone == nil && position.event > 0 ? position : nil
-        // What the server has been told already is further on; it takes the later of the two.
+        // The slot's confirmed position may be further ahead; the server starts at the later of the
+        // two.
         let start = position.lastCommit ?? LSN(0)
         if records.settings.publicationCheckMs > 0 {
             nextPublicationCheck = .now + .milliseconds(records.settings.publicationCheckMs)
@@ -95,7 +96,7 @@ struct LogReader {
         }
     }
 
-    /// The records of what has come; none where nothing was of interest.
+    /// Returns the records for the next received messages, which may be none.
     mutating func next() async throws -> [SourceRecord] {
         var found: [SourceRecord] = []
         var isReplyRequested = false
@@ -135,11 +136,11 @@ struct LogReader {
         send([records.heartbeat()], &found)
     }
 
-    /// Gives the records of a change the place to go on after them.
+    /// Appends a change's records, each with the offset from which to resume after it.
     private mutating func send(_ made: [ConnectRecord], _ found: inout [SourceRecord]) {
         let tables = snapshot?.progress.entries ?? []
         var position = position
-        // Until its last record is stored, a change has to come again as a whole.
+        // Until its last record is stored, the whole change must be replayed after a restart.
         if made.count > 1 { position.event -= 1 }
         for (index, record) in made.enumerated() {
             if index == made.count - 1 { position.event = self.position.event }
@@ -216,7 +217,8 @@ struct LogReader {
                 }
             }
         case .message(let isTransactional, let prefix, let content):
-            // Others are in the log at once, whether their transaction ends well or not.
+            // Non-transactional messages are streamed immediately, whether or not their transaction
+            // commits.
             if isTransactional {
                 guard isNew(place) else { return }
             } else {
@@ -254,7 +256,7 @@ struct LogReader {
         tell(isEnd: true, &found)
     }
 
-    /// A row of the signal table has come, or is gone.
+    /// Handles an insert into or a delete from the signal table.
     private mutating func takeSignal(
         _ row: RowText, isDeleted: Bool, _ found: inout [SourceRecord]
     ) async throws {
@@ -267,7 +269,7 @@ struct LogReader {
         self.snapshot = snapshot
     }
 
-    /// Counts a change; false for one that was sent before.
+    /// Counts a change. Returns false if it was already sent and needs no further processing.
     private mutating func isNew(_ place: LSN) -> Bool {
         position.place = place
         position.event += 1
@@ -275,11 +277,11 @@ struct LogReader {
         isSent =
             begun.map { $0.transaction == position.transaction && position.event <= $0.event }
             ?? false
-        // What was sent is still counted.
+        // Changes that were already sent still count towards the transaction metadata.
         return !isSent || events != nil
     }
 
-    /// Tells of the transaction's beginning or end.
+    /// Emits the transaction's BEGIN or END metadata record.
     private mutating func tell(isEnd: Bool, _ found: inout [SourceRecord]) {
         guard let events, !skips else { return }
         let topic = settings.topic([settings.prefix, settings.transactionTopic])

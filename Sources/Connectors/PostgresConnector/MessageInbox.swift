@@ -3,20 +3,20 @@ import NIOSSL
 import PostgresWire
 import Synchronization
 
-/// Messages that have come and were not taken yet. One task takes them; reading stops while they
-/// are many.
+/// Buffers received messages for a single consuming task. Socket reads pause while the buffer is
+/// full.
 final class MessageInbox: Sendable {
     private struct State {
         var messages: [ServerMessage] = []
         var bytes = 0
         var failure: (any Error)?
         var waiter: CheckedContinuation<[ServerMessage], any Error>?
-        /// The socket is left alone until somebody takes the messages.
+        /// Whether socket reads are paused until the messages are taken.
         var isReadHeld = false
     }
     private let state = Mutex(State())
 
-    /// Bytes from which on nothing more is read from the socket.
+    /// The number of buffered bytes above which socket reads pause.
     private static let limit = 4 << 20
 
     func add(_ messages: [ServerMessage]) {
@@ -27,7 +27,8 @@ final class MessageInbox: Sendable {
         }
     }
 
-    /// Whether there are enough of them: `take` has the socket read again then.
+    /// Returns whether the buffer is full, so that socket reads must pause until `take` resumes
+    /// them.
     func holdsRead() -> Bool {
         state.withLock { state in
             state.isReadHeld = state.bytes > Self.limit
@@ -35,7 +36,7 @@ final class MessageInbox: Sendable {
         }
     }
 
-    /// Nothing more will come.
+    /// Ends the stream with an error.
     func end(_ error: any Error) {
         state.withLock { state in
             guard state.failure == nil else { return }
@@ -44,10 +45,11 @@ final class MessageInbox: Sendable {
         }
     }
 
-    /// Has whoever waits go on without messages.
+    /// Resumes the waiting task with no messages.
     func wake() { state.withLock { $0.waiter.take()?.resume(returning: []) } }
 
-    /// The next messages; none after a `wake`. `resume` has the socket read again.
+    /// Returns the next messages, or none after a `wake`. Calls `resume` if socket reads were
+    /// paused.
     func take(_ resume: () -> Void) async throws -> [ServerMessage] {
         try await withTaskCancellationHandler {
             try await withCheckedThrowingContinuation { continuation in
@@ -72,7 +74,7 @@ final class MessageInbox: Sendable {
     }
 }
 
-/// Makes messages of what the socket brings.
+/// Splits the socket's bytes into messages and adds them to the inbox.
 final class MessageHandler: ChannelDuplexHandler {
     typealias InboundIn = ByteBuffer
     typealias OutboundIn = ByteBuffer
@@ -120,7 +122,7 @@ extension PostgresError {
     }
 }
 
-/// Asks for TLS, and says what the server's answer was.
+/// Sends an SSLRequest and reports whether the server agreed.
 final class EncryptionRequest: ChannelInboundHandler, RemovableChannelHandler {
     typealias InboundIn = ByteBuffer
     typealias OutboundOut = ByteBuffer
@@ -135,7 +137,7 @@ final class EncryptionRequest: ChannelInboundHandler, RemovableChannelHandler {
     }
 
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
-        // More than the one byte could only come from somebody who wants to be taken for the
+        // Bytes after the one-byte response could only be injected by an attacker posing as the
         // encrypted server.
         let bytes = unwrapInboundIn(data).readableBytesView
         if bytes.count == 1 {

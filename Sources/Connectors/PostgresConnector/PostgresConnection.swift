@@ -5,16 +5,18 @@ import NIOPosix
 import NIOSSL
 import PostgresWire
 
-/// A session with a PostgreSQL server, for one task at a time. It ends with its last reference.
+/// A connection to a PostgreSQL server, for one task at a time. It closes when its last reference
+/// is released.
 final class PostgresConnection: Sendable {
     private let channel: any Channel
     private let inbox: MessageInbox
     private let clock: RepeatedTask
     private let reportsErrorDetail: Bool
 
-    /// How often `receive` returns though nothing has come.
+    /// The interval at which `receive` returns even if no message has arrived.
     private static let pause = TimeAmount.seconds(5)
-    /// Settings of each session: values come as text in the forms that `ColumnType` reads.
+    /// Session settings that make the server send values in the text formats that `ColumnType`
+    /// parses.
     private static let session = [
         ("DateStyle", "ISO, YMD"), ("IntervalStyle", "iso_8601"), ("TimeZone", "UTC"),
         ("extra_float_digits", "3"), ("bytea_output", "hex"), ("lc_monetary", "C"),
@@ -35,9 +37,9 @@ final class PostgresConnection: Sendable {
         channel.close(promise: nil)
     }
 
-    /// Connects and logs in.
+    /// Connects and authenticates.
     ///
-    /// - Parameter isReplication: to read the log.
+    /// - Parameter isReplication: whether to open a replication connection, for streaming the WAL.
     /// - Throws: `PostgresError`.
     static func open(
         _ address: PostgresAddress, isReplication: Bool = false
@@ -154,18 +156,18 @@ final class PostgresConnection: Sendable {
         channel.writeAndFlush(ByteBuffer(bytes: bytes), promise: nil)
     }
 
-    /// What has come; nothing after a few seconds without messages.
+    /// Returns the received messages, or none after a few idle seconds.
     func receive() async throws -> [ServerMessage] {
         try await inbox.take { channel.read() }
     }
 
     // MARK: Queries
 
-    /// Runs statements; gives the rows of all of them.
+    /// Runs one or more statements and returns all their rows.
     @discardableResult
     func query(_ text: String) async throws -> [RowText] { try await select(text).rows }
 
-    /// Runs a statement; gives its rows, and what the server says of their columns.
+    /// Runs a statement and returns its column descriptions and rows.
     func select(_ text: String) async throws -> (columns: [ResultColumn], rows: [RowText]) {
         send(ClientMessage.query(text))
         var columns: [ResultColumn] = []
@@ -187,8 +189,8 @@ final class PostgresConnection: Sendable {
         }
     }
 
-    /// The outcome of a number of `parse` and `execute` messages: how many statements went well,
-    /// and the error of the next one, with its origin. All of them together are one transaction.
+    /// Runs `parse` and `execute` messages as one transaction. Returns the number of statements
+    /// that succeeded, and the error of the next one with its origin.
     func run(_ messages: [UInt8]) async throws -> (
         done: Int, failure: PostgresError?, origin: ErrorOrigin
     ) {
@@ -209,7 +211,8 @@ final class PostgresConnection: Sendable {
         }
     }
 
-    /// Begins to stream the log: `receive` gives it from then on.
+    /// Starts streaming the WAL, which `receive` returns from then on. Returns the stream messages
+    /// that have already arrived.
     func stream(_ statement: String) async throws -> [ServerMessage] {
         send(ClientMessage.query(statement))
         while true {
@@ -231,9 +234,9 @@ extension RowText {
 }
 
 extension String {
-    /// As a name in a statement.
+    /// The string as a quoted SQL identifier.
     var asName: String { enclosed(in: UInt8(ascii: "\"")) }
-    /// As a text in a statement.
+    /// The string as an SQL string literal.
     var asText: String { enclosed(in: UInt8(ascii: "'")) }
 
     /// Works on bytes: a quote followed by a combining mark is not a quote `Character`.

@@ -15,8 +15,8 @@ public enum PostgresConnectors {
     ]
 }
 
-/// Sends the changes of tables, under the name, with the keys and with the records of Debezium's
-/// connector for PostgreSQL.
+/// Captures table changes. Uses the class name, configuration keys and record format of Debezium's
+/// PostgreSQL connector.
 struct PostgresSource: SourceConnector {
     typealias Settings = PostgresSourceSettings
 
@@ -70,7 +70,7 @@ struct PostgresSource: SourceConnector {
     }
 }
 
-/// First the tables as they are, then their changes.
+/// The records of the initial snapshot, followed by the streamed changes.
 struct PostgresChanges: AsyncSequence {
     let records: ChangeRecords
     let start: LogPosition?

@@ -144,7 +144,8 @@ struct PostgresSourceSettings: ConnectorSettings {
     private static let driverPrefixes = ["database.", "driver."]
     private static let statementPrefix = CodingKeys.overriddenTables.rawValue + "."
 
-    /// Keys that change nothing here: the log is always read by pgoutput, and nothing is queued.
+    /// Keys that are accepted but ignored: the WAL is always decoded with pgoutput, and nothing is
+    /// queued.
     private static let ignored = [
         "plugin.name", "status.update.interval.ms",
         "max.batch.size", "max.queue.size", "poll.interval.ms", "snapshot.max.threads",
@@ -419,12 +420,12 @@ extension PostgresSourceSettings {
             hstores: hstores)
     }
 
-    /// Name of a table's topic and schemas.
+    /// Returns the name of a table's topic and schemas.
     func recordName(of table: TableName) -> String {
         topic([prefix, table.schema, table.name])
     }
 
-    /// A topic of these parts; what Kafka does not allow in names becomes `_`.
+    /// Joins the parts to a topic name, replacing characters that Kafka does not allow with `_`.
     func topic(_ parts: [String]) -> String {
         let units = parts.joined(separator: delimiter).utf16.map { unit -> UInt8 in
             guard let byte = UInt8(exactly: unit), byte < 0x80 else { return UInt8(ascii: "_") }

@@ -1,17 +1,17 @@
 import PostgresWire
 
-/// The types that a database has.
+/// A database's type catalog (`pg_type`).
 struct PostgresTypes: Sendable {
     struct Entry: Sendable {
         var name: String
         /// `pg_type.typtype`: b for base, d domain, e enum, r range, and others.
         var kind: String
-        /// Of a domain.
+        /// The base type of a domain.
         var base: UInt32
         var baseModifier: Int32
-        /// Of an array; 0 for others.
+        /// The element type of an array; 0 for other types.
         var element: UInt32
-        /// Of an enum, in order.
+        /// The comma-separated labels of an enum, in order.
         var labels: String
     }
 
@@ -41,7 +41,7 @@ struct PostgresTypes: Sendable {
     /// For tests.
     init(_ entries: [UInt32: Entry]) { self.entries = entries }
 
-    /// A type without the domains around it, and the modifier that holds then.
+    /// Resolves domains to their base type, and returns it with the effective modifier.
     func resolve(_ oid: UInt32, _ modifier: Int32) -> (Entry, Int32)? {
         guard let entry = entries[oid] else { return nil }
         guard entry.kind == "d" else { return (entry, modifier) }

@@ -2,7 +2,7 @@ import ConnectCore
 import KafkaText
 import PostgresWire
 
-/// What a record does to a table: a statement and its values.
+/// The SQL statement and parameter values that apply a record to a table.
 struct RowStatement {
     struct Column {
         let name: String
@@ -10,14 +10,14 @@ struct RowStatement {
     }
 
     let table: TableName
-    /// Of the primary key; they come first among the values.
+    /// The primary key columns, whose values are first in `values`.
     var keys: [Column] = []
-    /// All others; nil deletes the row.
+    /// The non-key columns; nil deletes the row.
     var columns: [Column]? = []
     var values: [[UInt8]?] = []
     private let zones: SQLText.Zones
 
-    /// - Throws: why the record is no row.
+    /// - Throws: `DataError` if the record cannot be converted to a row.
     init(_ record: SinkRecord, _ settings: JDBCSinkSettings, _ zones: SQLText.Zones)
         throws(DataError)
     {
@@ -114,7 +114,7 @@ struct RowStatement {
         }
     }
 
-    /// The statement, with `$1` and so on for the values.
+    /// Returns the SQL text, with placeholders `$1`, `$2` and so on for the values.
     func text(_ mode: JDBCSinkSettings.Inserts) -> String {
         let isKey = keys.enumerated().map { "\($1.name.asName) = $\($0 + 1)" }
             .joined(separator: " AND ")

@@ -1,6 +1,6 @@
 import ConnectCore
 
-/// Values as PostgreSQL reads them, and the columns that hold them.
+/// Maps Connect values to PostgreSQL's text format, and schemas to column types.
 enum SQLText {
     /// The time zone in which dates and times are written.
     struct Zones: Sendable {
@@ -9,7 +9,7 @@ enum SQLText {
         let appliesToDates: Bool
     }
 
-    /// Nil for null.
+    /// Returns a value in PostgreSQL's text format, or nil for null.
     static func value(
         _ value: ConnectValue, _ schema: ConnectSchema, _ zones: Zones
     ) throws(DataError) -> [UInt8]? {
@@ -85,7 +85,7 @@ enum SQLText {
         }
     }
 
-    /// The type of a column for values of a schema.
+    /// Returns the column type for a schema.
     static func type(_ schema: ConnectSchema) throws(DataError) -> String {
         switch schema.logicalType {
         case .decimal?: return "DECIMAL"

@@ -7,7 +7,8 @@ import PostgresWire
 struct SlotSession {
     private let changes: PostgresChanges
     private let control: PostgresConnection
-    /// Reads the log; the snapshot of a new slot lasts until it does.
+    /// The replication connection. A new slot's exported snapshot stays valid until it starts
+    /// streaming.
     private let log: PostgresConnection
     private let types: PostgresTypes
     private var publication: Publication
@@ -86,7 +87,7 @@ struct SlotSession {
         return false
     }
 
-    /// Whether a new slot is to be one that standby servers keep, too.
+    /// Returns whether to create the slot with failover, so that standby servers keep it too.
     private static func canFailOver(
         _ changes: PostgresChanges, _ control: PostgresConnection
     ) async throws -> Bool {
@@ -98,7 +99,7 @@ struct SlotSession {
         return false
     }
 
-    /// A reader of the tables as they are; nil where only changes are wanted.
+    /// Returns a reader for the initial snapshot, or nil if no snapshot is needed.
     func snapshot() async throws -> SnapshotReader? {
         let isWanted =
             switch settings.snapshots {

@@ -4,7 +4,7 @@ import Logging
 import MartletConnect
 import PostgresWire
 
-/// Reads all tables as they were at one moment.
+/// Reads a consistent snapshot of all captured tables.
 struct SnapshotReader {
     private let connection: PostgresConnection
     private let records: ChangeRecords
@@ -12,21 +12,22 @@ struct SnapshotReader {
     private let log: Logger
     private var tables: [TableName]
     private(set) var position: LogPosition
-    /// Of all records but the last.
+    /// The source offset of every record but the last.
     private let offset: ConnectMap
     private let partition: ConnectMap
     private var format: TableFormat?
-    /// The last row that was read: what its record says depends on whether another one follows.
+    /// The last row read, held back because its record's `snapshot` field depends on whether
+    /// another row follows.
     private var held: (format: TableFormat, row: RowText, isFirst: Bool)?
     private var isFirst = true
     private var isDone = false
 
     private var settings: PostgresSourceSettings { records.settings }
 
-    /// Begins a transaction that sees the tables of this moment.
+    /// Begins the snapshot transaction.
     ///
-    /// - Parameter snapshot: the name of one that the slot was made with; nil takes a new one, and
-    ///   leaves out of the log what it shows.
+    /// - Parameter snapshot: the name of the snapshot exported when the slot was created. If nil, a
+    ///   new one is taken, and the transactions visible to it are skipped when streaming.
     /// - Parameter slotPosition: the slot's confirmed position.
     init(
         _ connection: PostgresConnection, _ records: ChangeRecords, _ types: PostgresTypes,
@@ -64,7 +65,7 @@ struct SnapshotReader {
             .filter(records.settings.wantsSnapshot)
     }
 
-    /// The next records; nil when all were read.
+    /// Returns the next records, or nil once all tables have been read.
     mutating func next() async throws -> [SourceRecord]? {
         while !isDone {
             guard let format else {

@@ -1,21 +1,21 @@
 import ConnectCore
 import PostgresWire
 
-/// Where a change comes from: the field `source` of its record.
+/// The origin of a change: the `source` field of its record.
 struct SourceFields {
-    /// Whose records these are, field by field.
+    /// The Debezium version whose records are reproduced, field by field.
     static let version = "3.6.3.Final"
 
     let connector: String
     let database: String
-    /// `true`, `last` and so on; `false` for what comes from the log, `incremental` for what was
-    /// read beside it.
+    /// `true`, `last` and so on for the initial snapshot, `false` for streamed changes, and
+    /// `incremental` for an incremental snapshot.
     var snapshot = "false"
-    /// End of the last transaction before this one.
+    /// The end of the previous transaction.
     var lastCommit: LSN?
     var place: LSN
     var transaction: UInt32?
-    /// Of the commit, in µs since 1970.
+    /// The commit time, in µs since 1970.
     var time: Int64
     var table: TableName?
 
@@ -43,13 +43,13 @@ struct SourceFields {
             ])
     }()
 
-    /// A change's place in its transaction.
+    /// The schema of a change's position in its transaction.
     static let transaction: ConnectSchema = .struct(
         name: "event.block", version: 1, isOptional: true,
         ["id": .string, "total_order": .int64, "data_collection_order": .int64])
 
     var value: ConnectValue {
-        // Rows of an incremental snapshot have no place of their own in the log.
+        // Rows of an incremental snapshot have no LSN of their own.
         let place = snapshot == "incremental" ? nil : Int64(bitPattern: place.rawValue)
         let commit = lastCommit.map { "\"\($0.rawValue)\"" } ?? "null"
         return .struct(

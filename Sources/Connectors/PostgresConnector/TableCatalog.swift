@@ -6,9 +6,9 @@ struct TableName: Hashable, Comparable, Sendable, CustomStringConvertible {
     let schema: String
     let name: String
 
-    /// As configs name it.
+    /// The name as written in configs.
     var description: String { schema.isEmpty ? name : "\(schema).\(name)" }
-    /// As statements name it; without a schema, where `search_path` finds it.
+    /// The name quoted for SQL. Without a schema, it is resolved through `search_path`.
     var quoted: String { schema.isEmpty ? name.asName : schema.asName + "." + name.asName }
 
     static func == (a: TableName, b: TableName) -> Bool {
@@ -32,7 +32,7 @@ extension TableName {
     }
 }
 
-/// What the database says of a table's columns.
+/// A table's columns, from the catalog.
 struct TableColumns: Sendable {
     struct Column: Sendable {
         let name: String
@@ -41,11 +41,11 @@ struct TableColumns: Sendable {
         let isRequired: Bool
         /// The expression of its default.
         let defaultValue: String?
-        /// Place in the primary key, from 0.
+        /// The column's position in the primary key, from 0.
         let keyPlace: Int?
     }
 
-    /// In the table's order; none where there is no such table.
+    /// The columns in table order; empty if the table does not exist.
     let columns: [Column]
 
     init(_ table: TableName, _ connection: PostgresConnection) async throws {
@@ -83,8 +83,8 @@ extension TableColumns {
 }
 
 extension TableName {
-    /// As it stands behind FROM: with the rows of its partitions, and without those of tables that
-    /// inherit from it.
+    /// Returns the table for a FROM clause that includes its partitions but not tables that inherit
+    /// from it.
     func fromClause(_ connection: PostgresConnection) async throws -> String {
         let rows = try await connection.query(
             "SELECT relkind = 'p' FROM pg_class WHERE oid = to_regclass(\(quoted.asText))")

@@ -3,10 +3,10 @@ import KafkaText
 import Logging
 import PostgresWire
 
-/// The form that a table's changes have in records: schemas, made once, and how to fill them.
+/// The record format of a table's changes: the schemas, built once, and the conversion of rows.
 struct TableFormat: Sendable {
     struct Column: Sendable {
-        /// Place in the rows that come.
+        /// The column's index in incoming rows.
         let place: Int
         let name: String
         let type: ColumnType
@@ -35,8 +35,8 @@ struct TableFormat: Sendable {
     private let placeholder: String
 
     /// - Parameters:
-    ///   - columns: as rows will have them, with the columns that the database knows under their
-    ///     names.
+    ///   - columns: the columns of incoming rows, matched by name with the catalog's columns in
+    ///     `known`.
     ///   - ancestors: the partitioned tables above the table.
     ///   - primaryKey: the key's columns, unless `message.key.columns` selects others.
     init(
@@ -87,7 +87,7 @@ struct TableFormat: Sendable {
             ])
     }
 
-    /// The form of rows that are selected from a table with all its columns in their order.
+    /// Creates the format for rows selected with all of the table's columns, in table order.
     init(
         selecting table: TableName, _ known: TableColumns, ancestors: [TableName],
         _ settings: PostgresSourceSettings, _ types: PostgresTypes
@@ -101,7 +101,7 @@ struct TableFormat: Sendable {
             primaryKey: known.key)
     }
 
-    /// The columns whose types have a form in records.
+    /// Returns the columns whose types records can represent.
     private static func columns(
         _ columns: [LogicalMessage.Relation.Column], _ known: TableColumns, _ types: PostgresTypes,
         _ forms: ValueForms

@@ -1,4 +1,4 @@
-/// Reads dates and times as PostgreSQL writes them in a session with ISO dates and UTC.
+/// Parses dates and times as PostgreSQL formats them in a session with ISO dates and UTC.
 struct TimeText {
     private var rest: ArraySlice<UInt8>
 
@@ -21,7 +21,7 @@ struct TimeText {
         return value
     }
 
-    /// What follows a point, in millionths.
+    /// Parses an optional fractional part, in millionths.
     private mutating func fraction() -> Int64 {
         guard skip(".") else { return 0 }
         var value: Int64 = 0
@@ -34,7 +34,7 @@ struct TimeText {
         return value
     }
 
-    /// A date; with a time behind it the year may be marked at the very end.
+    /// Parses a date. The BC suffix is at the very end of the input, after any time.
     mutating func date() -> CivilDate {
         let year = number()
         _ = skip("-")
@@ -45,7 +45,7 @@ struct TimeText {
         return CivilDate(year: isBeforeChrist ? 1 - year : year, month: month, day: day)
     }
 
-    /// A time of day, in µs.
+    /// Parses a time of day, in µs.
     mutating func time() -> Int64 {
         _ = skip(" ")
         let hours = number()
@@ -56,7 +56,7 @@ struct TimeText {
         return ((hours * 60 + minutes) * 60 + seconds) * 1_000_000 + fraction()
     }
 
-    /// The distance from UTC behind a time, in µs.
+    /// Parses the UTC offset that follows a time, in µs.
     mutating func zone() -> Int64 {
         let sign: Int64 = rest.first == UInt8(ascii: "-") ? -1 : 1
         rest = rest.dropFirst()
@@ -66,7 +66,7 @@ struct TimeText {
         return sign * seconds * 1_000_000
     }
 
-    /// An interval in ISO 8601 with all of its parts.
+    /// Returns an ISO 8601 interval with all of its components written out.
     mutating func intervalText() -> String {
         var parts = ["Y": "0", "M": "0", "D": "0", "H": "0", "m": "0", "S": "0"]
         var isTime = false
@@ -85,7 +85,7 @@ struct TimeText {
         return "P" + texts[..<3].joined() + "T" + texts[3...].joined()
     }
 
-    /// An interval in ISO 8601, in µs. A month has the twelfth part of 365.25 days.
+    /// Parses an ISO 8601 interval to µs. A month counts as one twelfth of 365.25 days.
     mutating func interval() -> Int64 {
         _ = skip("P")
         var isTime = false
@@ -112,7 +112,7 @@ struct TimeText {
     }
 }
 
-/// A day of the Gregorian calendar, also before there was one; the year before 1 is 0.
+/// A date in the proleptic Gregorian calendar; the year before 1 is 0.
 struct CivilDate {
     var year: Int64
     var month: Int64
@@ -137,7 +137,7 @@ struct CivilDate {
         year = yearOfEra + era * 400 + (month <= 2 ? 1 : 0)
     }
 
-    /// Since 1970-01-01.
+    /// The number of days since 1970-01-01.
     var days: Int64 {
         let year = month <= 2 ? self.year - 1 : self.year
         let era = (year >= 0 ? year : year - 399) / 400
@@ -148,9 +148,9 @@ struct CivilDate {
     }
 }
 
-/// Times as Java's ISO formats write them.
+/// Formats dates and times as Java's ISO formatters do.
 enum ISOTime {
-    /// - Parameter digits: of the fraction; nil for as many as it needs.
+    /// - Parameter digits: the number of fractional digits; nil for as many as needed.
     static func text(ofDay microseconds: Int64, digits: Int?) -> String {
         let seconds = microseconds / 1_000_000
         var text =

@@ -1,12 +1,12 @@
 import ConnectCore
 import PostgresWire
 
-/// Counts the records of a transaction, and tells of its beginning and end:
+/// Counts a transaction's records and builds its BEGIN and END records, for
 /// `provide.transaction.metadata`.
 struct TransactionEvents {
     private var transaction: UInt32 = 0
     private var total: Int64 = 0
-    /// In the order of their first records.
+    /// The record count of each table, in order of first appearance.
     private var tables: [(name: String, count: Int64)] = []
 
     private static let keySchema = ConnectSchema.struct(
@@ -21,23 +21,23 @@ struct TransactionEvents {
             "data_collections": .optional(.array(countSchema)), "ts_ms": .int64,
         ])
 
-    /// The name that Debezium's connector has for `pg_logical_emit_message`.
+    /// The data collection name that Debezium uses for `pg_logical_emit_message`.
     private static let messages = "LOGICAL_DECODING_MESSAGE"
 
-    /// A transaction begins.
+    /// Resets the counts for a new transaction.
     mutating func begin(_ transaction: UInt32) {
         self = TransactionEvents()
         self.transaction = transaction
     }
 
-    /// With the place in the log, as Debezium's connector makes it.
+    /// Returns the transaction id joined with the LSN, as in Debezium.
     private func id(_ place: LSN) -> ConnectValue { .string("\(transaction):\(place.rawValue)") }
 
-    /// Counts a record, and writes its place in the transaction into it.
+    /// Counts a record and sets its `transaction` field.
     ///
     /// - Parameter table: nil for a message.
     mutating func count(_ record: inout ConnectRecord, of table: TableName?, at place: LSN) {
-        // Null records behind deletes are not counted.
+        // Tombstones are not counted.
         guard case .struct(var envelope) = record.value.value else { return }
         let name = table?.description ?? Self.messages
         let index = tables.firstIndex { $0.name == name } ?? tables.count
@@ -50,7 +50,7 @@ struct TransactionEvents {
         record.value.value = .struct(envelope)
     }
 
-    /// The record for the beginning or the end.
+    /// Returns the BEGIN or END record.
     func record(isEnd: Bool, at position: LogPosition, to topic: String) -> ConnectRecord {
         let counts = tables.map { table -> ConnectValue in
             .struct(ConnectStruct(Self.countSchema, [.string(table.name), .int64(table.count)]))

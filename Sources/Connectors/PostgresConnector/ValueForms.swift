@@ -1,4 +1,4 @@
-/// How values are written that have several forms.
+/// The configured representation of each type that has several.
 struct ValueForms: Sendable {
     enum Decimals: String, CaseIterable, Codable, Sendable { case precise, double, string }
     enum Times: String, CaseIterable, Codable, Sendable {

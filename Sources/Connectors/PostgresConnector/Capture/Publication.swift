@@ -184,7 +184,8 @@ struct Publication {
 
     // MARK: Checks
 
-    /// Without an include list, a publication that the user maintains selects the tables.
+    /// Whether every captured table must be published. Without an include list, a user-maintained
+    /// publication selects the tables instead.
     private var requiresAllTables: Bool {
         settings.publications == .filtered || !settings.tables.isEmpty || !settings.schemas.isEmpty
     }

@@ -1,11 +1,12 @@
 import Foundation
 
-/// The zone of a database's timestamps without one. All times are in µs since 1970.
+/// The time zone assumed for a database's timestamps without time zone. All times are in µs since
+/// 1970.
 struct DatabaseZone: Sendable {
     private let zone: TimeZone
     private let isUTC: Bool
 
-    /// Nil for a name that no zone has. `+01:00` is a zone, too.
+    /// Returns nil for an unknown zone name. Offsets such as `+01:00` are also accepted.
     init?(_ name: String) {
         if let first = name.first, first == "+" || first == "-" {
             let parts = name.dropFirst().split(separator: ":").map { Int($0) ?? 99 }
@@ -29,22 +30,23 @@ struct DatabaseZone: Sendable {
         return Int64(zone.secondsFromGMT(for: date)) * 1_000_000
     }
 
-    /// When a clock in the zone shows `local`. Of two such moments it is the later one; a time that
-    /// the clock leaves out counts from before its change.
+    /// Converts a local time to an instant. East of UTC, an ambiguous time resolves to the later
+    /// instant and a skipped time uses the offset from before the transition; west of UTC, it can
+    /// be the opposite.
     func moment(local: Int64) -> Int64 {
         if isUTC { return local }
-        // Endless times are at the end of the numbers.
+        // Use wrapping arithmetic, because infinite times are near the limits of `Int64`.
         let near = local &- offset(at: local)
         return local &- offset(at: near)
     }
 
-    /// What a clock in the zone shows, and how far it is from UTC.
+    /// Returns the local time of an instant, and its offset from UTC.
     func local(_ moment: Int64) -> (time: Int64, offset: Int64) {
         let offset = isUTC ? 0 : offset(at: moment)
         return (moment &+ offset, offset)
     }
 
-    /// A moment as a constant that fits columns with and without a zone.
+    /// Returns an instant as an SQL literal that is valid for columns with and without a time zone.
     func literal(_ moment: Int64) -> String {
         let (time, offset) = local(moment)
         let seconds = abs(offset) / 1_000_000
@@ -54,7 +56,7 @@ struct DatabaseZone: Sendable {
         return (text + sign + distance).asText
     }
 
-    /// What a clock shows as text.
+    /// Formats a local time.
     static func text(_ local: Int64, separator: String, digits: Int) -> String {
         let day = TimeText.microsecondsPerDay
         let rest = (local % day + day) % day

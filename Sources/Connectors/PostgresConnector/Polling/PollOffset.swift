@@ -1,10 +1,10 @@
 import ConnectCore
 
-/// How far a table was read, under the names that the JDBC connectors store.
+/// The read position in a table, stored with the same field names as in the JDBC connectors.
 struct PollOffset: Sendable, Equatable {
-    /// The largest value of the column that grows.
+    /// The highest value read from the incrementing column.
     var number: Int64?
-    /// Of the last change, in µs since 1970.
+    /// The timestamp of the last change, in µs since 1970.
     var time: Int64?
 
     init(number: Int64? = nil, time: Int64? = nil) {
@@ -21,7 +21,7 @@ struct PollOffset: Sendable, Equatable {
         }
     }
 
-    /// Empty before the first row.
+    /// The source offset; empty before the first row.
     var map: ConnectMap {
         var map = ConnectMap()
         if let number { map["incrementing"] = .int64(number) }
@@ -33,7 +33,8 @@ struct PollOffset: Sendable, Equatable {
         return map
     }
 
-    /// Where the offset of a table may be: as it is stored here, and as other versions did.
+    /// Returns the source partitions under which a table's offset may be stored: this connector's,
+    /// then those of other versions.
     static func partitions(of table: TableName, in database: String) -> [ConnectMap] {
         [
             partition(of: table), ["protocol": "1", "table": .string("\(database).\(table)")],
@@ -41,7 +42,8 @@ struct PollOffset: Sendable, Equatable {
         ]
     }
 
-    /// In the order of Java's hash map, which finds it by its bytes.
+    /// Returns a table's source partition. The keys are in Java's hash map order, because offsets
+    /// are looked up by their serialized bytes.
     static func partition(of table: TableName) -> ConnectMap {
         ["protocol": "1", "table": .string(table.description)]
     }
@@ -50,7 +52,7 @@ struct PollOffset: Sendable, Equatable {
 }
 
 extension Int64 {
-    /// The largest multiple that is not above the number.
+    /// Rounds down to a multiple of `step`.
     func roundedDown(to step: Int64) -> Int64 {
         let rest = self % step
         return self - (rest < 0 ? rest + step : rest)

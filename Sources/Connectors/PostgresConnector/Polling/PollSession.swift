@@ -1,13 +1,13 @@
 import Logging
 import PostgresWire
 
-/// A connection of a polling source, with what it knows of the database.
+/// A polling source's connection and its cached type catalog.
 struct PollSession {
     let connection: PostgresConnection
     let settings: PollingSettings
     let zone: DatabaseZone
     private(set) var types: PostgresTypes
-    /// The columns of the result are not known yet.
+    /// Whether the current result's columns have yet to be inspected.
     private var isNew = false
 
     init(_ settings: PollingSettings, _ zone: DatabaseZone) async throws {
@@ -17,7 +17,7 @@ struct PollSession {
         types = try await PostgresTypes(connection)
     }
 
-    /// Begins to read the rows that are new; false where there is no such table.
+    /// Opens a cursor over the new rows. Returns false if the table does not exist.
     mutating func begin(_ poll: inout TablePoll) async throws -> Bool {
         isNew = true
         try await connection.query("BEGIN")
@@ -40,7 +40,7 @@ struct PollSession {
         return true
     }
 
-    /// The next rows; the last ones are fewer than `batch.max.rows`.
+    /// Fetches the next rows. The last batch has fewer than `batch.max.rows`.
     mutating func next(_ poll: inout TablePoll, _ log: Logger) async throws -> [RowText] {
         let (columns, rows) = try await connection.select(
             "FETCH FORWARD \(settings.rows) FROM rows")
@@ -59,7 +59,7 @@ struct PollSession {
         return rows
     }
 
-    /// Whether each column of a result may not be null; what is computed always may.
+    /// Returns whether each result column is NOT NULL. Computed columns are always nullable.
     private func areRequired(_ columns: [ResultColumn]) async throws -> [Bool] {
         let tables = Set(columns.map(\.table)).subtracting([0])
         guard !tables.isEmpty else { return columns.map { _ in false } }

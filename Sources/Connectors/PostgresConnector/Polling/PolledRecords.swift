@@ -4,7 +4,7 @@ import Logging
 import MartletConnect
 import PostgresWire
 
-/// Looks at each table again and again, and gives the rows that are new.
+/// Polls each table repeatedly and returns its new rows as records.
 struct PolledRecords: AsyncSequence {
     let settings: PollingSettings
     let zone: DatabaseZone
@@ -17,7 +17,7 @@ struct PolledRecords: AsyncSequence {
         let source: PolledRecords
         var polls: [TablePoll]
         private var session: PollSession?
-        /// The one that is being read.
+        /// The index of the poll in progress.
         private var current: Int?
 
         init(source: PolledRecords, polls: [TablePoll]) {
@@ -25,7 +25,7 @@ struct PolledRecords: AsyncSequence {
             self.polls = polls
         }
 
-        /// Longer waits give the connection back to the server.
+        /// The connection is closed during waits longer than this.
         private static let longWait = Duration.seconds(60)
 
         mutating func next() async throws -> [SourceRecord]? {
@@ -35,13 +35,13 @@ struct PolledRecords: AsyncSequence {
             } catch let error as PostgresError {
                 let name = current.map { polls[$0].name }
                 let text = name.map { "\($0): \(error)" } ?? error.description
-                // A table that went away while it was read is looked for at the next try.
+                // A table that was dropped while being read is looked up again on retry.
                 guard error.isRetriable || error.code == "42P01" else { throw RunFailure(text) }
                 throw RetriableError(text)
             }
         }
 
-        /// Waits until a table is due.
+        /// Waits until a table is due, and starts polling it.
         private mutating func begin() async throws -> [SourceRecord]? {
             guard let next = polls.indices.min(by: { polls[$0].due < polls[$1].due }) else {
                 return nil

@@ -1,13 +1,13 @@
 import ConnectCore
 import PostgresWire
 
-/// What the JDBC source connectors make of a column, by way of PostgreSQL's driver for Java.
+/// Maps a column's values as the JDBC source connectors do through PostgreSQL's JDBC driver.
 struct PolledType {
     typealias Reader = @Sendable (ArraySlice<UInt8>) -> ConnectValue
 
-    /// Without whether it may be null.
+    /// The schema, with optionality not yet set.
     var schema: SchemaBuilder
-    /// Null for what the schema has no room for.
+    /// Parses a value. Returns null if it does not fit the schema.
     let read: Reader
 
     private init(_ schema: ConnectSchema, _ read: @escaping Reader) {
@@ -15,7 +15,7 @@ struct PolledType {
         self.read = read
     }
 
-    /// Nil for a type that those connectors leave out.
+    /// Returns nil for a type that those connectors omit.
     init?(
         _ column: ResultColumn, _ types: PostgresTypes, _ settings: PollingSettings,
         _ zone: DatabaseZone
@@ -62,7 +62,7 @@ struct PolledType {
 
     private static let text = PolledType(.string) { .string(string($0)) }
 
-    /// Money has its sign and commas.
+    /// Strips the dollar sign and commas of `money` values.
     private static let double = PolledType(.float64) { text in
         Double(string(ArraySlice(text.filter { $0 != 36 && $0 != 44 }))).map { .float64($0) }
             ?? .null
@@ -86,7 +86,7 @@ struct PolledType {
         self.read = read
     }
 
-    /// A number without a fraction; zeros behind the point are none.
+    /// Parses an integer. Accepts a fractional part that has only zeros.
     static func whole(_ text: ArraySlice<UInt8>) -> Int64? {
         let parts = text.split(
             separator: UInt8(ascii: "."), maxSplits: 1, omittingEmptySubsequences: false)
@@ -96,7 +96,8 @@ struct PolledType {
         return parts.first.flatMap { Int64(string($0)) }
     }
 
-    /// One bit is a truth value, few are a number, many are their text.
+    /// Maps one bit to a Boolean, up to eight bits to a number, and more to the bytes of their
+    /// text.
     private static func bits(_ count: Int32) -> PolledType {
         if count <= 1 { return PolledType(.boolean) { .boolean($0.first == UInt8(ascii: "1")) } }
         guard count <= 8 else { return PolledType(.bytes) { .bytes(Array($0)) } }
@@ -106,7 +107,7 @@ struct PolledType {
     }
 
     private static func numeric(_ modifier: Int32, _ form: PollingSettings.Numbers) -> PolledType {
-        // Without precision and scale the driver says 0 for both.
+        // If precision and scale are not declared, the driver reports 0 for both.
         let precision = modifier < 0 ? 0 : (modifier - 4) >> 16 & 0xffff
         let scale = modifier < 0 ? 0 : (modifier - 4) & 0x7ff
         let isSmall = precision <= 18
@@ -143,7 +144,7 @@ struct PolledType {
         return .date(((time % day + day) % day) / 1000)
     }
 
-    /// - Parameter moment: reads µs since 1970.
+    /// - Parameter moment: parses a value to µs since 1970.
     private static func time(
         _ form: PollingSettings.Times, _ zone: DatabaseZone,
         _ moment: @escaping @Sendable (ArraySlice<UInt8>) -> Int64

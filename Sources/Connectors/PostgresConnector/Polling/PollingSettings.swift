@@ -65,7 +65,7 @@ struct PollingSettings: ConnectorSettings {
     var timestampMapping: String?
     var incrementingMapping: String?
 
-    /// The tables of one task, which the connector gives it.
+    /// The tables that the connector assigned to this task.
     var ownTables: [TableName] = []
     private var driverOptions = DriverOptions()
     private var unsupportedKeyErrors: [(key: String, error: String)] = []
@@ -108,10 +108,11 @@ struct PollingSettings: ConnectorSettings {
         case incrementingMapping = "incrementing.column.mapping"
     }
 
-    /// What the connector tells its tasks.
+    /// The task config key for the assigned tables.
     static let ownTablesKey = "tables"
 
-    /// Keys that change nothing here: what a failed query needs is the worker's business.
+    /// Keys that are accepted but ignored (the worker handles failed queries), followed by the
+    /// connection keys.
     static let prefixes =
         [
             "dialect.name", "max.buffer.size", "poll.linger.ms", "query.retry.attempts",
@@ -191,20 +192,20 @@ struct PollingSettings: ConnectorSettings {
 }
 
 extension PollingSettings {
-    /// The statement that is read in place of tables.
+    /// The custom query that is read instead of tables, if any.
     var statement: String? {
         [query, maskedQuery?.text].compactMap { $0 }.first { !$0.isEmpty }
     }
 
     var numberMapping: Numbers { numbers ?? (precisionOnly ? .precisionOnly : .none) }
 
-    /// In milliseconds since 1970; -1 for the present.
+    /// The initial timestamp in milliseconds since 1970; -1 for the current time.
     var firstTime: Int? { timestampInitial ?? timestampInitialMs }
 
-    /// Columns with a time, without the empty name that stands for none.
+    /// The timestamp columns, without the empty name that means none.
     var timeColumns: [String] { timestampColumns.filter { !$0.isEmpty } }
 
-    /// A name as statements have it.
+    /// Returns an identifier for use in SQL, quoted if so configured.
     func quoted(_ name: String) -> String {
         quotes == .always && isQuoting ? name.asName : name
     }

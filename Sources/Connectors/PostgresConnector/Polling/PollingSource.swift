@@ -9,8 +9,8 @@ enum ConfluentJDBCSource: ClassName {
 }
 enum AivenJDBCSource: ClassName { static let text = "io.aiven.connect.jdbc.JdbcSourceConnector" }
 
-/// Reads tables by asking for new rows time and again, under the names, with the keys and with the
-/// records of the JDBC source connectors.
+/// Polls tables for new rows. Uses the class names, configuration keys and record format of the
+/// JDBC source connectors.
 struct PollingSource<Name: ClassName>: SourceConnector {
     typealias Settings = PollingSettings
     static var className: String { Name.text }
@@ -18,7 +18,7 @@ struct PollingSource<Name: ClassName>: SourceConnector {
     private let settings: PollingSettings
     private let zone: DatabaseZone
     private let task: TaskContext
-    /// Of tables whose offset is not stored.
+    /// The initial offset for tables without a stored one.
     private let start: PollOffset
 
     init(_ settings: PollingSettings, _ task: TaskContext) async throws {
@@ -37,7 +37,7 @@ struct PollingSource<Name: ClassName>: SourceConnector {
         self.start = start
     }
 
-    /// By the clock of the server, which may differ from the one here.
+    /// Returns the current time by the server's clock, which may differ from the local one.
     private static func present(_ settings: PollingSettings) async throws -> Int64? {
         do {
             let connection = try await PostgresConnection.open(settings.address())

@@ -2,7 +2,7 @@ import ConnectCore
 import Logging
 import PostgresWire
 
-/// The form that the rows of a result have in records.
+/// Converts the rows of a query result to record values.
 struct ResultFormat {
     private struct Field {
         let place: Int
@@ -11,12 +11,12 @@ struct ResultFormat {
     }
 
     let columns: [ResultColumn]
-    /// Whether each may not be null.
+    /// Whether each column is NOT NULL.
     let required: [Bool]
     private let fields: [Field]
     private let schema: ConnectSchema
 
-    /// - Parameter name: of the table, which names the schema; nil for a query.
+    /// - Parameter name: the table name, used as the schema name; nil for a query.
     init(
         _ name: String?, _ columns: [ResultColumn], required: [Bool], _ types: PostgresTypes,
         _ settings: PollingSettings, _ zone: DatabaseZone, _ log: Logger
@@ -44,7 +44,7 @@ struct ResultFormat {
         schema = try builder.build()
     }
 
-    /// - Throws: which value does not fit the schema.
+    /// - Throws: `DataError` naming a value that does not fit the schema.
     func value(_ row: RowText) throws(DataError) -> SchemaAndValue {
         var values: [ConnectValue] = []
         values.reserveCapacity(fields.count)

@@ -4,7 +4,7 @@ import KafkaText
 import MartletConnect
 import PostgresWire
 
-/// One table, or the query of the config, and how far it was read.
+/// A polled table or the configured query, and its read position.
 struct TablePoll {
     /// Nil for the query.
     let table: TableName?
@@ -12,15 +12,15 @@ struct TablePoll {
     private let partition: ConnectMap
     private let settings: PollingSettings
     private let zone: DatabaseZone
-    /// Of all rows up to the last one that was given.
+    /// The offset that covers all rows emitted so far.
     private(set) var offset: PollOffset
     var columns: TrackedColumns?
     var format: ResultFormat? { didSet { places = nil } }
-    /// When to look again.
+    /// The time of the next poll.
     var due = ContinuousClock.now
     private var places: (number: Int?, times: [Int])?
-    /// The last row that was read. Only the next one tells whether others share its time: until
-    /// all of them are given, its time is not stored.
+    /// The last row read, held back until the next row shows whether others share its timestamp. A
+    /// timestamp is stored in the offset only once all its rows are emitted.
     private var held: (value: SchemaAndValue, time: Int64?)?
 
     private var mode: PollingSettings.Mode { settings.mode }
@@ -41,14 +41,14 @@ struct TablePoll {
             } ?? PollOffset.queryPartition
     }
 
-    /// For messages.
+    /// A description for log and error messages.
     var name: String { table.map { "the table \($0)" } ?? "the query" }
 
     // MARK: The statement
 
-    /// Selects the rows that are new.
+    /// Returns the SELECT for the new rows.
     ///
-    /// - Parameter end: changes from then on are left for later; µs since 1970.
+    /// - Parameter end: changes from this time on are left for a later poll; in µs since 1970.
     func statement(before end: Int64) -> String {
         var text = table.map { "SELECT * FROM \(settings.quoted($0))" } ?? ""
         if table == nil {
@@ -77,9 +77,10 @@ struct TablePoll {
 
     // MARK: Rows
 
-    /// The records of rows, one less than there are while more may follow.
+    /// Converts rows to records. In `timestamp` mode, the last row is held back while more may
+    /// follow.
     ///
-    /// - Parameter isEnd: whether these are the last ones.
+    /// - Parameter isEnd: whether these are the last rows.
     mutating func records(_ rows: [RowText], isEnd: Bool) throws -> [SourceRecord] {
         guard let format else { return [] }
         let places = try self.places ?? findPlaces(format.columns)
@@ -135,13 +136,13 @@ struct TablePoll {
         return (try tracked.number.flatMap(place), try tracked.times.compactMap(place))
     }
 
-    /// In µs since 1970.
+    /// Parses a timestamp to µs since 1970.
     private func moment(_ value: RowText.Value, _ column: ResultColumn) -> Int64? {
         guard case .text(let text) = value else { return nil }
         let time = ColumnType.moment(text)
         return column.type == Self.zonedType ? time : zone.moment(local: time)
     }
-    /// `timestamptz`
+    /// The oid of `timestamptz`.
     private static let zonedType: UInt32 = 1184
 
     private func number(_ value: RowText.Value, _ column: String) throws -> Int64 {

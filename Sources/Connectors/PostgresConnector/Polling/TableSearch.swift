@@ -8,14 +8,14 @@ struct TableSearch {
     let settings: PollingSettings
     let log: Logger
 
-    /// What PostgreSQL's driver for Java calls its tables, by `pg_class.relkind`; those of the
-    /// system apart.
+    /// The table types that PostgreSQL's JDBC driver reports, by `pg_class.relkind`. System tables
+    /// are listed separately.
     private static let kinds = [
         "r": "TABLE", "p": "PARTITIONED TABLE", "v": "VIEW", "m": "MATERIALIZED VIEW",
         "f": "FOREIGN TABLE",
     ]
     private static let systemKinds = ["r": "SYSTEM TABLE", "v": "SYSTEM VIEW"]
-    /// Other databases have them: configs may ask for them everywhere.
+    /// Table types of other databases, accepted because portable configs may list them.
     private static let elsewhere = ["GLOBAL TEMPORARY", "LOCAL TEMPORARY", "ALIAS", "SYNONYM"]
 
     static func knows(_ type: String) -> Bool {
@@ -26,9 +26,9 @@ struct TableSearch {
         (Array(kinds.values) + Array(systemKinds.values)).sorted()
     }
 
-    /// The tables in the order of their names.
+    /// Returns the tables, sorted by name.
     ///
-    /// - Throws: what keeps the connector from starting.
+    /// - Throws: an error that prevents the connector from starting.
     func tables() async throws -> [TableName] {
         var attempt = 1
         while true {
@@ -63,7 +63,7 @@ struct TableSearch {
         }.sorted()
     }
 
-    /// Those that the lists name.
+    /// Filters tables by the include and exclude lists.
     func wanted(_ tables: [TableName]) throws -> [TableName] {
         func isNamed(_ table: TableName, in list: [String]) -> Bool {
             [table.name, table.description, table.quoted].contains { list.containsBytes(of: $0) }
@@ -84,7 +84,7 @@ struct TableSearch {
 }
 
 extension TableName {
-    /// Tables as `quoted` has them, with commas between them.
+    /// Parses a comma-separated list of tables in the format of `quoted`.
     static func list(_ text: String) -> [TableName] {
         var names: [[String]] = [[]]
         var rest = text.unicodeScalars[...]
@@ -106,8 +106,8 @@ extension TableName {
 }
 
 extension Array {
-    /// At most so many parts in order; the first ones are larger by one where it does not come out
-    /// even.
+    /// Splits the array into at most `count` consecutive parts. If it does not divide evenly, the
+    /// first parts get one more element.
     func parts(atMost count: Int) -> [ArraySlice<Element>] {
         let count = Swift.min(Swift.max(1, count), self.count)
         guard count > 0 else { return [] }

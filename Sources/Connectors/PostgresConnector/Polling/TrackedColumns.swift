@@ -2,22 +2,22 @@ import ConnectWorker
 import KafkaText
 import PostgresWire
 
-/// The columns that tell which rows are new.
+/// The columns by which new rows are detected.
 struct TrackedColumns: Sendable, Equatable {
-    /// Grows with each new row.
+    /// The incrementing column.
     var number: String?
-    /// Have the time of the last change; the first that is not null counts.
+    /// The timestamp columns; the first non-null one applies.
     var times: [String] = []
 
-    /// As the config names them, for a query.
+    /// Uses the configured column names as they are, for a query.
     init(_ settings: PollingSettings) {
         if settings.mode.hasNumbers { number = settings.incrementingColumn }
         if settings.mode.hasTimes { times = settings.timeColumns }
     }
 
-    /// As a table has them.
+    /// Resolves the configured columns against a table.
     ///
-    /// - Throws: `RunFailure` naming the column that is missing or may be null.
+    /// - Throws: `RunFailure` naming a column that is missing or nullable.
     init(
         _ settings: PollingSettings, of table: TableName, _ connection: PostgresConnection
     ) async throws {
@@ -42,7 +42,7 @@ struct TrackedColumns: Sendable, Equatable {
         }
     }
 
-    /// The first column whose numbers the database gives.
+    /// Returns the first identity or sequence-backed column.
     private static func automatic(
         _ table: TableName, _ connection: PostgresConnection
     ) async throws -> String {
@@ -63,7 +63,8 @@ struct TrackedColumns: Sendable, Equatable {
         return name
     }
 
-    /// A name as it is spelled among others, where case alone may differ.
+    /// Returns the entry of `names` that equals `name`, or else the only one that differs just in
+    /// case.
     static func find(_ name: String, in names: [String], _ what: String) throws -> String {
         if names.containsBytes(of: name) { return name }
         let similar = names.filter { $0.lowercased().hasSameBytes(as: name.lowercased()) }

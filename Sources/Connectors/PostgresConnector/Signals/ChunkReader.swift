@@ -2,7 +2,7 @@ import ConnectCore
 import ConnectWorker
 import PostgresWire
 
-/// A piece of a table, as it was between two marks in the log.
+/// A chunk of a table's rows, read between two watermarks in the WAL.
 struct SnapshotChunk: Sendable {
     struct Row: Sendable {
         let values: TableFormat.Row
@@ -12,18 +12,18 @@ struct SnapshotChunk: Sendable {
     let format: TableFormat
     let rows: [Row]
     let maximumKey: [JavaValue]
-    /// Nothing follows in the table.
+    /// Whether this is the table's last chunk.
     let isLast: Bool
     let visible: VisibleTransactions?
 }
 
-/// Reads tables piece by piece, and writes marks around each piece into the signal table.
+/// Reads tables in chunks, and writes a watermark to the signal table before and after each chunk.
 actor ChunkReader {
     private let settings: PostgresSourceSettings
     private let signals: TableName
     private var connection: PostgresConnection?
     private var types: PostgresTypes?
-    /// Of the last chunk: the next one mostly has the same.
+    /// The previous chunk's format, which the next chunk can usually reuse.
     private var format: TableFormat?
 
     init(_ settings: PostgresSourceSettings, signals: TableName) {
@@ -31,11 +31,10 @@ actor ChunkReader {
         self.signals = signals
     }
 
-    /// Reads the next rows of the first table.
+    /// Reads the next chunk of the first table.
     ///
-    /// - Returns: why the table cannot be read, in place of its rows.
-    /// - Throws: what keeps the marks from being written. Without them there is no answer in the
-    ///   log.
+    /// - Returns: the chunk, or the reason that the table cannot be read.
+    /// - Throws: if the watermarks cannot be written, in which case they never appear in the WAL.
     func read(
         _ progress: SnapshotProgress, id: String
     ) async throws -> Result<SnapshotChunk, DataError> {
@@ -160,7 +159,7 @@ extension PostgresTypes? {
 }
 
 extension JavaValue {
-    /// As Java's driver has values of a column's type.
+    /// Converts a value to the Java type that the JDBC driver uses for the column's type.
     init(_ value: RowText.Value, type: UInt32) {
         guard let text = value.string else {
             self = .null
@@ -174,9 +173,9 @@ extension JavaValue {
     }
 }
 
-/// The statements that read a table by its key.
+/// Builds the statements that read a table in key order.
 struct ChunkStatement {
-    /// As it stands behind FROM.
+    /// The table as written in the FROM clause.
     let table: String
     let columns: [String]
     let key: [String]
@@ -185,7 +184,7 @@ struct ChunkStatement {
     private var names: String { columns.map(\.asName).joined(separator: ", ") }
     private var condition: String? { filter.flatMap { $0.isEmpty ? nil : "(\($0))" } }
 
-    /// The row with the largest key.
+    /// The statement that selects the row with the largest key.
     var maximum: String {
         let order = key.map { $0.asName + " DESC" }.joined(separator: ", ")
         return "SELECT \(names) FROM \(table)\(condition.map { " WHERE " + $0 } ?? "") "

@@ -2,9 +2,9 @@ import ConnectCore
 import Foundation
 import Synchronization
 
-/// A chunk that is being read beside the log.
+/// A chunk read that runs concurrently with WAL streaming.
 final class ChunkRun: Sendable {
-    /// Both marks begin with it.
+    /// The prefix of both watermark ids.
     let id: String
     private let work: Task<Result<SnapshotChunk, DataError>, any Error>
     private let outcome: Outcome
@@ -13,7 +13,7 @@ final class ChunkRun: Sendable {
         let failure = Mutex<(any Error)?>(nil)
     }
 
-    /// - Parameter previous: uses the same reader, and may not be done yet.
+    /// - Parameter previous: the last run on the same reader, which may still be in progress.
     init(_ reader: ChunkReader, _ progress: SnapshotProgress, after previous: ChunkRun?) {
         let id = UUID().uuidString.lowercased()
         let outcome = Outcome()
@@ -30,32 +30,33 @@ final class ChunkRun: Sendable {
 
     deinit { work.cancel() }
 
-    /// Why there will be no second mark in the log; nil while there may be.
+    /// The error that prevents the closing watermark from being written; nil while it may still
+    /// arrive.
     var failure: (any Error)? { outcome.failure.withLock { $0 } }
 
-    /// There once the second mark is in the log.
+    /// Returns the chunk, which is available once the closing watermark is in the WAL.
     func chunk() async throws -> Result<SnapshotChunk, DataError> { try await work.value }
 }
 
-/// What the log has of a table between the marks of a chunk.
+/// A table's changes in the WAL between a chunk's watermarks.
 struct ChangesInWindow {
     var keys: Set<[ConnectValue]> = []
-    /// The table was emptied.
+    /// Whether the table was truncated.
     var hasAll = false
-    /// Those that came before the first mark.
+    /// The transactions that preceded the opening watermark.
     let before: RecentTransactions
 
     init(before: RecentTransactions) { self.before = before }
 }
 
-/// The transactions that the log had last.
+/// The most recent transactions in the WAL.
 ///
-/// A commit is in the log a little before other sessions see it, and long before with synchronous
-/// replication.
+/// A commit appears in the WAL shortly before it is visible to other sessions, and long before with
+/// synchronous replication.
 struct RecentTransactions {
     private var numbers: [UInt32] = []
     private var next = 0
-    /// More than sessions that may be committing at the same time.
+    /// Exceeds the number of sessions that can be committing concurrently.
     private static let limit = 1024
 
     mutating func add(_ number: UInt32) {

@@ -5,15 +5,16 @@ import Logging
 import MartletConnect
 import PostgresWire
 
-/// Reads tables in chunks while their changes go on being streamed.
+/// Reads tables in chunks while their changes continue to stream.
 ///
-/// Each chunk is read between two marks that the connector writes into the signal table. Rows whose
-/// keys the log has between the marks are newer there, and left out of the chunk; what remains is
-/// sent at the place of the second mark, as if it had been read then.
+/// Each chunk is read between two watermarks that the connector writes to the signal table. Rows
+/// whose keys appear in the WAL between the watermarks are newer there, so they are dropped from
+/// the chunk. The rest are emitted at the position of the closing watermark, as if they had been
+/// read then.
 ///
 /// - idle: there are no tables to read, or the snapshot is paused
-/// - reading: `run` is there, and its first mark was not seen yet
-/// - open: keys that change are noted, until the second mark
+/// - reading: `run` is set, and its opening watermark has not been seen yet
+/// - open: changed keys are tracked until the closing watermark
 ///
 /// Source: Andreakis and Papapanagiotou, "DBLog: A Watermark Based Change-Data-Capture Framework".
 struct IncrementalSnapshot {
@@ -22,14 +23,14 @@ struct IncrementalSnapshot {
     private let reader: ChunkReader
     private(set) var progress: SnapshotProgress
     private var run: ChunkRun?
-    /// The last one that was begun, also when nobody waits for it: it may still use the reader.
+    /// The most recently started run, even if abandoned, because it may still be using the reader.
     private var lastRun: ChunkRun?
     private var isPaused = false
-    /// Set between the marks.
+    /// Non-nil between the watermarks.
     private var changes: ChangesInWindow?
     private var recent = RecentTransactions()
 
-    /// - Parameter stored: the offset to go on from.
+    /// - Parameter stored: the offset from which to resume.
     init(
         _ settings: PostgresSourceSettings, signals: TableName, after stored: ConnectMap?,
         _ log: Logger
@@ -49,9 +50,11 @@ struct IncrementalSnapshot {
         lastRun = run
     }
 
-    /// Ends a snapshot whose marks cannot be written: the log would never answer.
+    /// Aborts the snapshot if its watermarks cannot be written, because they would never appear in
+    /// the WAL.
     ///
-    /// - Throws: `PostgresError` where the connection is gone, and with it that of the log.
+    /// - Throws: `PostgresError` if the connection was lost, which also affects the replication
+    ///   connection.
     mutating func checkRun() throws {
         guard let error = run?.failure else { return }
         if let error = error as? PostgresError, error.code == nil || error.isRetriable {
@@ -64,9 +67,9 @@ struct IncrementalSnapshot {
 
     // MARK: Signals
 
-    /// Does what a new row of the signal table says.
+    /// Handles a row inserted into the signal table.
     ///
-    /// - Returns: the rows of a chunk, where the row is the end of one.
+    /// - Returns: a chunk's records if the row is its closing watermark.
     mutating func take(
         _ row: RowText, at position: LogPosition, _ records: ChangeRecords,
         _ control: PostgresConnection
@@ -100,7 +103,8 @@ struct IncrementalSnapshot {
         return []
     }
 
-    /// A row of the signal table is gone, which is the second mark of `insert_delete`.
+    /// Handles a row deleted from the signal table, which is the closing watermark with
+    /// `insert_delete`.
     mutating func takeDeleted(
         _ row: RowText, at position: LogPosition, _ records: ChangeRecords
     ) async throws -> [SourceRecord] {
@@ -145,16 +149,16 @@ struct IncrementalSnapshot {
                 }
         }
         log.info("the incremental snapshot goes on with \(progress.tables.map(\.name.description))")
-        // A chunk on its way is given up: its marks are those of nobody now.
+        // Abandon the chunk in progress; its watermarks will be ignored.
         if progress.tables.first != current { readNext() }
     }
 
     // MARK: Windows
 
-    /// A transaction begins in the log.
+    /// Records a transaction that starts in the WAL stream.
     mutating func note(transaction: UInt32) { recent.add(transaction) }
 
-    /// The log has records of a table.
+    /// Records the keys of a table's streamed changes while a window is open.
     mutating func note(_ records: [ConnectRecord], of table: TableName) {
         guard changes != nil, table == progress.tables.first?.name else { return }
         for record in records {
@@ -162,7 +166,7 @@ struct IncrementalSnapshot {
         }
     }
 
-    /// A table was emptied.
+    /// Records that a table was truncated.
     mutating func noteTruncated(_ table: TableName) {
         if table == progress.tables.first?.name { changes?.hasAll = true }
     }
@@ -187,7 +191,8 @@ struct IncrementalSnapshot {
             return []
         }
         if let visible = chunk.visible, !changes.before.areAll(in: visible) {
-            // A commit was in the log before others could see it: the chunk has older rows.
+            // A commit was in the WAL before it was visible, so the chunk may have stale rows. Read
+            // it again.
             readNext()
             return []
         }
@@ -195,7 +200,8 @@ struct IncrementalSnapshot {
         return send(chunk, without: changes, at: position, records)
     }
 
-    /// Makes records of a chunk's rows, each with what is left to read after it.
+    /// Converts a chunk's rows to records. Each record's offset includes the remaining snapshot
+    /// work.
     private mutating func send(
         _ chunk: SnapshotChunk, without changes: ChangesInWindow, at position: LogPosition,
         _ records: ChangeRecords

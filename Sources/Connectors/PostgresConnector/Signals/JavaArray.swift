@@ -1,11 +1,11 @@
-/// An element of a key, as Debezium's connector has it.
+/// An element of a key, typed as in Debezium's connector.
 enum JavaValue: Sendable, Hashable {
     case null
     case integer(Int32)
     case long(Int64)
     case text(String)
 
-    /// As PostgreSQL reads it; nil for null.
+    /// The value in PostgreSQL's text format; nil for null.
     var string: String? {
         switch self {
         case .null: nil
@@ -16,7 +16,7 @@ enum JavaValue: Sendable, Hashable {
     }
 }
 
-/// Arrays of objects as Java serializes them, which is how Debezium's connector stores keys.
+/// Java serialization of object arrays, the format in which Debezium's connector stores keys.
 ///
 /// Source: Java Object Serialization Specification, chapter 6.
 enum JavaArray {
@@ -32,7 +32,7 @@ enum JavaArray {
     }
     fileprivate static let firstHandle: UInt32 = 0x7e_0000
 
-    /// A null array for nil.
+    /// Serializes the values; nil becomes a null array.
     static func bytes(_ values: [JavaValue]?) -> [UInt8] {
         guard let values else { return magic + [Token.null] }
         var writer = Writer()
@@ -40,9 +40,9 @@ enum JavaArray {
         return writer.bytes
     }
 
-    /// What `bytes` has written, here or in Java.
+    /// Deserializes an array written by `bytes` or by Java.
     ///
-    /// - Throws: `Unreadable` for values of other types than numbers and texts.
+    /// - Throws: `Unreadable` for values other than integers and strings.
     static func values(_ bytes: [UInt8]) throws(Unreadable) -> [JavaValue]? {
         var reader = Reader(rest: bytes[...])
         return try reader.array()
@@ -54,7 +54,7 @@ enum JavaArray {
 extension JavaArray {
     private struct Writer {
         private(set) var bytes = magic
-        /// Classes that were described, with their handles.
+        /// The handles of the classes whose descriptors have been written.
         private var known: [String: UInt32] = [:]
         private var next = firstHandle
 
@@ -86,7 +86,7 @@ extension JavaArray {
             next += 1
         }
 
-        /// - Parameter field: type of a number's only field.
+        /// - Parameter field: the type code of a boxed number's only field.
         private mutating func describe(
             _ name: String, _ version: UInt64, field: Unicode.Scalar? = nil
         ) {
@@ -126,7 +126,7 @@ extension JavaArray {
     }
 
     private struct Reader {
-        /// What a handle stands for.
+        /// The class or value that a handle refers to.
         private enum Known {
             case type(String)
             case value(JavaValue)
@@ -176,7 +176,7 @@ extension JavaArray {
             }
         }
 
-        /// The name of a class; those that it extends are passed over.
+        /// Reads a class descriptor and returns the class name, skipping its superclasses.
         private mutating func type() throws(Unreadable) -> String {
             switch try number() as UInt8 {
             case Token.null: return ""
@@ -190,7 +190,7 @@ extension JavaArray {
                 for _ in 0..<(try number() as UInt16) {
                     let kind: UInt8 = try number()
                     _ = try text()
-                    // Fields that are objects have their class behind the name.
+                    // Object fields have a class name after the field name, and are not supported.
                     guard ![UInt8(ascii: "L"), UInt8(ascii: "[")].contains(kind) else {
                         throw Unreadable()
                     }

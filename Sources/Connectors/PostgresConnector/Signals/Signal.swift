@@ -1,6 +1,6 @@
 import ConnectCore
 
-/// What a row of the signal table asks for.
+/// The command in a row of the signal table.
 enum Signal: Equatable {
     struct Condition: Equatable {
         /// A pattern for tables.
@@ -8,21 +8,21 @@ enum Signal: Equatable {
         let filter: String
     }
 
-    /// Names or patterns of tables.
+    /// Starts a snapshot of the tables with these names or patterns.
     case execute([String], [Condition])
-    /// All tables without any.
+    /// Stops the snapshot of these tables, or of all if the list is empty.
     case stop([String])
     case pause
     case resume
     case log(String)
-    /// The connector's own marks around a chunk.
+    /// The connector's own watermarks around a chunk.
     case opens
     case closes
 
     static let openType = "snapshot-window-open"
     static let closeType = "snapshot-window-close"
 
-    /// - Throws: what is wrong with the row.
+    /// - Throws: `DataError` if the row is not a valid signal.
     init(type: String, data: String?) throws(DataError) {
         switch type {
         case Self.openType: self = .opens

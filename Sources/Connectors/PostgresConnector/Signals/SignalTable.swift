@@ -2,12 +2,12 @@ import ConnectWorker
 import PostgresWire
 
 extension PostgresSourceSettings {
-    /// The table that people write signals into; nil for none.
+    /// The table into which users insert signals; nil if none is configured.
     var signalTable: TableName? {
         signals.flatMap { $0.isEmpty ? nil : TableName($0) }
     }
 
-    /// Makes sure that the log will have the rows of the signal table.
+    /// Ensures that the signal table is valid and published, so that its rows are streamed.
     func checkSignalTable(_ control: PostgresConnection) async throws {
         guard let table = signalTable else { return }
         let columns = try await TableColumns(table, control).columns

@@ -1,25 +1,25 @@
 import ConnectCore
 
-/// What incremental snapshots have still to read: a part of the stored offset, under the names that
-/// Debezium's connector has.
+/// The remaining work of incremental snapshots. It is stored in the offset, with the same field
+/// names as in Debezium.
 struct SnapshotProgress: Sendable, Equatable {
     struct Table: Sendable, Equatable {
         let name: TableName
-        /// A condition for its rows.
+        /// An SQL condition that selects the rows to read.
         var filter: String?
-        /// Id of the signal that asked for the table.
+        /// The id of the signal that requested the table.
         var signal: String?
     }
 
-    /// The first one is being read.
+    /// The remaining tables; the first is being read.
     private(set) var tables: [Table] = []
-    /// Of the last row that was sent; nil before the first.
+    /// The key of the last emitted row; nil before the first.
     var lastKey: [JavaValue]?
-    /// The largest one when the table was begun: later rows are in the log.
+    /// The largest key when the table's snapshot started. Later rows are captured from the WAL.
     var maximumKey: [JavaValue]?
     /// Id of the last signal.
     private(set) var signal: String?
-    /// The tables as they are stored, made once for many rows.
+    /// The serialized table list, cached because every row's offset includes it.
     private var tablesText = ""
 
     init() {}
@@ -30,7 +30,7 @@ struct SnapshotProgress: Sendable, Equatable {
         tablesText = text
     }
 
-    /// Goes on with the next table.
+    /// Advances to the next table.
     mutating func finishTable() {
         (lastKey, maximumKey) = (nil, nil)
         tables.removeFirst()
@@ -38,7 +38,7 @@ struct SnapshotProgress: Sendable, Equatable {
         if tables.isEmpty { signal = nil }
     }
 
-    /// Leaves out tables.
+    /// Removes tables from the snapshot.
     mutating func remove(where isUnwanted: (TableName) -> Bool) {
         guard let first = tables.first else { return }
         tables = [first] + tables.dropFirst().filter { !isUnwanted($0.name) }
@@ -54,7 +54,7 @@ struct SnapshotProgress: Sendable, Equatable {
     private static let surrogateKey = prefix + "_collections_surrogate_key"
     private static let signalKey = prefix + "_collections_correlation_id"
 
-    /// The end of an offset; empty where there is nothing to read.
+    /// The entries to append to an offset; empty if no tables remain.
     var entries: [ConnectMap.Entry] {
         guard !tables.isEmpty else { return [] }
         return [
@@ -66,7 +66,7 @@ struct SnapshotProgress: Sendable, Equatable {
         ]
     }
 
-    /// Nil for an offset without a snapshot.
+    /// Returns nil if the offset has no incremental snapshot.
     init?(_ offset: ConnectMap) {
         guard let text = offset[Self.prefix + "_collections"]?.string,
             let found = PlainJSON.value(Array(text.utf8))?.array, !found.isEmpty
@@ -80,7 +80,7 @@ struct SnapshotProgress: Sendable, Equatable {
         tablesText = self.text
         signal = offset[Self.prefix + "_correlation_id"]?.string
         maximumKey = Self.key(offset[Self.prefix + "_maximum_key"])
-        // Without its end, the table is begun anew.
+        // Without a maximum key, the table is read again from the start.
         if maximumKey != nil { lastKey = Self.key(offset[Self.prefix + "_primary_key"]) }
     }
 
@@ -102,7 +102,7 @@ struct SnapshotProgress: Sendable, Equatable {
         return .string(String(decoding: text, as: UTF8.self))
     }
 
-    /// Nil for a key of values that are not known here, too.
+    /// Decodes a stored key. Returns nil if it is missing or has values of unsupported types.
     private static func key(_ stored: ConnectValue?) -> [JavaValue]? {
         guard let text = stored?.string else { return nil }
         do throws(JavaArray.Unreadable) {
@@ -112,7 +112,7 @@ struct SnapshotProgress: Sendable, Equatable {
 }
 
 extension TableName {
-    /// Reads `schema.table`.
+    /// Parses `schema.table`.
     init(_ text: String) {
         let parts = text.split(separator: ".", maxSplits: 1, omittingEmptySubsequences: false)
         self.init(
