@@ -1,6 +1,7 @@
-/// Messages to the server.
+/// Encodes messages to the server.
 public enum ClientMessage {
-    /// Asks for TLS, before anything else. The answer is one byte: S for yes.
+    /// The SSLRequest, sent before anything else. The response is one byte: `S` if the server
+    /// agrees.
     public static let tlsRequest: [UInt8] = [0, 0, 0, 8, 4, 210, 22, 47]
 
     static func startup(_ parameters: [(name: String, value: String)]) -> [UInt8] {
@@ -14,7 +15,7 @@ public enum ClientMessage {
         return sized(body)
     }
 
-    /// Also the answer to a SASL challenge.
+    /// Returns a password message, which also carries the response to a SASL challenge.
     static func password(_ bytes: [UInt8]) -> [UInt8] { message("p", bytes) }
 
     static func saslInitial(_ mechanism: String, _ bytes: [UInt8]) -> [UInt8] {
@@ -24,14 +25,14 @@ public enum ClientMessage {
         return message("p", body + bytes)
     }
 
-    /// Statements, whose rows come as text.
+    /// Returns a simple Query message, whose rows are returned in text format.
     public static func query(_ text: String) -> [UInt8] {
         var body: [UInt8] = []
         body.append(text: text)
         return message("Q", body)
     }
 
-    /// Has the server keep a statement under a name.
+    /// Returns a Parse message, which creates a named prepared statement.
     public static func parse(_ name: String, _ statement: String) -> [UInt8] {
         var body: [UInt8] = []
         body.append(text: name)
@@ -40,7 +41,8 @@ public enum ClientMessage {
         return message("P", body)
     }
 
-    /// Runs a statement that the server keeps, with values as text; nil for null.
+    /// Returns the Bind and Execute messages that run a prepared statement. Values are in text
+    /// format, with nil for NULL.
     public static func execute(_ name: String, _ values: [[UInt8]?]) -> [UInt8] {
         var body: [UInt8] = []
         body.append(text: "")
@@ -58,11 +60,12 @@ public enum ClientMessage {
         return message("B", body) + message("E", run)
     }
 
-    /// Ends a number of `parse` and `execute`, which count as one transaction.
+    /// Ends a sequence of `parse` and `execute` messages, which run as one transaction.
     public static let sync = message("S", [])
     public static let terminate = message("X", [])
 
-    /// How far the log was written and may be forgotten.
+    /// Returns a standby status update with the position received, and the one up to which the
+    /// server may discard its WAL.
     ///
     /// - Parameter clock: µs since 2000-01-01 UTC.
     public static func standbyStatus(received: LSN, done: LSN, clock: Int64) -> [UInt8] {

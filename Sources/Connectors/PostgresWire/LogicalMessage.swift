@@ -1,10 +1,10 @@
-/// A place in PostgreSQL's log.
+/// A log sequence number: a position in PostgreSQL's WAL.
 public struct LSN: Sendable, Hashable, Comparable {
     public let rawValue: UInt64
 
     public init(_ rawValue: UInt64) { self.rawValue = rawValue }
 
-    /// Reads `16/B374D848`; nil for other text.
+    /// Parses the format `16/B374D848`. Returns nil for any other string.
     public init?(_ text: String) {
         let parts = text.split(separator: "/")
         guard parts.count == 2, let high = UInt32(parts[0], radix: 16),
@@ -23,11 +23,12 @@ extension LSN: CustomStringConvertible {
     }
 }
 
-/// What a server that streams its log sends in CopyData messages.
+/// The content of a CopyData message during streaming replication.
 public enum ReplicationFrame: Sendable {
-    /// A piece of the log, which begins at `start`.
+    /// WAL data that begins at `start`.
     case data(start: LSN, LogicalMessage)
-    /// How far the server has looked; `wantsAnswer` when it doubts that anybody listens.
+    /// The position up to which the server has scanned the WAL. `wantsAnswer` requests a reply to
+    /// show that the client is alive.
     case keepalive(end: LSN, wantsAnswer: Bool)
 
     public init(_ body: [UInt8]) throws(PostgresError) {
@@ -48,21 +49,21 @@ public enum ReplicationFrame: Sendable {
 
 /// A message of the plugin `pgoutput`.
 public enum LogicalMessage: Sendable {
-    /// - Parameter time: of the commit, in µs since 2000-01-01 UTC.
+    /// - Parameter time: the commit time, in µs since 2000-01-01 UTC.
     case begin(transaction: UInt32, time: Int64)
     case commit(end: LSN)
-    /// Comes before the first change of a table, and after each change of its columns.
+    /// Sent before a table's first change, and after each change to its columns.
     case relation(Relation)
     case insert(relation: UInt32, RowText)
-    /// The old row is there when its key has changed, or with `REPLICA IDENTITY FULL`.
+    /// The old row is present if the key changed, or with `REPLICA IDENTITY FULL`.
     case update(relation: UInt32, old: OldRow?, RowText)
     case delete(relation: UInt32, OldRow)
     case truncate(relations: [UInt32])
     case message(isTransactional: Bool, prefix: String, content: [UInt8])
-    /// Types and origins, of which nobody here needs to know.
+    /// Type and origin messages, which the connector does not need.
     case other
 
-    /// A row as it was: all of it, or the columns of its key.
+    /// The previous state of a row: all columns, or only those of the key.
     public struct OldRow: Sendable {
         public let isWhole: Bool
         public let row: RowText

@@ -1,4 +1,4 @@
-/// Reads the fields of a message, which are in network order; texts end in a zero byte.
+/// Reads a message's fields. Integers are in network byte order, and strings are null-terminated.
 struct MessageReader {
     let bytes: [UInt8]
     private(set) var position = 0
@@ -7,7 +7,7 @@ struct MessageReader {
 
     var isAtEnd: Bool { position == bytes.count }
 
-    /// The place of the next `count` bytes, which are passed over.
+    /// Consumes the next `count` bytes and returns their range.
     mutating func range(_ count: Int) throws(PostgresError) -> Range<Int> {
         guard count >= 0, count <= bytes.count - position else {
             throw .malformed("a message ends within a field")
@@ -33,7 +33,7 @@ struct MessageReader {
         return String(decoding: bytes[position..<end], as: UTF8.self)
     }
 
-    /// All that is left.
+    /// Consumes and returns the remaining bytes.
     mutating func rest() -> [UInt8] {
         defer { position = bytes.count }
         return Array(bytes[position...])

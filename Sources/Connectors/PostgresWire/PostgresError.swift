@@ -1,10 +1,11 @@
-/// What a PostgreSQL server refuses, or what keeps us from talking to it.
+/// An error reported by a PostgreSQL server, or a failure to communicate with it.
 public enum PostgresError: Error, Sendable {
-    /// The server's words, with the SQLSTATE.
+    /// An error from the server, with its SQLSTATE.
     case server(code: String, message: String, detail: String?, hint: String?)
-    /// The connection is not there, or there no more.
+    /// The connection could not be established or was lost.
     case disconnected(String)
-    /// Who may log in is not settled: a password, or a mechanism that is not known here.
+    /// Authentication could not be completed, for example because of a missing password or an
+    /// unsupported mechanism.
     case login(String)
     case malformed(String)
     /// A partitioned table has no partition for a row. The server reports this with the SQLSTATE of
@@ -14,19 +15,20 @@ public enum PostgresError: Error, Sendable {
     /// The SQLSTATE.
     public var code: String? { if case .server(let code, _, _, _) = self { code } else { nil } }
 
-    /// Whether the same may work later: the server restarts, is full, or waits for somebody else.
+    /// Whether a retry may succeed, for example because the server is restarting, out of resources
+    /// or blocked by another session.
     public var isRetriable: Bool {
         switch self {
         case .disconnected: true
         case .login, .malformed, .missingPartition: false
         case .server(let code, _, _, _):
-            // Connections, transactions that met another, resources, an operator's doing, and a
-            // slot whose last reader has not gone yet.
+            // Connection errors, transaction conflicts, insufficient resources, operator
+            // intervention, and a slot still held by its previous reader.
             ["08", "40", "53", "57"].contains(code.prefix(2)) || code == "55006"
         }
     }
 
-    /// The error of an ErrorResponse.
+    /// Parses the body of an ErrorResponse.
     init(_ body: [UInt8]) {
         var fields: [UInt8: String] = [:]
         var reader = MessageReader(body)

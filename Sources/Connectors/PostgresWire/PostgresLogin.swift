@@ -1,11 +1,12 @@
 public import KafkaSecurity
 
-/// Logs in: what the server says goes in, what to answer comes out.
+/// The startup and authentication state machine. It takes the server's messages and returns the
+/// responses to send.
 public struct PostgresLogin: Sendable {
     public enum Step: Sendable, Equatable {
         case wait
         case send([UInt8])
-        /// The server takes queries.
+        /// The server is ready for queries.
         case done
     }
 
@@ -13,12 +14,12 @@ public struct PostgresLogin: Sendable {
     private let password: Secret?
     private let nonce: String
     private var sasl: SaslClient?
-    /// The first message.
+    /// The startup message, which is sent first.
     public let startup: [UInt8]
 
     /// - Parameters:
     ///   - parameters: settings of the session.
-    ///   - nonce: a text that nobody can guess and that never came before.
+    ///   - nonce: an unguessable string that has never been used before.
     public init(
         user: String, password: Secret?, database: String,
         parameters: [(name: String, value: String)], nonce: String
@@ -78,7 +79,7 @@ public struct PostgresLogin: Sendable {
         guard offered.contains(mechanism) else {
             throw .login("the server offers \(offered), not \(mechanism)")
         }
-        // PostgreSQL takes the name from the first message, and wants one here nonetheless.
+        // PostgreSQL takes the user name from the startup message, but still requires one here.
         let client = SaslClient(
             .scram(.sha256, username: user, password: try known(), nonce: nonce))
         sasl = client

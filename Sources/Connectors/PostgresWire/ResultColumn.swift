@@ -1,11 +1,11 @@
-/// What the server says of a column of a result.
+/// The server's description of a result column.
 public struct ResultColumn: Sendable, Equatable {
     public let name: String
-    /// `pg_class.oid` of the table that it comes from, 0 for what is computed.
+    /// The `pg_class.oid` of the source table; 0 for a computed column.
     public let table: UInt32
-    /// Its `pg_attribute.attnum` there.
+    /// The column's `pg_attribute.attnum` in that table.
     public let number: Int16
-    /// `pg_type.oid`; the base type of a domain.
+    /// The `pg_type.oid`; for a domain, that of its base type.
     public let type: UInt32
     /// Length or precision, as `pg_attribute.atttypmod`.
     public let modifier: Int32
@@ -18,7 +18,7 @@ public struct ResultColumn: Sendable, Equatable {
         self.modifier = modifier
     }
 
-    /// The columns of a RowDescription message.
+    /// Parses the columns of a RowDescription message.
     public static func columns(
         rowDescription body: [UInt8]
     ) throws(PostgresError) -> [ResultColumn] {

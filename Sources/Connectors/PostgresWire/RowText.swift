@@ -1,9 +1,9 @@
-/// The values of a row as text, from a query or from the log.
+/// A row's values in text format, from a query or from the WAL.
 public struct RowText: Sendable {
-    /// What is known of a column.
+    /// The value of one column.
     public enum Value: Sendable, Equatable {
         case null
-        /// A large value that an update did not touch: the log does not have it.
+        /// A large (TOASTed) value that an update did not change, and that the WAL therefore omits.
         case unchanged
         case text(ArraySlice<UInt8>)
 
@@ -30,7 +30,7 @@ public struct RowText: Sendable {
         }
     }
 
-    /// The row of a DataRow message.
+    /// Parses the body of a DataRow message.
     public init(dataRow body: [UInt8]) throws(PostgresError) {
         bytes = body
         var reader = MessageReader(body)
@@ -42,7 +42,7 @@ public struct RowText: Sendable {
         }
     }
 
-    /// A row within a message of the log.
+    /// Parses a row within a logical replication message.
     init(_ reader: inout MessageReader) throws(PostgresError) {
         bytes = reader.bytes
         let count = try reader.integer(Int16.self)

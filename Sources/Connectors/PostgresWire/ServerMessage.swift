@@ -1,4 +1,4 @@
-/// A message of the server.
+/// A message from the server.
 public struct ServerMessage: Sendable {
     public enum Kind: UInt8, Sendable {
         case authentication = 82  // R
@@ -12,9 +12,9 @@ public struct ServerMessage: Sendable {
         case rowDescription = 84  // T
     }
 
-    /// Nil for one that nobody here needs to know.
+    /// Nil for a message type that the client does not need.
     public let kind: Kind?
-    /// What follows the length.
+    /// The bytes after the length field.
     public let body: [UInt8]
 
     public init(_ kind: Kind?, _ body: [UInt8]) {
@@ -26,17 +26,17 @@ public struct ServerMessage: Sendable {
     public var error: PostgresError { PostgresError(body) }
 }
 
-/// Makes messages of what comes from the socket, in whatever pieces.
+/// Parses messages from an arbitrarily fragmented byte stream.
 public struct MessageSplitter: Sendable {
     private var bytes: [UInt8] = []
     private var start = 0
 
-    /// The largest message that is taken: what a row may be in PostgreSQL, and a little.
+    /// The maximum message size: PostgreSQL's maximum row size plus a margin.
     static let limit = 1 << 30 + 1 << 20
 
     public init() {}
 
-    /// Takes the next bytes; gives the messages that are whole now.
+    /// Appends bytes and returns the messages that are now complete.
     public mutating func take(
         _ new: some Collection<UInt8>
     ) throws(PostgresError) -> [ServerMessage] {
@@ -53,7 +53,7 @@ public struct MessageSplitter: Sendable {
             messages.append(ServerMessage(ServerMessage.Kind(rawValue: bytes[start]), body))
             start += 1 + length
         }
-        // Moved at most once for each read.
+        // Compact the buffer at most once per read.
         if start > 0 {
             bytes.removeFirst(start)
             start = 0
