@@ -1,6 +1,6 @@
 public import MartletConnect
 
-/// The keys of Confluent's connector.
+/// The configuration keys of Confluent's S3 sink connector.
 public struct S3Settings: ConnectorSettings, BucketSettings {
     var bucket: String
     var region: String
@@ -53,7 +53,8 @@ public struct S3Settings: ConnectorSettings, BucketSettings {
     var schemaAffix: String
     var usesHive: String
 
-    /// Not a property: configs trim it, and blanks count.
+    /// Read in `take` instead of being decoded, because decoding trims whitespace, which is
+    /// significant here.
     var separator = "\n"
 
     enum CodingKeys: String, CodingKey {
@@ -105,8 +106,8 @@ public struct S3Settings: ConnectorSettings, BucketSettings {
         case usesHive = "hive.integration"
     }
 
-    /// Keys that are taken and change nothing: those of retries, which are the worker's, of buffers
-    /// and of formats that are not there.
+    /// Keys that are accepted but ignored: those for retries (which the worker handles), buffers
+    /// and unsupported formats.
     public static let prefixes = [
         "storage.class", "s3.part.retries", "s3.retry.backoff.ms", "retry.backoff.ms",
         "shutdown.timeout.ms", "schema.cache.size", "s3.elastic.buffer.", "s3.send.digest",
@@ -226,7 +227,7 @@ extension S3Settings {
         .init("timestamp.field", default: "timestamp", "The field for RecordField."),
     ]
 
-    /// Known keys of which one value works.
+    /// Recognized keys for which only some values are supported.
     private static let unsupported: [SettingText] = [
         .init(
             "schema.compatibility", default: "NONE",

@@ -2,19 +2,20 @@ import KafkaText
 import Foundation
 public import MartletConnect
 
-/// Writes records to files in a bucket, under the name and with the keys of Confluent's connector.
+/// Writes records to files in a bucket. Uses the class name and configuration keys of Confluent's
+/// connector.
 ///
-/// Offsets are committed up to finished files only. After a crash the records of those that were
-/// not come again, and get the same names.
+/// Offsets are committed only for finished files. After a crash, the records of unfinished files
+/// are redelivered and written under the same file names.
 public actor S3Sink: SinkConnector {
     public static let className = "io.confluent.connect.s3.S3SinkConnector"
 
     /// The open files of a partition.
     private final class OpenFiles {
         var rotation: Rotation
-        /// By folder.
+        /// The open objects, by directory.
         var objects = UTF8Dictionary<PendingObject>()
-        /// They are to be finished, which has not worked yet.
+        /// Whether finishing the files has started but not yet succeeded.
         var isEnding = false
 
         init(_ rules: Rotation.Rules) { rotation = Rotation(rules) }
@@ -28,12 +29,12 @@ public actor S3Sink: SinkConnector {
     private var folders: Folders
     private var format: FileFormat
     private var files: [TopicPartition: OpenFiles] = [:]
-    /// Of a write that has to come again: where to go on in each partition.
+    /// The offset at which a retry of the current write resumes in each partition.
     private var accepted: [TopicPartition: Int64] = [:]
-    /// And why records of it were refused, by partition and offset.
+    /// The reasons for the records rejected in the current write, by partition and offset.
     private var refused: [TopicPartition: [Int64: String]] = [:]
 
-    /// All open files together have no more than this in memory; the rest is in `overflow`.
+    /// The maximum bytes that all open files keep in memory; the rest spills to `overflow`.
     private let memoryLimit: Int
     private var bytesInMemory = 0
     private var overflow: OverflowFile?
@@ -58,7 +59,7 @@ public actor S3Sink: SinkConnector {
 
     public func close(_ partitions: [TopicPartition]) async {
         for partition in partitions {
-            // Whoever has it next, and be it this task, begins at the last commit.
+            // The next owner, even if it is this task, starts at the last committed offset.
             accepted[partition] = nil
             refused[partition] = nil
             guard let open = files.removeValue(forKey: partition) else { continue }
@@ -121,7 +122,7 @@ public actor S3Sink: SinkConnector {
         }
     }
 
-    /// What a record adds to a file; nil for one that is left out.
+    /// Returns the record's rotation entry and serialized content, or nil if the record is skipped.
     private func line(
         _ record: SinkRecord, _ now: Int64
     ) throws(DataError) -> (entry: Rotation.Entry, content: RecordContent)? {
@@ -141,7 +142,7 @@ public actor S3Sink: SinkConnector {
     private func object(
         for record: SinkRecord, _ entry: Rotation.Entry, in open: OpenFiles
     ) throws -> PendingObject {
-        // Transforms may have given records of one partition different topics.
+        // Transforms may have routed records of one partition to different topics.
         let place = "\(record.topic)\(settings.folderDelimiter)\(entry.folder)"
         if let object = open.objects[place] { return object }
         let key = settings.objectKey(record, folder: place, fileExtension: format.fileExtension)
@@ -186,14 +187,14 @@ public actor S3Sink: SinkConnector {
         change(object) { object.drop(overflow) }
     }
 
-    /// Changes an object and keeps count of memory.
+    /// Mutates an object and updates the memory accounting.
     private func change(_ object: PendingObject, _ body: () throws -> Void) rethrows {
         let before = object.bytesInMemory
         defer { bytesInMemory += object.bytesInMemory - before }
         try body()
     }
 
-    /// Moves the largest files out of memory, until half of it is free.
+    /// Spills the largest files to disk until memory use is at most half the limit.
     private func makeRoom() throws {
         let file = try overflow ?? OverflowFile()
         overflow = file
@@ -208,8 +209,8 @@ public actor S3Sink: SinkConnector {
 
     // MARK: Commits
 
-    /// Finishes what the clock asks for. What fails is tried again with the next records or the
-    /// next commit: the worker would read all again.
+    /// Finishes the files whose scheduled rotation is due. Failures are retried at the next write
+    /// or commit instead of thrown, because the worker would then reread everything.
     public func flush() async {
         let now = Self.now
         for (partition, open) in files where open.isEnding || open.rotation.isDue(now) {
@@ -233,7 +234,7 @@ public actor S3Sink: SinkConnector {
 }
 
 extension SinkRecord {
-    /// Where the record was read.
+    /// The partition from which the record was consumed.
     fileprivate var place: TopicPartition {
         TopicPartition(topic: originalTopic, partition: originalPartition)
     }

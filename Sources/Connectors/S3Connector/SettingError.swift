@@ -1,4 +1,4 @@
-/// A key whose value cannot be used, and what works.
+/// An invalid configuration value, with a hint about valid ones.
 struct SettingError: Error, CustomStringConvertible {
     let key: String
     let description: String

@@ -1,6 +1,6 @@
 import MartletConnect
 
-/// Writes data in Avro's binary form, by the schema that `AvroSchema` writes.
+/// Encodes data in Avro's binary format, matching the schema that `AvroSchema` generates.
 struct AvroEncoder {
     private(set) var bytes: [UInt8] = []
 
@@ -47,21 +47,21 @@ struct AvroEncoder {
         }
     }
 
-    /// A whole number in as many bytes as it needs.
+    /// Appends a zigzag varint.
     mutating func append(_ number: Int64) { bytes.append(zigZag: number) }
 
-    /// Bytes after their number.
+    /// Appends length-prefixed bytes.
     mutating func append(counted data: [UInt8]) {
         append(Int64(data.count))
         bytes += data
     }
 }
 
-/// The frame of Avro's object container files.
+/// The framing of Avro object container files.
 enum AvroFile {
-    /// What a file begins with.
+    /// Returns the file header.
     ///
-    /// - Parameter marker: 16 bytes, which end each block.
+    /// - Parameter marker: the 16-byte sync marker that ends each block.
     static func header(schema: String, deflates: Bool, marker: [UInt8]) -> [UInt8] {
         var encoder = AvroEncoder()
         let entries = [("avro.schema", schema), ("avro.codec", deflates ? "deflate" : "null")]

@@ -1,13 +1,13 @@
 import KafkaText
 import MartletConnect
 
-/// The Avro schema that Confluent's converters have for one of Connect.
+/// Converts a Connect schema to an Avro schema, as Confluent's converters do.
 struct AvroSchema {
     private static let namespace = "io.confluent.connect.avro"
     private var defined: [String: ConnectSchema] = [:]
     private var unnamed = 0
 
-    /// - Throws: `DataError` naming a field that Avro has no such name for.
+    /// - Throws: `DataError` naming a field whose name is not valid in Avro.
     static func text(of schema: ConnectSchema) throws(DataError) -> String {
         var writer = AvroSchema()
         return try writer.value(schema).description
@@ -54,7 +54,7 @@ struct AvroSchema {
         .members(["type": .string(type), "logicalType": .string(name)])
     }
 
-    /// With other keys than strings, a map is a list of entries.
+    /// Converts a map. With non-string keys, it becomes an array of entries.
     private mutating func map(_ schema: ConnectSchema) throws(DataError) -> JSONValue {
         let keys = schema.keySchema ?? .string
         let values = schema.valueSchema ?? .optionalString

@@ -1,25 +1,25 @@
-/// A record as it goes into a file.
+/// A record serialized for a file.
 enum RecordContent {
     case bytes([UInt8])
     case row(ParquetRow)
 }
 
-/// Makes the bytes of a file from its records, many at a time.
+/// Encodes records to the bytes of a file, in batches.
 protocol FileBody {
-    /// Bytes in memory of records that are not ready yet.
+    /// The memory in bytes held by records that have not been output yet.
     var pendingSize: Int { get }
-    /// Adds a record; returns what is ready by now.
+    /// Adds a record and returns any bytes that are ready.
     mutating func append(_ record: RecordContent) throws -> [UInt8]
-    /// Makes ready what takes much memory.
+    /// Outputs large buffered data early, to free memory.
     mutating func makeRoom() throws -> [UInt8]
-    /// Makes all records ready, and what the file ends with. Called once.
+    /// Outputs all remaining records and the file's trailer. Called once.
     mutating func end() throws -> [UInt8]
 }
 
-/// Records one after the other, in pieces that are packed alone.
+/// A file body of consecutive records, in blocks that are compressed independently.
 struct PackedBody: FileBody {
     private let packing: Packing
-    /// Pieces end by size alone, so that the same records give the same bytes.
+    /// Blocks end only by size, so that the same records always produce the same bytes.
     private static let pieceSize = 256 << 10
     private var piece: [UInt8] = []
     private var pieceCount = 0

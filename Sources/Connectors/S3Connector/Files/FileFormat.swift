@@ -21,16 +21,16 @@ struct FileFormat {
     private let separator: [UInt8]
     private let packing: Packing
     private let codec: ParquetCodec
-    /// Bytes of memory for the rows of a Parquet file.
+    /// The memory budget for a Parquet row group, in bytes.
     private let groupSize: Int
-    /// The schema of the last file, and its text.
+    /// The most recent schema and its Avro text, as a cache.
     private var lastSchema: (schema: ConnectSchema, text: String)?
     private var lastLayout: (schema: ConnectSchema, layout: ParquetLayout)?
     private var json: any Converter
-    /// The end of files' names.
+    /// The file name extension.
     let fileExtension: String
 
-    /// - Throws: `SettingError` for a format that is not there.
+    /// - Throws: `SettingError` for an unsupported format.
     init(_ settings: S3Settings) throws {
         guard let kind = Kind(name: settings.format) else {
             throw SettingError(
@@ -38,7 +38,7 @@ struct FileFormat {
                 "there are io.confluent.connect.s3.format.json.JsonFormat, ….avro.AvroFormat, "
                     + "….parquet.ParquetFormat and ….bytearray.ByteArrayFormat")
         }
-        // Other formats take the key, and have no use for it.
+        // Other formats accept `parquet.codec` but ignore it.
         let name = kind == .parquet ? settings.parquetCodec.lowercased() : "none"
         guard let codec = ParquetCodec(rawValue: name) else {
             throw SettingError(
@@ -73,7 +73,7 @@ struct FileFormat {
         self.json = json
     }
 
-    /// How a file begins, and how its records are put into it.
+    /// Returns the body encoder and the header for a new file that starts with this record.
     mutating func start(
         _ record: ConnectRecord, key: String
     ) throws(DataError) -> (body: any FileBody, header: [UInt8]) {
@@ -85,7 +85,8 @@ struct FileFormat {
             return (ParquetBody(writer), ParquetWriter.mark)
         }
         guard case .avro(let deflates, _) = packing else { return (PackedBody(packing), []) }
-        // The same records give the same bytes.
+        // Derive the sync marker from the object key, so that the same records produce the same
+        // bytes.
         let marker = Array(SHA256.hash(data: Array(key.utf8)).prefix(16))
         let text = try text(of: schema)
         return (
@@ -94,7 +95,7 @@ struct FileFormat {
         )
     }
 
-    /// Nil for names that Parquet has, and Avro has not.
+    /// Returns the Avro schema, or nil if it has names that are valid in Parquet but not in Avro.
     private static func avroText(of schema: ConnectSchema) -> String? {
         do throws(DataError) { return try AvroSchema.text(of: schema) } catch { return nil }
     }
@@ -113,9 +114,9 @@ struct FileFormat {
         return text
     }
 
-    /// A record as it stands in a file, with the end of its line.
+    /// Serializes a record, including any line separator.
     ///
-    /// - Throws: `DataError` for a value that the format has no form for.
+    /// - Throws: `DataError` if the format cannot represent the value.
     mutating func content(_ record: ConnectRecord) throws(DataError) -> RecordContent {
         switch kind {
         case .json:
@@ -123,7 +124,8 @@ struct FileFormat {
             return .bytes(text + separator)
         case .avro:
             let schema = try schema(of: record)
-            // A schema that Avro cannot have is this record's fault.
+            // Validate the schema here, so that one that Avro cannot represent rejects only this
+            // record.
             _ = try text(of: schema)
             var encoder = AvroEncoder()
             try encoder.append(record.value.value, schema)
@@ -153,7 +155,7 @@ struct FileFormat {
 }
 
 extension String {
-    /// With the characters that `\n`, `\r`, `\t` and `\\` stand for.
+    /// The string with the escapes `\n`, `\r`, `\t` and `\\` resolved.
     var unescaped: String {
         var text = ""
         var isEscaped = false

@@ -1,13 +1,13 @@
 import MartletConnect
 
-/// What the settings say about files, checked.
+/// The validated settings for file format, layout and rotation.
 struct FilePlan {
     let times: RecordTimes
     let rules: Rotation.Rules
     let folders: Folders
     let format: FileFormat
 
-    /// - Throws: `SettingError` for the first key whose value cannot be used.
+    /// - Throws: `SettingError` for the first key with an invalid value.
     init(_ settings: S3Settings) throws {
         guard let source = RecordTimes.Source(name: settings.timestampExtractor) else {
             throw SettingError(
@@ -27,13 +27,13 @@ struct FilePlan {
 }
 
 extension S3Settings {
-    /// The name of a file, which follows from its first record.
+    /// Returns a file's object key, derived from its first record.
     ///
-    /// - Parameter folder: that of the topic and the one in it.
+    /// - Parameter folder: the topic's directory and the subdirectory within it.
     func objectKey(_ record: SinkRecord, folder: String, fileExtension: String) -> String {
         let digits = String(record.offset)
         let offset = String(repeating: "0", count: max(0, offsetWidth - digits.count)) + digits
-        // The topic it was read from: transforms may lead several into one folder.
+        // Use the original topic, because transforms may route several topics to one directory.
         let name = [record.originalTopic, String(record.originalPartition), offset]
             .joined(separator: fileDelimiter)
         let parts = (topicsFolder.isEmpty ? [] : [topicsFolder]) + [folder, name + fileExtension]

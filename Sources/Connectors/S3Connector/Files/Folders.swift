@@ -1,6 +1,6 @@
 import MartletConnect
 
-/// Finds the folder of each record (`partitioner.class`).
+/// Chooses the directory of each record (`partitioner.class`).
 struct Folders {
     enum Kind: String, CaseIterable {
         case partition = "DefaultPartitioner"
@@ -20,17 +20,17 @@ struct Folders {
     private enum Rule {
         case partition
         case fields([String])
-        /// Milliseconds of one folder, and its name.
+        /// The duration of one directory in milliseconds, and its name pattern.
         case time(Int64, TimePath)
     }
 
     private let rule: Rule
     private let delimiter: String
     private(set) var offsets: TimeZoneOffsets
-    /// The folders are times.
+    /// Whether the directories are time-based.
     let isByTime: Bool
 
-    /// - Throws: `SettingError` for the first key whose value cannot be used.
+    /// - Throws: `SettingError` for the first key with an invalid value.
     init(_ settings: S3Settings) throws(SettingError) {
         delimiter = settings.folderDelimiter
         guard let kind = Kind(name: settings.partitioner) else {
@@ -88,10 +88,10 @@ struct Folders {
         } catch { throw SettingError("path.format", pattern, error.reason) }
     }
 
-    /// The folder of a record below that of its topic.
+    /// Returns a record's directory, relative to that of its topic.
     ///
-    /// - Parameter time: the record's.
-    /// - Throws: `DataError` for a value without the field that names the folder.
+    /// - Parameter time: the record's timestamp.
+    /// - Throws: `DataError` if the value lacks the partitioning field.
     mutating func folder(_ record: SinkRecord, time: Int64) throws(DataError) -> String {
         switch rule {
         case .partition: return "partition=\(record.originalPartition)"

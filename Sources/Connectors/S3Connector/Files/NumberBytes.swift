@@ -1,6 +1,6 @@
-/// Numbers as Avro and Parquet write them.
+/// The integer encodings of Avro and Parquet.
 extension [UInt8] {
-    /// In as many bytes as it needs, seven bits in each, the lowest first.
+    /// Appends an unsigned varint: seven bits per byte, least significant first.
     mutating func append(variable number: UInt64) {
         var rest = number
         while rest > 0x7f {
@@ -10,12 +10,12 @@ extension [UInt8] {
         append(UInt8(rest))
     }
 
-    /// The same for numbers of both signs: small negative ones are short, too.
+    /// Appends a zigzag varint, in which small negative numbers are also short.
     mutating func append(zigZag number: Int64) {
         append(variable: UInt64(bitPattern: number << 1 ^ number >> 63))
     }
 
-    /// All its bytes, the lowest first.
+    /// Appends a fixed-width little-endian integer.
     mutating func append(fixed number: some FixedWidthInteger) {
         for shift in stride(from: 0, to: number.bitWidth, by: 8) {
             append(UInt8(truncatingIfNeeded: number >> shift))

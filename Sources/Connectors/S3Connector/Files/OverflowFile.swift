@@ -1,14 +1,14 @@
 import Foundation
 import MartletConnect
 
-/// Takes content that memory has no room for, in a temporary file that ends with its process.
+/// A temporary file for content that does not fit in memory. It is deleted when the process ends.
 final class OverflowFile {
     private let file: UnsafeMutablePointer<FILE>
-    /// Bytes that nobody has taken back yet.
+    /// The number of bytes not yet freed.
     private var held = 0
     private var end = 0
 
-    /// - Throws: `RunFailure` when the machine gives no temporary file.
+    /// - Throws: `RunFailure` if the temporary file cannot be created.
     init() throws(RunFailure) {
         guard let file = tmpfile() else {
             throw RunFailure("there is no temporary file: \(String(cString: strerror(errno)))")
@@ -18,7 +18,7 @@ final class OverflowFile {
 
     deinit { fclose(file) }
 
-    /// Writes bytes; returns where they are.
+    /// Appends bytes and returns their range in the file.
     func append(_ bytes: [UInt8]) throws(RunFailure) -> Range<Int> {
         guard fseek(file, end, SEEK_SET) == 0,
             fwrite(bytes, 1, bytes.count, file) == bytes.count, fflush(file) == 0
@@ -37,7 +37,7 @@ final class OverflowFile {
         return bytes
     }
 
-    /// The bytes are not needed any more. The file begins anew once that is so of all.
+    /// Frees a range. Once all ranges are freed, the file is reused from the start.
     func free(_ range: Range<Int>) {
         held -= range.count
         if held == 0 { end = 0 }

@@ -1,15 +1,15 @@
 import KafkaRecords
 
-/// How the records of a file are put into it, many at a time.
+/// How a block of records is compressed and framed in a file.
 enum Packing {
-    /// One after the other.
+    /// Uncompressed and unframed.
     case plain
-    /// Members of a gzip file; no level is the usual one.
+    /// Members of a gzip file; a nil level means the default.
     case gzip(level: Int?)
-    /// Blocks of an Avro file, which a marker of 16 bytes ends.
+    /// Avro blocks, each ending with a 16-byte sync marker.
     case avro(deflates: Bool, marker: [UInt8])
 
-    /// - Parameter count: of the records in the piece.
+    /// - Parameter count: the number of records in `piece`.
     func pack(_ piece: [UInt8], count: Int) throws(CompressionError) -> [UInt8] {
         switch self {
         case .plain: return piece
@@ -18,7 +18,7 @@ enum Packing {
         case .avro(let deflates, let marker):
             var content = piece
             if deflates {
-                // The same without gzip's header and its closing checksum.
+                // Raw deflate is gzip without the header and the trailing checksum.
                 let member = try Compression.compress(piece.span.bytes, as: .gzip)
                 content = Array(member.dropFirst(10).dropLast(8))
             }

@@ -1,18 +1,18 @@
-/// An object that is being written: what was sent of it, and what was not.
+/// An object that is being written: its uploaded parts and its unsent content.
 final class PendingObject {
     let key: String
-    /// Of the upload in parts, once there is one.
+    /// The multipart upload id, once the upload has started.
     var upload: String?
-    /// What names the parts that were sent.
+    /// The ETags of the uploaded parts.
     var parts: [String] = []
 
     private var body: any FileBody
     private var isFinished = false
-    /// In memory, after what is in the overflow file.
+    /// The in-memory content, which follows the content in the overflow file.
     private var content: [UInt8] = []
     private var overflow: [Range<Int>] = []
 
-    /// - Parameter header: what the file begins with.
+    /// - Parameter header: the first bytes of the file.
     init(key: String, _ body: any FileBody, header: [UInt8] = []) {
         self.key = key
         self.body = body
@@ -21,20 +21,20 @@ final class PendingObject {
 
     var bytesInMemory: Int { content.count + body.pendingSize }
 
-    /// Bytes that are ready to be sent.
+    /// The number of bytes that are ready to be uploaded.
     var size: Int { content.count + overflow.reduce(0) { $0 + $1.count } }
 
     /// Adds a record.
     func append(_ record: RecordContent) throws { content += try body.append(record) }
 
-    /// Makes the whole file ready; it gets no more records.
+    /// Finalizes the file's content. No more records may be added.
     func finish() throws {
         guard !isFinished else { return }
         content += try body.end()
         isFinished = true
     }
 
-    /// Makes room in memory.
+    /// Spills the in-memory content to the overflow file.
     func move(to file: OverflowFile) throws {
         content += try body.makeRoom()
         guard !content.isEmpty else { return }
@@ -42,7 +42,7 @@ final class PendingObject {
         content = []
     }
 
-    /// All that is ready, which stays until it is dropped.
+    /// Returns all bytes that are ready to be uploaded. They are retained until `drop`.
     func ready(_ file: OverflowFile?) throws -> [UInt8] {
         guard let file, !overflow.isEmpty else { return content }
         var bytes: [UInt8] = []
@@ -50,7 +50,7 @@ final class PendingObject {
         return bytes + content
     }
 
-    /// What was ready has been sent.
+    /// Discards the ready bytes, for example after they were uploaded.
     func drop(_ file: OverflowFile?) {
         for range in overflow { file?.free(range) }
         overflow = []

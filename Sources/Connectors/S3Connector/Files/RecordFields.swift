@@ -1,9 +1,9 @@
 import MartletConnect
 
 extension ConnectRecord {
-    /// A field of the value, nested ones by the names that lead there.
+    /// Returns a field of the value; nested fields use a dotted path.
     ///
-    /// - Throws: `DataError` naming the field when it is not there, or null.
+    /// - Throws: `DataError` naming the field if it is missing or null.
     func field(_ path: String) throws(DataError) -> ConnectValue {
         if let found = value.value.member(path), !found.isNull { return found }
         var current = value.value

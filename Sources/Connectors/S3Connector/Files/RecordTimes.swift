@@ -1,14 +1,14 @@
 import KafkaText
 import MartletConnect
 
-/// Finds the times of records (`timestamp.extractor`), in milliseconds since 1970-01-01 UTC.
+/// Extracts record timestamps (`timestamp.extractor`), in milliseconds since 1970-01-01 UTC.
 struct RecordTimes {
     enum Source: String, CaseIterable {
         case wallclock = "Wallclock"
         case record = "Record"
         case field = "RecordField"
 
-        /// Also by the names of the original's classes.
+        /// Accepts the short names and the class names of Confluent's connector.
         init?(name: String) {
             let short = name.split(whereSeparator: { $0 == "." || $0 == "$" }).last ?? ""
             let bare = short.replacing("TimestampExtractor", with: "")
@@ -39,7 +39,8 @@ struct RecordTimes {
         }
     }
 
-    /// A text such as `2024-02-29T12:30:00.5+01:00`, in which all after the year may be missing.
+    /// Parses a time such as `2024-02-29T12:30:00.5+01:00`, in which everything after the year is
+    /// optional.
     static func time(_ text: String) -> Int64? {
         let pattern =
             #/

@@ -1,13 +1,13 @@
 import KafkaText
 import MartletConnect
 
-/// When the open files of a partition are finished.
+/// Decides when a partition's open files are finished.
 ///
-/// All of them are, at once: the offset after their last record is then one that a restart can
-/// begin at. But for the clock only records decide, so that after a crash the same records come to
-/// the same files.
+/// All files are finished together, so that a restart can resume at the offset after their last
+/// record. Except for wall-clock rules, only the records determine rotation, so after a crash the
+/// same records go to the same files.
 struct Rotation {
-    /// What decides of a record.
+    /// The properties of a record that affect rotation.
     struct Entry {
         let offset: Int64
         var folder: String
@@ -17,17 +17,19 @@ struct Rotation {
 
     struct Rules {
         let flushSize: Int
-        /// Milliseconds of records' times, nil for no limit.
+        /// The maximum span of record timestamps in milliseconds; nil for no limit.
         let interval: Int64?
-        /// Milliseconds of the clock, nil for no schedule.
+        /// The wall-clock rotation period in milliseconds; nil for no schedule.
         let schedule: Int64?
-        /// Folders are times: a record of a later one finishes those before.
+        /// Whether directories are time-based, so that a record for a later directory finishes the
+        /// earlier files.
         let isByTime: Bool
-        /// Times of records are those of the clock, which finishes the files of quiet topics, too.
+        /// Whether record timestamps are wall-clock times, so that the interval also finishes the
+        /// files of idle topics.
         let followsClock: Bool
         var offsets: TimeZoneOffsets
 
-        /// The next time of the schedule, which begins anew each midnight.
+        /// Returns the next scheduled rotation time. The schedule restarts each midnight.
         mutating func nextScheduled(after now: Int64) -> Int64? {
             guard let schedule else { return nil }
             let local = offsets.local(now)
@@ -37,22 +39,22 @@ struct Rotation {
         }
     }
 
-    /// Offset of the first record in the open files; nil without any.
+    /// The offset of the first record in the open files; nil if there are none.
     private(set) var first: Int64?
     private var rules: Rules
     private var count = 0
     private var firstTime: Int64 = 0
-    /// The latest record.
+    /// The timestamp and directory of the record with the latest timestamp.
     private var latest: (time: Int64, folder: String)?
     private var schemas = UTF8Dictionary<ConnectSchema?>()
     private var scheduled: Int64?
 
     init(_ rules: Rules) { self.rules = rules }
 
-    /// Enough records are in the files.
+    /// Whether the files have reached `flush.size` records.
     var isFull: Bool { count >= rules.flushSize }
 
-    /// The clock asks for the files.
+    /// Returns whether a wall-clock rotation is due.
     func isDue(_ now: Int64) -> Bool {
         guard first != nil else { return false }
         if let scheduled, now >= scheduled { return true }
@@ -60,7 +62,8 @@ struct Rotation {
         return now - firstTime >= interval
     }
 
-    /// The folder that late records go to when they are to follow the present.
+    /// Returns the current directory for a late record (`append.late.data`), or nil if the record
+    /// is not late.
     func current(for entry: Entry) -> String? {
         entry.time < firstTime ? latest?.folder : nil
     }
@@ -73,11 +76,11 @@ struct Rotation {
         guard let interval = rules.interval else { return false }
         if entry.time - firstTime >= interval { return true }
         guard rules.isByTime, let latest else { return false }
-        // A late record opens its folder again, but ends nothing.
+        // A late record reopens its directory but does not trigger a rotation.
         return entry.time > latest.time && !entry.folder.hasSameBytes(as: latest.folder)
     }
 
-    /// A record was written.
+    /// Accounts for a written record.
     mutating func add(_ entry: Entry, now: Int64) {
         if first == nil {
             first = entry.offset
@@ -89,6 +92,6 @@ struct Rotation {
         if schemas[entry.folder] == nil { schemas[entry.folder] = .some(entry.schema) }
     }
 
-    /// The files are finished.
+    /// Resets the state after the files are finished.
     mutating func reset() { self = Rotation(rules) }
 }

@@ -1,19 +1,19 @@
 import KafkaText
 
-/// Folders for times, by a pattern of Joda-Time: `'year'=YYYY/'month'=MM`.
+/// Formats times as directory paths with a Joda-Time pattern, such as `'year'=YYYY/'month'=MM`.
 struct TimePath {
     private enum Part {
         case text(String)
         case field(Character, Int)
     }
 
-    /// What is wrong with a pattern.
+    /// The reason that a pattern is invalid.
     struct PatternError: Error { let reason: String }
 
     private static let letters = "YyMdDHkKhmsSEea"
     private var parts: [Part] = []
 
-    /// - Throws: `PatternError` for letters that stand for nothing here, and a quote without end.
+    /// - Throws: `PatternError` for an unsupported pattern letter or an unterminated quote.
     init(_ pattern: String) throws(PatternError) {
         var rest = pattern[...]
         while let first = rest.first {
@@ -22,7 +22,7 @@ struct TimePath {
                 guard let end = rest.firstIndex(of: "'") else {
                     throw PatternError(reason: "a quote does not end")
                 }
-                // Two quotes are one.
+                // Two consecutive quotes are a literal quote.
                 parts.append(.text(end == rest.startIndex ? "'" : String(rest[..<end])))
                 rest = rest[rest.index(after: end)...]
             } else if first.isASCII, first.isLetter {
@@ -41,7 +41,7 @@ struct TimePath {
         }
     }
 
-    /// Has names of months or weekdays, which are English.
+    /// Whether the pattern includes month or weekday names, which are always in English.
     var hasNames: Bool {
         parts.contains { part in
             switch part {
@@ -52,7 +52,7 @@ struct TimePath {
         }
     }
 
-    /// - Parameter time: milliseconds since 1970-01-01 by the zone's own clock.
+    /// - Parameter time: the local time, in milliseconds since 1970-01-01.
     func text(_ time: Int64) -> String {
         let date = CalendarDate(milliseconds: time)
         return parts.map { part in
@@ -84,7 +84,7 @@ struct TimePath {
         case "h": number = date.hour % 12 == 0 ? 12 : date.hour % 12
         case "m": number = date.minute
         case "s": number = date.second
-        // A fraction of the second: its first digits.
+        // The leading digits of the fractional second.
         default:
             let digits = String(1000 + date.millisecond).dropFirst()
             return String((digits + String(repeating: "0", count: count)).prefix(count))

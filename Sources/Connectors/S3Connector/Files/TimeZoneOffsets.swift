@@ -1,13 +1,14 @@
 import Foundation
 
-/// How far a time zone is from UTC.
+/// Looks up and caches a time zone's offset from UTC.
 struct TimeZoneOffsets {
     private let zone: TimeZone
-    /// Zones change at full quarters of an hour: one look-up serves all records of a quarter.
+    /// Offsets change only on quarter-hour boundaries, so one lookup serves all records in a
+    /// quarter hour.
     private static let quarter: Int64 = 900_000
     private var known: (quarter: Int64, offset: Int64)?
 
-    /// Nil for a name that no zone has. `+01:00` is a zone, too.
+    /// Returns nil for an unknown zone name. Offsets such as `+01:00` are also accepted.
     init?(_ name: String) {
         if let first = name.first, first == "+" || first == "-" {
             let parts = name.dropFirst().split(separator: ":").compactMap { Int($0) }
@@ -24,7 +25,7 @@ struct TimeZoneOffsets {
         }
     }
 
-    /// What a clock in the zone shows, as if it were UTC.
+    /// Returns the zone's local time, expressed as if it were UTC.
     ///
     /// - Parameter time: milliseconds since 1970-01-01 UTC.
     mutating func local(_ time: Int64) -> Int64 {
@@ -38,7 +39,7 @@ struct TimeZoneOffsets {
 }
 
 extension Int64 {
-    /// The largest multiple that is not above the number.
+    /// Rounds down to a multiple of `step`.
     func roundedDown(to step: Int64) -> Int64 {
         let rest = self % step
         return self - (rest < 0 ? rest + step : rest)

@@ -1,31 +1,30 @@
 import KafkaRecords
 
-/// Collects the values of one column in a row group, as pages that are compressed while others are
-/// still collected.
+/// Collects one column's values for a row group, compressing each page as soon as it is full.
 struct ColumnChunk {
-    /// What the end of the file says of a chunk.
+    /// The chunk's metadata for the footer.
     struct Summary {
         let column: ParquetLayout.Column
         let valueCount: Int
-        /// With the headers of pages.
+        /// The uncompressed size, including page headers.
         let plainSize: Int
         let size: Int
-        /// From the beginning of the chunk; nil without a dictionary.
+        /// The size of the dictionary page at the start of the chunk; nil without a dictionary.
         let dictionarySize: Int?
         let missingCount: Int
         let bounds: (least: [UInt8], greatest: [UInt8])?
     }
 
-    /// Values that are in no page yet.
+    /// The values buffered for the next page.
     private struct Page {
         var repetitions: [UInt16] = []
         var definitions: [UInt16] = []
         var count = 0
-        /// One after the other; booleans have a byte each.
+        /// The PLAIN-encoded values; Booleans take one byte each.
         var plain: [UInt8] = []
-        /// In the dictionary, in the place of `plain`.
+        /// The dictionary indices, used instead of `plain`.
         var places: [UInt32] = []
-        /// What the texts of `places` have in `plain`.
+        /// The size that the strings in `places` would have in `plain`.
         var textSize = 0
 
         var size: Int { plain.count + places.count * 4 + count * 4 }
@@ -39,9 +38,9 @@ struct ColumnChunk {
     private var valueCount = 0
     private var missingCount = 0
     private var numbers: ClosedRange<Int64>?
-    /// Nil once it has turned out not to pay.
+    /// Nil once dictionary encoding has proved not to save space.
     private var dictionary: TextDictionary?
-    /// New texts still go to the dictionary.
+    /// Whether new strings are still dictionary-encoded.
     private var usesDictionary: Bool
     private static let pageSize = 1 << 20
 
@@ -52,10 +51,10 @@ struct ColumnChunk {
         dictionary = column.isText ? TextDictionary() : nil
     }
 
-    /// Bytes in memory.
+    /// The memory in use, in bytes.
     var size: Int { pages.count + page.size + (dictionary?.plain.count ?? 0) * 2 }
 
-    /// The values at hand make a page. Only whole records are in one.
+    /// Whether the buffered values fill a page. Pages contain only whole records.
     var hasPage: Bool { page.size >= Self.pageSize || usesDictionary && dictionary?.isFull == true }
 
     mutating func append(_ cell: ParquetRow.Cell) {
@@ -92,7 +91,7 @@ struct ColumnChunk {
 
     // MARK: Pages
 
-    /// Makes a page of the values at hand.
+    /// Encodes the buffered values as a page.
     mutating func endPage() throws(CompressionError) {
         guard page.count > 0 else { return }
         defer { page = Page() }
@@ -117,7 +116,7 @@ struct ColumnChunk {
             header.structure(5) {
                 $0.int32(1, count)
                 $0.int32(2, encoding)
-                // Levels are runs and groups.
+                // Both kinds of levels use the RLE/bit-packing hybrid encoding.
                 $0.int32(3, 3)
                 $0.int32(4, 3)
             }
@@ -125,7 +124,7 @@ struct ColumnChunk {
         if dictionary?.isFull == true { usesDictionary = false }
     }
 
-    /// The dictionary and the places in it are shorter than the texts.
+    /// Whether the dictionary and its indices are smaller than the plain strings.
     private var isDictionaryWorthwhile: Bool {
         guard let dictionary else { return false }
         let width = SmallNumbers.width(max(1, dictionary.count - 1))
@@ -144,7 +143,7 @@ struct ColumnChunk {
         }
     }
 
-    /// A page with its header.
+    /// Compresses a page and prepends its header.
     private mutating func packed(
         _ content: [UInt8], type: Int, _ fields: (inout ThriftWriter) -> Void
     ) throws(CompressionError) -> [UInt8] {
@@ -161,7 +160,7 @@ struct ColumnChunk {
 
     // MARK: The end
 
-    /// The bytes of the chunk.
+    /// Finishes the chunk and returns its bytes and metadata.
     mutating func end() throws(CompressionError) -> (bytes: [UInt8], summary: Summary) {
         try endPage()
         var front: [UInt8] = []
@@ -173,7 +172,7 @@ struct ColumnChunk {
                     $0.int32(2, 0)
                 }
             }
-            // Texts that came later are not in it.
+            // A full dictionary lacks the strings added later, so its bounds do not apply.
             if !dictionary.isFull { bounds = dictionary.bounds }
         }
         let summary = Summary(

@@ -13,7 +13,7 @@ struct ParquetBody: FileBody {
         return try writer.append(row)
     }
 
-    /// A row group that ends early has the same rows, though not the same bytes.
+    /// Ends the row group early. The file then has the same rows, but not the same bytes.
     mutating func makeRoom() throws -> [UInt8] { try writer.endGroup() }
 
     mutating func end() throws -> [UInt8] { try writer.end() }

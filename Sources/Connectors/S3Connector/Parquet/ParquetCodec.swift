@@ -4,7 +4,7 @@ import KafkaRecords
 enum ParquetCodec: String, CaseIterable {
     case none, snappy, gzip, zstd
 
-    /// What stands for it in the file.
+    /// The codec's number in the file format.
     var number: Int {
         switch self {
         case .none: 0
@@ -14,7 +14,7 @@ enum ParquetCodec: String, CaseIterable {
         }
     }
 
-    /// The end of files' names, as the original has it.
+    /// The file name extension, as in Confluent's connector.
     var fileExtension: String {
         switch self {
         case .none: ".parquet"

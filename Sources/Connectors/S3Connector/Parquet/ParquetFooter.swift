@@ -1,9 +1,9 @@
 import MartletConnect
 
-/// What stands at the end of a Parquet file: its schema, and where the columns are.
+/// The footer of a Parquet file: its schema and the locations of its column chunks.
 struct ParquetFooter {
     struct Group {
-        /// Where it begins in the file.
+        /// The row group's offset in the file.
         let position: Int
         let rowCount: Int
         let chunks: [ColumnChunk.Summary]
@@ -11,11 +11,11 @@ struct ParquetFooter {
 
     let layout: ParquetLayout
     let codec: ParquetCodec
-    /// The Avro schema, which readers of Java's Avro take for their records; nil without one.
+    /// The Avro schema that Java's Avro readers use for their records; nil if there is none.
     let avroSchema: String?
     var groups: [Group] = []
 
-    /// With its length and the format's mark, which end the file.
+    /// The encoded footer, followed by the length and the magic bytes that end the file.
     var bytes: [UInt8] {
         let content = ThriftWriter.bytes { file in
             file.int32(1, 2)
@@ -29,7 +29,7 @@ struct ParquetFooter {
                 }
             }
             file.text(6, "martlet version \(ConnectVersion.kafka)")
-            // Bounds are in the order of the columns' types.
+            // Column orders: statistics use the sort order of each column's type.
             file.structures(7, layout.columns) { order, _ in order.structure(1) }
         }
         var end: [UInt8] = []
@@ -75,7 +75,8 @@ struct ParquetFooter {
 }
 
 extension ParquetLayout.Element {
-    /// The meaning stands twice: old readers know only the number of it.
+    /// Writes the element with both a logical type and a converted type, because old readers know
+    /// only the latter.
     fileprivate func write(to element: inout ThriftWriter) {
         if let storage { element.int32(1, storage.rawValue) }
         element.int32(3, repetition.rawValue)

@@ -1,9 +1,9 @@
 import MartletConnect
 
-/// The columns that a Connect schema has in a Parquet file, as parquet-avro lays them out; lists
-/// have three levels, as the format's specification wants them.
+/// The Parquet columns for a Connect schema, laid out as in parquet-avro. Lists have three levels,
+/// as the specification requires.
 struct ParquetLayout {
-    /// How values are stored. Raw values are the format's numbers.
+    /// The physical type. Raw values are the format's numbers.
     enum Storage: Int {
         case boolean = 0
         case int32 = 1
@@ -13,13 +13,13 @@ struct ParquetLayout {
         case bytes = 6
     }
 
-    /// What values mean beyond how they are stored.
+    /// The logical type.
     enum Meaning {
         case text, list, map, date, time, timestamp
         case decimal(precision: Int, scale: Int)
     }
 
-    /// A part of the file's schema, each before those within it.
+    /// A schema element. Elements are listed depth-first, parents before children.
     struct Element {
         /// Raw values are the format's numbers.
         enum Repetition: Int { case required, optional, repeated }
@@ -27,7 +27,7 @@ struct ParquetLayout {
         let name: String
         let repetition: Repetition
         var storage: Storage?
-        /// Of a group.
+        /// The number of children of a group.
         var childCount = 0
         var meaning: Meaning?
     }
@@ -35,14 +35,14 @@ struct ParquetLayout {
     struct Column {
         let path: [String]
         let storage: Storage
-        /// Texts, of which many may be the same.
+        /// Whether the column holds strings, which often repeat.
         let isText: Bool
-        /// Levels of a value that is there, and that is in all lists around it.
+        /// The maximum definition and repetition levels.
         let definition: Int
         let repetition: Int
     }
 
-    /// Where a value goes.
+    /// Maps a value to its columns.
     struct Node {
         indirect enum Kind {
             case column(Int, precision: Int?)
@@ -52,23 +52,23 @@ struct ParquetLayout {
         }
 
         let schema: ConnectSchema
-        /// Those of the value and all in it.
+        /// The columns of the value and its descendants.
         let columns: Range<Int>
-        /// Of elements in a list.
+        /// The repetition level of a list's elements.
         let repetition: Int
         let kind: Kind
     }
 
     private(set) var elements: [Element] = []
     private(set) var columns: [Column] = []
-    /// Of the fields of a record.
+    /// The nodes of the record's top-level fields.
     private(set) var fields: [Node] = []
 
-    /// Digits of decimals whose schema does not say how many they have: the most that engines for
-    /// queries can read.
+    /// The precision of decimals whose schema specifies none: the maximum that query engines can
+    /// read.
     private static let usualPrecision = 38
 
-    /// - Throws: `DataError` for a schema that is no struct, and for structs without fields.
+    /// - Throws: `DataError` if the schema is not a struct, or has a struct without fields.
     init(_ schema: ConnectSchema) throws(DataError) {
         guard schema.type == .struct else {
             throw DataError(
@@ -80,7 +80,7 @@ struct ParquetLayout {
         fields = try nodes(schema, at: 0, path: [], definition: 0, repetition: 0)
     }
 
-    /// The fields of a struct whose element stands at a place.
+    /// Lays out the fields of the struct whose element is at index `place`.
     private mutating func nodes(
         _ schema: ConnectSchema, at place: Int, path: [String], definition: Int, repetition: Int
     ) throws(DataError) -> [Node] {
@@ -143,7 +143,7 @@ struct ParquetLayout {
             schema: schema, columns: firstColumn..<columns.count, repetition: inner, kind: kind)
     }
 
-    /// With other keys than strings, a map is a list of entries, as in Avro.
+    /// Lays out a map. With non-string keys, it becomes a list of entries, as in Avro.
     private mutating func map(
         _ schema: ConnectSchema, at place: Int, _ path: [String], _ definition: Int,
         _ repetition: Int

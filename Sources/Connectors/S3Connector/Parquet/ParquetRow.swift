@@ -1,9 +1,9 @@
 import MartletConnect
 
-/// A record taken apart: what it adds to each column.
+/// A record shredded into the cells that it adds to each column.
 struct ParquetRow {
     enum Value {
-        /// Null, or a list without elements; the definition level says which.
+        /// Null or an empty list; the definition level distinguishes them.
         case missing
         case boolean(Bool)
         case int32(Int32)
@@ -15,9 +15,9 @@ struct ParquetRow {
 
     struct Cell {
         let column: Int
-        /// Which list goes on with it; 0 begins a record.
+        /// The repetition level: the list that this cell continues, or 0 at the start of a record.
         let repetition: Int
-        /// How much of its path is there.
+        /// The definition level: how much of the column's path is present.
         let definition: Int
         let value: Value
     }
@@ -124,7 +124,7 @@ struct ParquetRow {
         _ decimal: ConnectDecimal, _ schema: ConnectSchema, _ precision: Int
     ) throws(DataError) -> [UInt8] {
         let bytes = try schema.unscaled(decimal)
-        // A byte is less than two and a half digits: most numbers need not be counted.
+        // A byte holds fewer than 2.5 decimal digits, so most values need no exact digit count.
         guard bytes.count * 5 / 2 >= precision else { return bytes }
         let text = ConnectDecimal(unscaled: bytes, scale: 0).description
         let digits = text.utf8.count { $0 != UInt8(ascii: "-") }

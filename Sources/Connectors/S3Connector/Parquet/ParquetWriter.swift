@@ -1,22 +1,22 @@
 import KafkaRecords
 
-/// Makes a Parquet file: records go to columns, columns to row groups, and what is where to the
-/// end.
+/// Writes a Parquet file: records are split into columns, columns are collected in row groups, and
+/// the footer records their locations.
 struct ParquetWriter {
-    /// What a file begins and ends with.
+    /// The magic bytes at the start and end of a file.
     static let mark = Array("PAR1".utf8)
 
     private var footer: ParquetFooter
-    /// Bytes of a row group in memory after which it is written.
+    /// The in-memory size in bytes at which a row group is written.
     private let groupSize: Int
     private var chunks: [ColumnChunk] = []
     private var rowCount = 0
-    /// Bytes of the file so far.
+    /// The number of bytes written so far.
     private var position = mark.count
-    /// Of the rows that are in no row group yet, in memory.
+    /// The memory used by the rows of the current row group, in bytes.
     private(set) var size = 0
 
-    /// - Parameter groupSize: bytes of memory for one row group.
+    /// - Parameter groupSize: the memory budget for one row group, in bytes.
     init(_ layout: ParquetLayout, _ codec: ParquetCodec, avroSchema: String?, groupSize: Int) {
         footer = ParquetFooter(layout: layout, codec: codec, avroSchema: avroSchema)
         self.groupSize = groupSize
@@ -28,11 +28,11 @@ struct ParquetWriter {
         (rowCount, size) = (0, 0)
     }
 
-    /// Adds a row; returns the row group that it has filled up.
+    /// Adds a row. Returns the encoded row group if this row filled it, otherwise no bytes.
     mutating func append(_ row: ParquetRow) throws(CompressionError) -> [UInt8] {
         for cell in row.cells { chunks[cell.column].append(cell) }
         rowCount += 1
-        // A rough count, which is put right with each page.
+        // An estimate that is corrected whenever a page ends.
         size += row.cells.reduce(0) { $0 + $1.size }
         for index in chunks.indices where chunks[index].hasPage {
             try chunks[index].endPage()
@@ -41,7 +41,7 @@ struct ParquetWriter {
         return size >= groupSize ? try endGroup() : []
     }
 
-    /// The rows at hand as a row group; nothing without any.
+    /// Encodes the buffered rows as a row group. Returns no bytes if there are none.
     mutating func endGroup() throws(CompressionError) -> [UInt8] {
         guard rowCount > 0 else { return [] }
         var bytes: [UInt8] = []
@@ -57,7 +57,7 @@ struct ParquetWriter {
         return bytes
     }
 
-    /// The last row group, and the end of the file.
+    /// Returns the last row group and the footer.
     mutating func end() throws(CompressionError) -> [UInt8] {
         let group = try endGroup()
         return group + footer.bytes
@@ -65,7 +65,7 @@ struct ParquetWriter {
 }
 
 extension ParquetRow.Cell {
-    /// Bytes of memory.
+    /// The cell's approximate memory use, in bytes.
     fileprivate var size: Int {
         if case .bytes(let bytes) = value { return 8 + bytes.count }
         return 8

@@ -1,19 +1,19 @@
-/// Writes levels and places in a dictionary as Parquet does: runs of one number, and groups of
-/// eight numbers whose bits stand side by side.
+/// Parquet's RLE/bit-packing hybrid encoding for levels and dictionary indices: runs of one number,
+/// and bit-packed groups of eight.
 enum SmallNumbers {
-    /// Bits that a number needs.
+    /// Returns the number of bits needed to represent `largest`.
     static func width(_ largest: Int) -> Int { Int.bitWidth - largest.leadingZeroBitCount }
 
     /// - Parameter width: bits of each number, from 1 to 32.
     static func encode<Number: FixedWidthInteger>(_ numbers: [Number], width: Int) -> [UInt8] {
         var bytes: [UInt8] = []
-        // What is written as groups: it begins at `start`.
+        // The index of the first pending number to be bit-packed.
         var start = 0
         var index = 0
         while index < numbers.count {
             var end = index + 1
             while end < numbers.count, numbers[end] == numbers[index] { end += 1 }
-            // Groups are full: the run fills up the last one.
+            // Bit-packed groups must be full, so the start of the run fills the last one.
             let missing = (8 - (index - start) % 8) % 8
             if end - index - missing >= 8 {
                 append(groups: numbers[start..<index + missing], width, to: &bytes)
@@ -52,7 +52,7 @@ enum SmallNumbers {
                 count -= 8
             }
         }
-        // The last group is as long as the others, whatever is in it.
+        // Pad the last group to eight numbers.
         let padding = (groups * 8 - numbers.count) * width + count
         for _ in 0..<(padding + 7) / 8 {
             bytes.append(UInt8(truncatingIfNeeded: bits))

@@ -1,19 +1,20 @@
-/// The different texts of a column. Where they come again, pages have their places in its stead.
+/// A column's distinct strings. Dictionary-encoded pages store their indices instead.
 struct TextDictionary {
-    /// By their bytes: texts that only look alike are not the same.
+    /// The index of each string, keyed by bytes so that canonically equivalent strings stay
+    /// distinct.
     private var places: [[UInt8]: UInt32] = [:]
-    /// Where each begins in `plain`, and the end.
+    /// The start of each entry in `plain`, followed by the end of the last.
     private var starts = [0]
-    /// All of them, each after its length.
+    /// All entries, each with a length prefix.
     private(set) var plain: [UInt8] = []
 
-    /// Bytes after which a dictionary gets no further texts.
+    /// The size in bytes at which the dictionary is full.
     private static let limit = 1 << 20
 
     var count: Int { places.count }
     var isFull: Bool { plain.count >= Self.limit }
 
-    /// The place of a text, which is added where it is new.
+    /// Returns the index of a string, adding it if it is new.
     mutating func place(of text: [UInt8]) -> UInt32 {
         if let place = places[text] { return place }
         let place = UInt32(places.count)
@@ -23,13 +24,12 @@ struct TextDictionary {
         return place
     }
 
-    /// A text after its length.
+    /// Returns an entry with its length prefix.
     func plain(at place: UInt32) -> ArraySlice<UInt8> {
         plain[starts[Int(place)]..<starts[Int(place) + 1]]
     }
 
-    /// The first and the last one in the order of their bytes; nil where one is too long to be of
-    /// use.
+    /// The minimum and maximum entries in byte order; nil if either is too long to be useful.
     var bounds: (least: [UInt8], greatest: [UInt8])? {
         guard let least = places.keys.min(by: { $0.lexicographicallyPrecedes($1) }),
             let greatest = places.keys.max(by: { $0.lexicographicallyPrecedes($1) }),
@@ -40,7 +40,7 @@ struct TextDictionary {
 }
 
 extension [UInt8] {
-    /// Adds bytes after their number, as Parquet has them.
+    /// Appends bytes with a four-byte length prefix, as in Parquet's PLAIN encoding.
     mutating func append(text: [UInt8]) {
         append(fixed: UInt32(truncatingIfNeeded: text.count))
         self += text

@@ -1,4 +1,4 @@
-/// Writes structs in the compact protocol of Thrift, in which Parquet keeps what it says of data.
+/// Writes structs in Thrift's compact protocol, which Parquet uses for its metadata.
 struct ThriftWriter {
     private enum Kind: UInt8 {
         case yes = 1
@@ -11,10 +11,10 @@ struct ThriftWriter {
     }
 
     private(set) var bytes: [UInt8] = []
-    /// Of the field before, in the struct at hand.
+    /// The id of the previous field in the current struct.
     private var lastID = 0
 
-    /// The bytes of one struct.
+    /// Returns the encoding of one struct.
     static func bytes(_ fields: (inout ThriftWriter) -> Void) -> [UInt8] {
         var writer = ThriftWriter()
         writer.structure(fields)
@@ -40,7 +40,7 @@ struct ThriftWriter {
 
     mutating func text(_ id: Int, _ value: String) { binary(id, Array(value.utf8)) }
 
-    /// A struct in a field; without fields of its own by default.
+    /// Writes a struct field, which is empty by default.
     mutating func structure(_ id: Int, _ fields: (inout ThriftWriter) -> Void = { _ in }) {
         begin(id, .structure)
         structure(fields)

@@ -1,18 +1,18 @@
 import Foundation
 import MartletConnect
 
-/// Where a bucket is, and who asks for it: what all connectors for S3 have in common.
+/// The bucket location and credentials settings that all S3 connectors share.
 protocol BucketSettings: Sendable {
     var bucket: String { get }
     var region: String { get }
     var storeURL: String? { get }
-    /// The bucket stands in the path, not in the host's name.
+    /// Whether the bucket name is in the URL's path instead of the host name.
     var usesPathStyle: Bool { get }
     var isAccelerated: Bool { get }
     var accessKey: String? { get }
     var secretKey: HiddenText? { get }
     var credentialsClass: String? { get }
-    /// Of new objects, by the store.
+    /// The server-side encryption of new objects.
     var encryption: String? { get }
     var encryptionKey: String? { get }
     var customerKey: HiddenText? { get }
@@ -36,7 +36,7 @@ extension BucketSettings {
         }
     }
 
-    /// What is wrong with the keys that say who asks.
+    /// The validation errors of the credential keys.
     var credentialErrors: [SettingError] {
         var errors: [SettingError] = []
         let name = credentialsClass?.split(separator: ".").last.map { String($0) }

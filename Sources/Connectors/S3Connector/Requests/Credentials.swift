@@ -2,22 +2,23 @@ import Foundation
 import KafkaText
 import MartletConnect
 
-/// Who signs the requests.
+/// The AWS credentials that sign requests.
 struct Credentials: Equatable {
     let accessKey: String
     let secretKey: String
-    /// Only of keys that end after a time.
+    /// Set only for temporary credentials.
     var sessionToken: String?
 
-    /// Classes of Amazon's Java library whose places are searched here.
+    /// The credential providers of the AWS Java SDK whose sources `find` searches.
     static let knownClasses = [
         "DefaultAWSCredentialsProviderChain", "DefaultCredentialsProvider",
         "EnvironmentVariableCredentialsProvider", "ProfileCredentialsProvider",
     ]
 
-    /// Finds them in the config, the environment or the file of Amazon's tools, in this order.
+    /// Looks up credentials in the config, the environment and the shared credentials file, in that
+    /// order.
     ///
-    /// - Throws: `RunFailure` when none of these has any.
+    /// - Throws: `RunFailure` if none is found.
     static func find(
         _ settings: any BucketSettings, environment: [String: String]
     ) throws -> Credentials {
@@ -45,7 +46,8 @@ struct Credentials: Equatable {
                 + "\(profile) in \(path)")
     }
 
-    /// Those of a profile in a file of sections; nil when it has none.
+    /// Parses a profile from a shared credentials file. Returns nil if the profile has no
+    /// credentials.
     init?(file text: String, profile: String) {
         var section = ""
         var values: [String: String] = [:]

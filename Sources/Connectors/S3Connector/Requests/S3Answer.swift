@@ -1,6 +1,6 @@
 import MartletConnect
 
-/// What S3 says in the XML of an answer.
+/// The XML body of an S3 response.
 struct S3Answer {
     private let text: String
 
@@ -8,7 +8,7 @@ struct S3Answer {
 
     private init(text: String) { self.text = text }
 
-    /// All elements of a name, with what is in them.
+    /// Returns the content of every element with the given name.
     func elements(_ name: String) -> [S3Answer] {
         var found: [S3Answer] = []
         var rest = text[...]
@@ -21,7 +21,7 @@ struct S3Answer {
         return found
     }
 
-    /// The text of the first element of a name.
+    /// Returns the text of the first element with the given name.
     func element(_ name: String) -> String? {
         guard let start = text.firstRange(of: "<\(name)>"),
             let end = text[start.upperBound...].firstRange(of: "</\(name)>")
@@ -33,7 +33,8 @@ struct S3Answer {
         "quot": "\"", "apos": "'", "lt": "<", "gt": ">", "amp": "&",
     ]
 
-    /// Amazon writes entities; stores in Go, such as MinIO and SeaweedFS, numbers: `&#34;`.
+    /// Decodes XML escapes. Amazon writes named entities; stores written in Go, such as MinIO and
+    /// SeaweedFS, write numeric references such as `&#34;`.
     private static func unescaped(_ text: Substring) -> String {
         guard text.utf8.contains(UInt8(ascii: "&")) else { return String(text) }
         return String(text).replacing(/&(#x|#)?([0-9A-Za-z]+);/.matchingSemantics(.unicodeScalar)) {
@@ -47,12 +48,12 @@ struct S3Answer {
         }
     }
 
-    /// The code of an error, which may come with the status 200.
+    /// The error code, which may be present even with status 200.
     var errorCode: String? { text.contains("<Error>") ? element("Code") : nil }
 
-    /// What an answer that is no success means for the task.
+    /// Maps a failed response to a retriable or fatal task error.
     ///
-    /// - Parameter what: the request, for the message.
+    /// - Parameter what: describes the request in the error message.
     static func failure(_ answer: HTTPCalls.Answer, _ what: String) -> any Error {
         let found = S3Answer(answer.body)
         let code = found.errorCode ?? ""

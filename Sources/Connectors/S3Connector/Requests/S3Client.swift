@@ -3,19 +3,20 @@ import Foundation
 import KafkaSecurity
 import MartletConnect
 
-/// Requests to one bucket.
+/// A client for one S3 bucket.
 struct S3Client {
     private let calls: HTTPCalls
     private let settings: any BucketSettings
     private let address: S3Address
-    /// Of all requests that write.
+    /// The headers for encryption with a customer key (SSE-C), sent with every read and write of
+    /// object data.
     private let encryption: [(name: String, value: String)]
 
     init(_ settings: any BucketSettings) throws {
         self.settings = settings
         address = try S3Address(settings)
         encryption = try Self.customerKey(settings)
-        // Fails early, and not with the first file.
+        // Fail at startup instead of at the first file.
         _ = try Credentials.find(settings, environment: ProcessInfo.processInfo.environment)
         var options = HTTPOptions()
         options.proxy = try settings.httpProxy
@@ -24,10 +25,11 @@ struct S3Client {
 
     func close() async { await calls.close() }
 
-    /// Makes sure that the bucket is there.
+    /// Verifies that the bucket exists.
     func check() async throws {
         let answer = try await send("HEAD", "")
-        // Who may write need not be allowed to look. A redirect leads to another region.
+        // A user with write access may lack permission for this request. A redirect indicates
+        // another region.
         if answer.status < 300 || answer.status == 403 { return }
         let region = answer.header("x-amz-bucket-region").map { "; its s3.region is \($0)" } ?? ""
         let reason = "the bucket \(settings.bucket) answers with \(answer.status)\(region)"
@@ -41,7 +43,7 @@ struct S3Client {
         guard answer.status == 200 else { throw S3Answer.failure(answer, "PUT \(key)") }
     }
 
-    /// Begins an upload in parts; returns its id.
+    /// Starts a multipart upload and returns its id.
     func begin(_ key: String) async throws -> String {
         let answer = try await send("POST", key, [("uploads", "")], headers: objectHeaders)
         guard answer.status == 200, let id = S3Answer(answer.body).element("UploadId") else {
@@ -50,7 +52,7 @@ struct S3Client {
         return id
     }
 
-    /// Sends a part, from 1; returns what names it in the end.
+    /// Uploads a part (numbered from 1) and returns its ETag, which `complete` needs.
     func put(_ key: String, part: Int, of upload: String, _ body: [UInt8]) async throws -> String {
         let query = [("partNumber", String(part)), ("uploadId", upload)]
         let answer = try await send("PUT", key, query, headers: encryption, body: body)
@@ -60,7 +62,7 @@ struct S3Client {
         return tag
     }
 
-    /// Makes the object of its parts.
+    /// Completes a multipart upload.
     func complete(_ key: String, _ upload: String, parts: [String]) async throws {
         let list = parts.enumerated().map { index, tag in
             "<Part><PartNumber>\(index + 1)</PartNumber><ETag>\(tag)</ETag></Part>"
@@ -70,7 +72,7 @@ struct S3Client {
         let code = S3Answer(answer.body).errorCode
         if answer.status == 200, code == nil { return }
         if code == "NoSuchUpload" {
-            // An earlier request may have done it, whose answer was lost.
+            // An earlier request may have completed the upload and lost its response.
             let found = try await send("HEAD", key)
             if found.status == 200, found.header("etag")?.contains("-\(parts.count)\"") == true {
                 return
@@ -79,7 +81,7 @@ struct S3Client {
         throw S3Answer.failure(answer, "end of the upload of \(key)")
     }
 
-    /// Gives up an upload, whose parts would cost money for ever.
+    /// Aborts a multipart upload, whose parts would otherwise be billed indefinitely.
     func abort(_ key: String, _ upload: String) async throws {
         let answer = try await send("DELETE", key, [("uploadId", upload)])
         guard answer.status < 300 || answer.status == 404 else {
@@ -89,8 +91,8 @@ struct S3Client {
 
     // MARK: Reading
 
-    /// The objects whose names begin in one way, in the order of their names. It comes in pages:
-    /// the answer says how to ask for the next one.
+    /// Returns one page of the objects with a key prefix, in key order, and the continuation token
+    /// for the next page.
     func list(
         _ prefix: String, after token: String?
     ) async throws -> (objects: [StoredObject], next: String?) {
@@ -103,7 +105,7 @@ struct S3Client {
         return (objects, found.element("NextContinuationToken"))
     }
 
-    /// Some bytes of an object, as long as it is the one that was listed.
+    /// Reads a byte range of an object. Fails if the object has changed since it was listed.
     func read(_ object: StoredObject, _ range: Range<Int>) async throws -> [UInt8] {
         let bytes = "bytes=\(range.lowerBound)-\(range.upperBound - 1)"
         let headers =
@@ -128,7 +130,7 @@ struct S3Client {
         request.query = query.map { (name: $0, value: $1) }
         request.headers = headers.map { (name: $0, value: $1) }
         request.body = body
-        // Read for each request: keys that end are replaced where they are.
+        // Look up the credentials for each request, because temporary ones are rotated in place.
         let credentials = try Credentials.find(
             settings, environment: ProcessInfo.processInfo.environment)
         let signature = Signature(credentials: credentials, region: settings.region)
@@ -165,14 +167,14 @@ struct S3Client {
     }
 }
 
-/// Where a bucket is.
+/// The endpoint and path prefix of a bucket.
 struct S3Address {
     let scheme: String
-    /// With the port, where it is not the scheme's own.
+    /// The host, including the port unless it is the scheme's default.
     let host: String
     private let prefix: String
 
-    /// - Throws: `SettingError` for a `store.url` that is none.
+    /// - Throws: `SettingError` if `store.url` is invalid.
     init(_ settings: any BucketSettings) throws(SettingError) {
         let isPath = settings.usesPathStyle && !settings.isAccelerated
         var server = "s3.\(settings.region).amazonaws.com"
@@ -197,7 +199,7 @@ struct S3Address {
         prefix = isPath ? "\(folder)/\(settings.bucket)" : folder
     }
 
-    /// The path of an object; that of the bucket for an empty key.
+    /// Returns the path of an object, or of the bucket if `key` is empty.
     func path(_ key: String) -> String {
         key.isEmpty ? (prefix.isEmpty ? "/" : prefix) : "\(prefix)/\(key)"
     }

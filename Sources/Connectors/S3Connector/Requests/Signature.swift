@@ -5,16 +5,16 @@ import KafkaText
 /// A request to S3 before it is signed.
 struct S3Request {
     let method: String
-    /// Name and port, as the header has them.
+    /// The host and port, as in the `Host` header.
     let host: String
-    /// Not encoded, with a slash in front.
+    /// The path, with a leading slash and without percent-encoding.
     let path: String
     var query: [(name: String, value: String)] = []
-    /// Names in lower case.
+    /// The headers, with lowercase names.
     var headers: [(name: String, value: String)] = []
     var body: [UInt8] = []
 
-    /// Path and query as they stand in the URL.
+    /// The percent-encoded path and query.
     var target: String {
         let encoded = path.percentEncoded(keeping: "/")
         return query.isEmpty ? encoded : "\(encoded)?\(encodedQuery)"
@@ -26,12 +26,12 @@ struct S3Request {
     }
 }
 
-/// Signs requests as Amazon's services ask for (Signature Version 4).
+/// Signs requests with AWS Signature Version 4.
 struct Signature {
     let credentials: Credentials
     let region: String
 
-    /// All headers of the request, the signature among them.
+    /// Returns all headers of the request, including the signature.
     ///
     /// - Parameter now: milliseconds since 1970-01-01 UTC.
     func headers(_ request: S3Request, now: Int64) -> [(String, String)] {
@@ -71,7 +71,7 @@ struct Signature {
         HMAC<SHA256>.authenticationCode(for: Array(text.utf8), using: key)
     }
 
-    /// Such as `20240229T123000Z`.
+    /// Formats a time as in `20240229T123000Z`.
     private static func time(_ now: Int64) -> String {
         let date = CalendarDate(milliseconds: now)
         func two(_ number: Int) -> String { number < 10 ? "0\(number)" : "\(number)" }
@@ -81,7 +81,7 @@ struct Signature {
 }
 
 extension Sequence<UInt8> {
-    /// Two lower-case digits a byte.
+    /// The bytes in lowercase hexadecimal.
     fileprivate var hexadecimal: String {
         let digits = Array("0123456789abcdef")
         return String(flatMap { [digits[Int($0 >> 4)], digits[Int($0 & 15)]] })

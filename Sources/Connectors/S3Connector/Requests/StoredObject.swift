@@ -1,12 +1,13 @@
-/// An object as the list of a bucket has it.
+/// An entry of a bucket listing.
 struct StoredObject: Sendable {
     let key: String
     /// In bytes.
     let size: Int
-    /// Changes with the content.
+    /// The ETag, which changes with the content.
     let tag: String
 
-    /// Nil for what is no object, such as a folder that some tools make.
+    /// Returns nil if the entry is not an object, such as the directory markers that some tools
+    /// create.
     init?(_ entry: S3Answer) {
         guard let key = entry.element("Key"), !key.hasSuffix("/"),
             let size = entry.element("Size").flatMap({ Int($0) }),

@@ -3,10 +3,10 @@ import MartletConnect
 
 /// Reads Avro's object container files: a schema, then blocks of records.
 struct AvroParser: FileParser {
-    /// What the file says at its beginning.
+    /// The header of an object container file.
     private struct Header {
         let codec: String
-        /// Ends each block.
+        /// The sync marker that ends each block.
         let marker: [UInt8]
         var converter: any Converter
     }
@@ -16,9 +16,9 @@ struct AvroParser: FileParser {
 
     private var header: Header?
     private var rest: [UInt8] = []
-    /// Bytes of the largest block, unpacked.
+    /// The maximum decompressed block size in bytes.
     private static let blockLimit = 1 << 28
-    /// What stands for the file's schema, as if a registry had it.
+    /// A placeholder Schema Registry prefix (magic byte and schema id) for the file's schema.
     private static let schemaID: [UInt8] = [0, 0, 0, 0, 1]
 
     mutating func records(in bytes: [UInt8], isLast: Bool) throws -> [SchemaAndValue] {
@@ -77,7 +77,7 @@ struct AvroParser: FileParser {
             throw DataError("a block of the Avro file is damaged")
         }
         guard count > 0 else { return [] }
-        // With their number in front and a zero behind, records are an array.
+        // Prefixing the count and appending a zero turns the records into an Avro array.
         var message = Self.schemaID
         message.append(zigZag: Int64(count))
         message += try Self.unpack(packed, header.codec)
@@ -95,7 +95,7 @@ struct AvroParser: FileParser {
         case "zstandard":
             return try Compression.decompress(bytes, from: .zstd, limit: blockLimit)
         case "snappy":
-            // A checksum follows.
+            // Drop the trailing checksum.
             let data = Array(block.dropLast(4))
             return try Compression.decompress(data.span.bytes, from: .snappy, limit: blockLimit)
         default:
@@ -105,7 +105,7 @@ struct AvroParser: FileParser {
         }
     }
 
-    /// Avro's converter, which knows no other schema than an array of the file's.
+    /// Returns an Avro converter whose only schema is an array of the file's schema.
     private static func converter(_ schema: String) throws -> any Converter {
         let name = "io.confluent.connect.avro.AvroConverter"
         let properties = ["converter.type": "value", "schema.registry.url": "http://none"]
@@ -143,7 +143,7 @@ struct AvroParser: FileParser {
             throw DataError("the Avro file is damaged: a number does not end")
         }
 
-        /// Bytes after their number.
+        /// Reads length-prefixed bytes.
         mutating func data() throws -> [UInt8] { try take(try number()) }
     }
 }

@@ -1,21 +1,21 @@
 import MartletConnect
 
-/// The records of a file, as they are read.
+/// An incremental reader of a file's records.
 protocol FileContent {
-    /// Gives the bytes of a part of the file.
+    /// Fetches a byte range of the file.
     typealias Read = (Range<Int>) async throws -> [UInt8]
 
-    /// The next records, maybe none; nil at the end of the file.
+    /// Returns the next records, possibly none, or nil at the end of the file.
     mutating func more(_ read: Read) async throws -> [SchemaAndValue]?
 }
 
-/// A file that is read from its beginning on.
+/// A file that is read sequentially from the start.
 struct StreamedFile: FileContent {
     private let size: Int
     private var parser: any FileParser
-    /// Bytes that were read.
+    /// The number of bytes read so far.
     private var position = 0
-    /// Bytes that are asked for at once.
+    /// The number of bytes fetched per read.
     private static let readSize = 4 << 20
 
     init(size: Int, _ parser: any FileParser) {
@@ -33,10 +33,10 @@ struct StreamedFile: FileContent {
 }
 
 extension S3Client {
-    /// Bytes that are asked for at once.
+    /// The maximum number of bytes per request.
     private static let requestSize = 16 << 20
 
-    /// Bytes of an object, as many as were asked for.
+    /// Returns exactly the requested byte range of an object.
     func part(of object: StoredObject, _ range: Range<Int>) async throws -> [UInt8] {
         var bytes: [UInt8] = []
         while bytes.count < range.count {

@@ -1,17 +1,17 @@
 import KafkaRecords
 import MartletConnect
 
-/// Finds the records in the bytes of a file, as they come.
+/// Parses records incrementally from a file's bytes.
 protocol FileParser {
-    /// The records that end with these bytes.
+    /// Returns the records that these bytes complete.
     ///
     /// - Parameter isLast: no more bytes follow.
     mutating func records(in bytes: [UInt8], isLast: Bool) throws -> [SchemaAndValue]
 }
 
-/// Records that a separator ends.
+/// Parses records that are terminated by a separator.
 struct LineParser: FileParser {
-    /// A text of JSON in each line; bytes as they are without a converter.
+    /// Parses each line as JSON; if nil, lines are returned as raw bytes.
     private var json: (any Converter)?
     private let separator: [UInt8]
     private var rest: [UInt8] = []
@@ -38,7 +38,7 @@ struct LineParser: FileParser {
                 start = index
             }
         }
-        // The last line may have no end.
+        // The last line may lack a separator.
         if isLast, start < rest.count {
             try append(rest[start...], to: &records)
             start = rest.count
@@ -60,11 +60,11 @@ struct LineParser: FileParser {
     }
 }
 
-/// A file that is packed as a whole.
+/// Parses a file that is gzip-compressed as a whole.
 struct GzipParser: FileParser {
     private var packed: [UInt8] = []
     private var content: any FileParser
-    /// Bytes of the largest file, unpacked.
+    /// The maximum decompressed file size in bytes.
     private static let limit = 1 << 30
 
     init(_ content: any FileParser) { self.content = content }

@@ -1,21 +1,21 @@
 import KafkaText
 import MartletConnect
 
-/// How far files that follow each other were read. The names are those of the original, whose
-/// offsets can be continued.
+/// The read position within a sequence of files. The offset's field names match Confluent's
+/// connector, so that its offsets can be resumed.
 struct FilePosition: Equatable {
     /// The last file that was read.
     let file: String
-    /// Records of it that were read.
+    /// The number of records read from that file.
     let count: Int
-    /// There are no more in it.
+    /// Whether the file has been read completely.
     let isComplete: Bool
 
     init(file: String, count: Int, isComplete: Bool) {
         (self.file, self.count, self.isComplete) = (file, count, isComplete)
     }
 
-    /// Nil for an offset that is none.
+    /// Returns nil if the offset is malformed.
     init?(_ offset: ConnectMap) {
         guard let file = offset["lastFileRead"]?.string, let number = offset["fileOffset"],
             let count = number.integer ?? number.string.flatMap({ Int64($0) }), count >= 0,
@@ -32,10 +32,11 @@ struct FilePosition: Equatable {
         ]
     }
 
-    /// Records of a file that were read; nil when there is nothing more to read in it.
+    /// Returns the number of records already read from a file, or nil if it has been read
+    /// completely.
     func done(of key: String) -> Int? {
         if key.hasSameBytes(as: file) { return isComplete ? nil : count }
-        // The list of a bucket is in the order of the names' bytes.
+        // Bucket listings are sorted by the bytes of the keys.
         return file.utf8.lexicographicallyPrecedes(key.utf8) ? 0 : nil
     }
 }

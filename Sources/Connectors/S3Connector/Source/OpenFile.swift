@@ -6,12 +6,12 @@ struct OpenFile {
     private var content: any FileContent
     private var isAtEnd = false
     private var ready: ArraySlice<SchemaAndValue> = []
-    /// Records that were handed over, here or before a restart.
+    /// The number of records emitted, including those before a restart.
     private var count: Int
-    /// Of these, those that are still to be passed over.
+    /// The number of previously emitted records that remain to be skipped.
     private var skipped: Int
 
-    /// - Parameter count: records that were read before.
+    /// - Parameter count: the number of records already read.
     init(_ file: SourceFile, _ content: any FileContent, after count: Int) {
         self.file = file
         self.content = content
@@ -19,11 +19,11 @@ struct OpenFile {
         skipped = count
     }
 
-    /// The next records, and how far the file is read with the last of them; none at its end.
+    /// Returns the next records and the position after the last one, or nil at the end of the file.
     mutating func next(
         atMost limit: Int, _ client: S3Client
     ) async throws -> (records: [SourceRecord], position: FilePosition)? {
-        // One more than is handed over shows that the file goes on.
+        // Read at least one record beyond the limit, to detect whether the file continues.
         let object = file.object
         while ready.count <= limit, !isAtEnd {
             let found = try await content.more { try await client.part(of: object, $0) }

@@ -2,7 +2,7 @@ import KafkaText
 import KafkaRecords
 public import MartletConnect
 
-/// Reads files of a bucket back into Kafka, under the name and with the keys of Confluent's
+/// Reads files from a bucket into Kafka. Uses the class name and configuration keys of Confluent's
 /// connector.
 public struct S3Source: SourceConnector {
     public static let className = "io.confluent.connect.s3.source.S3SourceConnector"
@@ -25,7 +25,7 @@ public struct S3Source: SourceConnector {
         return errors.map { ($0.key, $0.description) }
     }
 
-    /// Each task has a part of the files; those of one partition stay together.
+    /// Divides the files among the tasks. Files of one partition go to the same task.
     public static func tasks(
         _ settings: S3SourceSettings, atMost count: Int
     ) -> [[String: String]] { S3SourceSettings.shares(count) }
@@ -60,7 +60,7 @@ public struct S3Source: SourceConnector {
     }
 }
 
-/// The records of all files, and of those that come later.
+/// The records of all existing and future files.
 public struct S3Records: AsyncSequence {
     let settings: S3SourceSettings
     let format: SourceFormat
@@ -74,12 +74,12 @@ public struct S3Records: AsyncSequence {
     public struct Iterator: AsyncIteratorProtocol {
         let source: S3Records
         private var open: OpenFile?
-        /// Files that were found, in order.
+        /// The listed files that remain to be read, in order.
         private var waiting: ArraySlice<SourceFile> = []
-        /// Where the list of the bucket goes on; nil at its end.
+        /// The continuation token of the bucket listing; nil at its end.
         private var nextPage: String?
         private var hasListed = false
-        /// By the lanes of the files.
+        /// The read positions, by `SourceFile.lane`.
         private var positions = UTF8Dictionary<FilePosition>()
 
         init(source: S3Records) { self.source = source }
@@ -106,7 +106,7 @@ public struct S3Records: AsyncSequence {
             waiting = try source.files.files(page.objects)[...]
         }
 
-        /// Opens a file, unless all of it was read.
+        /// Opens a file unless it has been read completely.
         private mutating func begin(_ file: SourceFile) {
             let known =
                 positions[file.lane]
@@ -116,7 +116,7 @@ public struct S3Records: AsyncSequence {
             open = OpenFile(file, source.format.content(of: file.object), after: count)
         }
 
-        /// Nil at the end of the file.
+        /// Returns the next records of the open file, or nil at its end.
         private mutating func read() async throws -> [SourceRecord]? {
             guard var file = open else { return nil }
             let lane = file.file.lane
@@ -142,7 +142,7 @@ public struct S3Records: AsyncSequence {
             }
         }
 
-        /// There is nothing more to be had of a file.
+        /// Closes a file and marks it as completely read.
         private mutating func pass(_ file: OpenFile) {
             open = nil
             positions[file.file.lane] = FilePosition(

@@ -1,6 +1,6 @@
 public import MartletConnect
 
-/// The keys of Confluent's source.
+/// The configuration keys of Confluent's S3 source connector.
 public struct S3SourceSettings: ConnectorSettings, BucketSettings {
     var mode: String
     var bucket: String
@@ -28,9 +28,10 @@ public struct S3SourceSettings: ConnectorSettings, BucketSettings {
     var pollInterval: Int64
     var onError: String
 
-    /// Not a property: configs trim it, and blanks count.
+    /// Read in `take` instead of being decoded, because decoding trims whitespace, which is
+    /// significant here.
     var separator = "\n"
-    /// Which of how many tasks this is.
+    /// This task's index and the number of tasks.
     var share = (task: 0, count: 1)
     static let shareKey = "task.share"
 
@@ -64,7 +65,8 @@ public struct S3SourceSettings: ConnectorSettings, BucketSettings {
         case onError = "behavior.on.error"
     }
 
-    /// Keys that are taken and change nothing: all folders are read, whatever made their names.
+    /// Keys that are accepted but ignored: all directories are read, regardless of the partitioner
+    /// that named them.
     public static let prefixes = [
         "confluent.", "partitioner.class", "partition.field.name", "path.format",
         "schema.cache.size", "task.batch.size", "s3.part.retries", "s3.retry.backoff.ms",
@@ -78,7 +80,7 @@ public struct S3SourceSettings: ConnectorSettings, BucketSettings {
         if parts.count == 2 { share = (parts[0], parts[1]) }
     }
 
-    /// The settings of one task: each has a part of the files.
+    /// Returns the task configs, each of which selects a share of the files.
     static func shares(_ count: Int) -> [[String: String]] {
         (0..<max(count, 1)).map { [shareKey: "\($0)/\(max(count, 1))"] }
     }

@@ -1,26 +1,26 @@
 import MartletConnect
 
-/// A file to read, and where its records go.
+/// A file to read, and the destination of its records.
 struct SourceFile {
     let object: StoredObject
     let topic: String
     /// Nil lets the producer choose.
     let partition: Int32?
-    /// What offsets are stored of: files that are read one after the other, in the order of their
-    /// names.
+    /// The key under which offsets are stored. Files that share it are read sequentially, in name
+    /// order.
     let sourcePartition: ConnectMap
-    /// The same as a text.
+    /// Identifies the source partition as a string.
     let lane: String
 }
 
 /// Finds the files among the objects of a bucket.
 struct SourceFiles {
-    /// What the names of all files begin with.
+    /// The key prefix of all files.
     let prefix: String
     private let settings: S3SourceSettings
     private let fileExtension: String
 
-    /// - Throws: `SettingError` for a pattern that is none, or is missing.
+    /// - Throws: `SettingError` if a pattern is invalid or missing.
     init(_ settings: S3SourceSettings, fileExtension: String) throws(SettingError) {
         self.settings = settings
         self.fileExtension = fileExtension
@@ -55,7 +55,7 @@ struct SourceFiles {
         return found
     }
 
-    /// The files of this task, in the order of the objects.
+    /// Returns the files that belong to this task, in listing order.
     func files(_ objects: [StoredObject]) throws(SettingError) -> [SourceFile] {
         let name = try Self.pattern(settings.filePattern, of: "filename.regex")
         let topics = isGeneric ? try topicPatterns() : []
@@ -67,7 +67,8 @@ struct SourceFiles {
         }
     }
 
-    /// Files of any names may come in any order: offsets are stored of each.
+    /// Matches a file in `GENERIC` mode. Such files may appear in any order, so each has its own
+    /// offset.
     private static func file(
         _ object: StoredObject, _ topics: [(topic: String, JavaPattern)]
     ) -> SourceFile? {
@@ -78,7 +79,8 @@ struct SourceFiles {
             sourcePartition: ["file": .string(object.key)], lane: object.key)
     }
 
-    /// A file that the sink wrote: the first folder is the topic, the name has the partition.
+    /// Matches a file written by the sink: the first directory is the topic, and the file name
+    /// contains the partition.
     private func restored(
         _ object: StoredObject, _ pattern: JavaPattern
     ) -> SourceFile? {
@@ -91,7 +93,8 @@ struct SourceFiles {
         else { return nil }
         let folder = String(object.key[..<nameStart])
         var place: ConnectMap = ["folder": .string(folder)]
-        // Folders of times and fields have files of several partitions, each of which goes on.
+        // Time- and field-based directories hold files of several partitions, each of which needs
+        // its own offset.
         if !folder.contains("partition=\(partition)\(settings.folderDelimiter)") {
             place["partition"] = .int64(Int64(partition))
         }
@@ -102,7 +105,7 @@ struct SourceFiles {
 }
 
 extension String {
-    /// The same in all processes (FNV-1a).
+    /// An FNV-1a hash, which is the same in every process.
     fileprivate var stableHash: UInt64 {
         utf8.reduce(0xcbf2_9ce4_8422_2325) { ($0 ^ UInt64($1)) &* 0x100_0000_01b3 }
     }

@@ -5,7 +5,7 @@ struct SourceFormat {
     private let kind: FileFormat.Kind
     private let separator: [UInt8]
     private let json: any Converter
-    /// The end of files' names; `.gz` may follow.
+    /// The file name extension, which `.gz` may follow.
     let fileExtension: String
 
     /// - Throws: `SettingError` for a format that cannot be read.

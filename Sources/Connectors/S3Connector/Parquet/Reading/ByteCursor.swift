@@ -1,13 +1,13 @@
 import MartletConnect
 
-/// Reads bytes of a Parquet file, and says where it is that something is wrong with them.
+/// Reads bytes of a Parquet file, and reports errors with their file position.
 struct ByteCursor {
     let bytes: [UInt8]
     private(set) var position: Int
     let end: Int
-    /// Where `bytes` begin in the file.
+    /// The file offset of `bytes`.
     let origin: Int
-    /// `bytes` are what a page has when it is unpacked, so that only its beginning has a place.
+    /// Whether `bytes` are a decompressed page, of which only the start has a file position.
     private let isUnpacked: Bool
 
     init(_ bytes: [UInt8], origin: Int, isUnpacked: Bool = false) {
@@ -15,19 +15,20 @@ struct ByteCursor {
         (position, end) = (0, bytes.count)
     }
 
-    /// A part of the bytes, whose places stay as they are.
+    /// Creates a cursor over part of another one, preserving positions.
     init(_ whole: ByteCursor, _ part: Range<Int>) {
         (bytes, origin, isUnpacked) = (whole.bytes, whole.origin, whole.isUnpacked)
         (position, end) = (part.lowerBound, part.upperBound)
     }
 
-    /// Bytes that are left.
+    /// The number of remaining bytes.
     var count: Int { end - position }
 
-    /// Where the next byte stands in the file.
+    /// The file offset of the next byte.
     var place: Int { isUnpacked ? origin : origin + position }
 
-    /// An error with the place, which whoever reads a page adds to those within it.
+    /// Returns an error with the file position. For errors within a page, the page's reader adds
+    /// the position.
     func damaged(_ what: String) -> DataError {
         DataError(isUnpacked ? what : "\(what) at byte \(place)")
     }
@@ -46,7 +47,7 @@ struct ByteCursor {
         return bytes[position - 1]
     }
 
-    /// The lowest byte first.
+    /// Reads a fixed-width little-endian integer.
     mutating func fixed<Number: FixedWidthInteger>(
         _: Number.Type = Number.self
     ) throws(DataError) -> Number {
@@ -57,7 +58,7 @@ struct ByteCursor {
         return number
     }
 
-    /// Seven bits a byte, the lowest first.
+    /// Reads an unsigned varint: seven bits per byte, least significant first.
     mutating func variable() throws(DataError) -> UInt64 {
         var number: UInt64 = 0
         for shift in stride(from: 0, to: 64, by: 7) {
@@ -68,13 +69,13 @@ struct ByteCursor {
         throw damaged("a number does not end")
     }
 
-    /// The same for numbers of both signs.
+    /// Reads a signed zigzag varint.
     mutating func zigZag() throws(DataError) -> Int64 {
         let number = try variable()
         return Int64(bitPattern: number >> 1 ^ (0 &- number & 1))
     }
 
-    /// A number of things, which has to be in a range.
+    /// Reads a varint count, which must be within `allowed`.
     mutating func number(in allowed: ClosedRange<Int>) throws(DataError) -> Int {
         let number = try variable()
         guard let fitting = Int(exactly: number), allowed.contains(fitting) else {

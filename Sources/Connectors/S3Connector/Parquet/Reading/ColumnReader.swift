@@ -1,15 +1,15 @@
 import MartletConnect
 
-/// The values of one column in a row group. One page at a time is unpacked.
+/// Reads one column's values in a row group, decompressing one page at a time.
 struct ColumnReader {
     let column: ParquetSchema.Column
     private let codec: Int
     private var cursor: ByteCursor
-    /// Values in the pages that were not read.
+    /// The number of values in the unread pages.
     private var left: Int
     private var dictionary: [ConnectValue]?
 
-    // The page at hand. Levels that are always the same are left out.
+    // The current page. A level array is empty if that level is constant.
     private var repetitions: [UInt32] = []
     private var definitions: [UInt32] = []
     private var values: [ConnectValue] = []
@@ -17,16 +17,16 @@ struct ColumnReader {
     private var next = 0
     private var nextValue = 0
 
-    /// Values of a page, and its bytes when it is unpacked.
+    /// The maximum number of values in a page, and its maximum decompressed size in bytes.
     private static let countLimit = 1 << 23
     private static let sizeLimit = 1 << 28
 
-    /// - Parameter pages: the bytes that the column has in the row group.
+    /// - Parameter pages: the bytes of the column chunk.
     init(_ column: ParquetSchema.Column, codec: Int, count: Int, pages: ByteCursor) {
         (self.column, self.codec, left, cursor) = (column, codec, count, pages)
     }
 
-    /// Levels of the next value; nil behind the last one.
+    /// Returns the levels of the next value, or nil after the last one.
     mutating func levels() throws -> (repetition: Int, definition: Int)? {
         while next == count {
             guard left > 0 else { return nil }
@@ -38,7 +38,7 @@ struct ColumnReader {
         )
     }
 
-    /// Passes on to the next value; null where there is none.
+    /// Consumes and returns the next value, which is null if it is not defined.
     mutating func take() throws -> ConnectValue {
         guard let levels = try levels() else {
             throw cursor.damaged("\(column.path.joined(separator: ".")) has too few values")
@@ -86,7 +86,8 @@ struct ColumnReader {
             &content, count: count, encoding: 0, dictionary: nil)
     }
 
-    /// All of the page is packed, with the levels before the values.
+    /// Reads a version 1 data page, in which the levels and then the values are compressed
+    /// together.
     private mutating func readValues(
         _ page: [UInt8], _ size: Int, _ header: ThriftValue?, _ place: Int
     ) throws {
@@ -107,7 +108,8 @@ struct ColumnReader {
         try finish(&content, count, encoding: header?.number(2))
     }
 
-    /// Version 2: levels are not packed, and their sizes are known.
+    /// Reads a version 2 data page, whose levels are uncompressed and have their sizes in the
+    /// header.
     private mutating func readNewValues(
         _ page: [UInt8], _ size: Int, _ header: ThriftValue?, _ place: Int
     ) throws {

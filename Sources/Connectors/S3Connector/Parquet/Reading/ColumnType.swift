@@ -1,13 +1,13 @@
 import MartletConnect
 
-/// How the values of a column are stored, and what they are in Connect.
+/// A column's physical type and its mapping to Connect values.
 struct ColumnType {
     /// Raw values are the format's numbers.
     enum Storage: Int { case boolean, int32, int64, int96, float, double, bytes, fixedBytes }
 
     private enum Meaning {
         case plain, text, uuid, date
-        /// So many make a millisecond.
+        /// The associated value is the number of units per millisecond.
         case time(Int64)
         case timestamp(Int64)
         case decimal(Int32)
@@ -15,7 +15,7 @@ struct ColumnType {
     }
 
     let storage: Storage
-    /// Bytes of a value in `fixedBytes`.
+    /// The length of a `fixedBytes` value.
     let length: Int
     private let meaning: Meaning
 
@@ -54,7 +54,7 @@ struct ColumnType {
             default: return .plain
             }
         }
-        // Older files have a number instead.
+        // Older files have only a converted type.
         switch element.number(6) {
         case 0 where isText, 4 where isText, 19 where isText: return .text
         case 5: return .decimal(Int32(clamping: element.number(7) ?? 0))
@@ -71,7 +71,8 @@ struct ColumnType {
         }
     }
 
-    /// Numbers without a sign need the next type, for Connect has none such.
+    /// Maps an integer type. Unsigned integers are widened to the next type, because Connect has
+    /// only signed ones.
     private static func whole(_ bits: Int, isSigned: Bool) -> Meaning {
         switch (bits, isSigned) {
         case (8, true): .whole(.int8, isSigned: true)
@@ -106,7 +107,7 @@ struct ColumnType {
 
     // MARK: Values
 
-    /// A value that is stored as a whole number.
+    /// Converts a value that is stored as an integer.
     func value(_ number: Int64) throws(DataError) -> ConnectValue {
         switch meaning {
         case .date:
@@ -132,7 +133,7 @@ struct ColumnType {
         }
     }
 
-    /// A value that is stored as bytes.
+    /// Converts a value that is stored as bytes.
     func value(_ bytes: ArraySlice<UInt8>) -> ConnectValue {
         switch meaning {
         case .text: return .string(String(decoding: bytes, as: UTF8.self))

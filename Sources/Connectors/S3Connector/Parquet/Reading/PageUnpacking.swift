@@ -1,15 +1,15 @@
 import KafkaRecords
 import MartletConnect
 
-/// Decompresses pages, by the format's numbers of codecs.
+/// Decompresses pages, given the codec's number in the file format.
 enum PageUnpacking {
-    /// - Parameter size: bytes that the page has when it is unpacked.
+    /// - Parameter size: the page's decompressed size in bytes.
     static func unpack(_ page: [UInt8], codec: Int, size: Int) throws -> [UInt8] {
         let bytes = page.span.bytes
         let plain: [UInt8]
         switch codec {
         case 0: plain = page
-        // A page of nothing may be packed as nothing.
+        // An empty page may be compressed to zero bytes.
         case _ where size == 0: plain = []
         case 1: plain = try Compression.decompress(bytes, from: .snappy, limit: size)
         case 2: plain = try Compression.decompress(bytes, from: .gzip, limit: size)
@@ -26,7 +26,8 @@ enum PageUnpacking {
         return plain
     }
 
-    /// Blocks after their lengths, plain and packed, as Hadoop writes lz4; nil for what is none.
+    /// Decompresses Hadoop's LZ4 framing, in which each block is prefixed with its decompressed and
+    /// compressed lengths. Returns nil if the page has another format.
     private static func hadoopBlocks(_ page: [UInt8], size: Int) throws(DataError) -> [UInt8]? {
         func length(at place: Int) -> Int {
             page[place..<place + 4].reduce(0) { $0 << 8 | Int($1) }
@@ -44,7 +45,7 @@ enum PageUnpacking {
         return plain.count == size ? plain : nil
     }
 
-    /// One block of lz4: in turns bytes as they are, and bytes that came before.
+    /// Decompresses one LZ4 block, which alternates between literals and matches.
     static func lz4Block(_ block: ArraySlice<UInt8>, size: Int) throws(DataError) -> [UInt8] {
         var rest = block
         var plain: [UInt8] = []
@@ -63,7 +64,7 @@ enum PageUnpacking {
             guard literals <= rest.count, literals <= size - plain.count else { throw damaged }
             plain += rest.prefix(literals)
             rest = rest.dropFirst(literals)
-            // The last part has no more than that.
+            // The last sequence has only literals.
             if rest.isEmpty { break }
             guard let low = rest.popFirst(), let high = rest.popFirst() else { throw damaged }
             let distance = Int(high) << 8 | Int(low)
@@ -71,7 +72,7 @@ enum PageUnpacking {
             guard distance > 0, distance <= plain.count, count <= size - plain.count else {
                 throw damaged
             }
-            // What is copied may reach into itself.
+            // Copy byte by byte, because a match may overlap its own output.
             for _ in 0..<count { plain.append(plain[plain.count - distance]) }
         }
         return plain

@@ -1,14 +1,14 @@
 import MartletConnect
 
-/// Reads the values of a page in each of the format's encodings.
+/// Decodes a page's values in each of Parquet's encodings.
 struct PageValues {
     let type: ColumnType
-    /// Bytes of the texts of one page.
+    /// The maximum total size of a page's strings, in bytes.
     static let textLimit = 1 << 28
 
     /// - Parameters:
-    ///   - encoding: the format's number of it.
-    ///   - dictionary: values that the page may have the places of.
+    ///   - encoding: the encoding's number in the file format.
+    ///   - dictionary: the values that a dictionary-encoded page refers to.
     func read(
         _ cursor: inout ByteCursor, count: Int, encoding: Int, dictionary: [ConnectValue]?
     ) throws(DataError) -> [ConnectValue] {
@@ -47,7 +47,7 @@ struct PageValues {
         case .int32: return try type.value(Int64(try cursor.fixed(Int32.self)))
         case .int64: return try type.value(try cursor.fixed(Int64.self))
         case .int96:
-            // Nanoseconds of a day, and the day, counted as astronomers do.
+            // INT96 holds the nanoseconds of the day, then the Julian day number.
             let time = try cursor.fixed(Int64.self) / 1_000_000
             return .date((Int64(try cursor.fixed(Int32.self)) - 2_440_588) * 86_400_000 &+ time)
         case .float: return .float32(Float(bitPattern: try cursor.fixed()))
@@ -62,7 +62,7 @@ struct PageValues {
         var values: [ConnectValue] = []
         values.reserveCapacity(numbers.count)
         for number in numbers {
-            // Differences of 32 bits may have gone round.
+            // 32-bit deltas may have wrapped around.
             let whole = type.storage == .int32 ? Int64(Int32(truncatingIfNeeded: number)) : number
             values.append(try type.value(whole))
         }
@@ -88,7 +88,7 @@ struct PageValues {
 
     // MARK: Texts
 
-    /// All lengths, and then all texts.
+    /// Decodes DELTA_LENGTH_BYTE_ARRAY: all lengths, then all values.
     private func texts(
         _ cursor: inout ByteCursor, count: Int
     ) throws(DataError) -> [ArraySlice<UInt8>] {
@@ -99,7 +99,8 @@ struct PageValues {
         return texts
     }
 
-    /// How many bytes are those of the text before, and the rest of each.
+    /// Decodes DELTA_BYTE_ARRAY: the lengths of the prefixes shared with the previous value, then
+    /// the suffixes.
     private func frontCoded(
         _ cursor: inout ByteCursor, count: Int
     ) throws(DataError) -> [ConnectValue] {
@@ -120,7 +121,7 @@ struct PageValues {
         return values
     }
 
-    /// The first bytes of all values, then the second ones.
+    /// Decodes BYTE_STREAM_SPLIT: the first bytes of all values, then the second bytes, and so on.
     private func split(
         _ cursor: inout ByteCursor, count: Int
     ) throws(DataError) -> [ConnectValue] {

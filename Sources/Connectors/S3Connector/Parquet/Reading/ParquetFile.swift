@@ -1,18 +1,18 @@
 import MartletConnect
 
-/// Reads a Parquet file: its end, which says what is where, and then its row groups.
+/// Reads a Parquet file: first the footer, which locates the data, then the row groups.
 struct ParquetFile: FileContent {
-    /// A part of the rows, with all their columns.
+    /// A row group.
     private struct Group {
         let rowCount: Int
         let chunks: [Chunk]
     }
 
-    /// What a column has in a row group.
+    /// A column chunk.
     private struct Chunk {
         let codec: Int
         let count: Int
-        /// In the file.
+        /// The chunk's byte range in the file.
         let bytes: Range<Int>
     }
 
@@ -22,13 +22,13 @@ struct ParquetFile: FileContent {
     private var rows: RowReader?
     private var rowsLeft = 0
 
-    /// Records that are handed over at once.
+    /// The maximum number of records returned at once.
     private static let batchSize = 1000
-    /// Bytes of the file's end, and of a row group as it is in the file.
+    /// The maximum sizes of the footer and of a row group as stored, in bytes.
     private static let footerLimit = 1 << 26
     private static let groupLimit = 1 << 30
 
-    /// - Parameter size: bytes of the file.
+    /// - Parameter size: the file size in bytes.
     init(size: Int) { self.size = size }
 
     mutating func more(_ read: Read) async throws -> [SchemaAndValue]? {
@@ -95,7 +95,7 @@ struct ParquetFile: FileContent {
         guard let length = data.number(7), let first = data.number(9), let codec = data.number(4),
             let count = data.number(5), count >= 0
         else { throw cursor.damaged("it is not said where \(name) is") }
-        // Without a dictionary some write 0.
+        // Some writers set the dictionary offset to 0 if there is no dictionary.
         let start = data.number(11).flatMap { $0 > 0 ? min($0, first) : nil } ?? first
         guard start >= 4, length >= 0, length <= size - 12, start <= size - 8 - length
         else {

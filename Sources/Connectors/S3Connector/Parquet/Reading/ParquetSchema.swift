@@ -1,11 +1,11 @@
 import MartletConnect
 
-/// The schema of a file: what its columns are, and how records are put together from them.
+/// A file's schema: its columns, and how records are assembled from them.
 struct ParquetSchema {
     struct Column {
         let path: [String]
         let type: ColumnType
-        /// Levels of a value that is there, and that is in all lists around it.
+        /// The maximum definition and repetition levels.
         let definition: Int
         let repetition: Int
     }
@@ -21,27 +21,28 @@ struct ParquetSchema {
 
         let schema: ConnectSchema
         let kind: Kind
-        /// Those of the value and all in it.
+        /// The columns of the value and its descendants.
         let columns: Range<Int>
-        /// The level from which on the value is not null.
+        /// The lowest definition level at which the value is not null.
         let definition: Int
-        /// Of elements in a list or map.
+        /// The repetition level of a list's or map's elements.
         let repetition: Int
     }
 
     private(set) var columns: [Column] = []
-    /// A record.
+    /// The root node.
     private(set) var record: Node
 
-    /// Names of records that programs give when nobody does.
+    /// The placeholder names that writers give to unnamed records.
     private static let emptyNames: Set<String> = [
         "schema", "root", "m", "spark_schema", "duckdb_schema", "arrow_schema", "hive_schema",
         "ConnectDefault",
     ]
     private static let depthLimit = 64
 
-    /// - Parameter elements: each before those within it, as the end of a file has them.
-    /// - Throws: `DataError` for a schema that makes no sense.
+    /// - Parameter elements: the footer's schema elements, depth-first with parents before
+    ///   children.
+    /// - Throws: `DataError` for an invalid schema.
     init(_ elements: [ThriftValue]) throws(DataError) {
         var reader = Reader(rest: elements[...])
         let root = try reader.element()
@@ -101,7 +102,7 @@ struct ParquetSchema {
             return fields
         }
 
-        /// A field: required, optional, or without further ado a list.
+        /// Reads a field that is required, optional, or repeated (an unannotated list).
         private mutating func node(
             _ element: ThriftValue, _ path: [String], _ definition: Int, _ repetition: Int,
             _ depth: Int
@@ -155,7 +156,8 @@ struct ParquetSchema {
             return try group(fields, name: nil, level)
         }
 
-        /// Elements of a list stand in a group of their own; in older files they may be the group.
+        /// Reads a list. Elements are wrapped in a repeated group; in older files, the repeated
+        /// field may itself be the element.
         private mutating func list(
             _ repeated: ThriftValue, _ path: [String], _ level: Level, _ depth: Int
         ) throws(DataError) -> Node {

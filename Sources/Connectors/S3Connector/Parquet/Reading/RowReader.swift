@@ -1,6 +1,6 @@
 import MartletConnect
 
-/// Puts records together from the columns of a row group.
+/// Assembles records from the columns of a row group.
 struct RowReader {
     private let record: ParquetSchema.Node
     private var columns: [ColumnReader]
@@ -9,13 +9,13 @@ struct RowReader {
         (self.record, self.columns) = (record, columns)
     }
 
-    /// The next record.
+    /// Returns the next record.
     mutating func next() throws -> SchemaAndValue {
         SchemaAndValue(record.schema, try value(record))
     }
 
     private mutating func value(_ node: ParquetSchema.Node) throws -> ConnectValue {
-        // Whether a value is there, its first column tells.
+        // The definition level of a value's first column shows whether it is present.
         let first = node.columns.lowerBound
         if case .column = node.kind { return try columns[first].take() }
         let definition = try columns[first].levels()?.definition ?? 0
@@ -52,18 +52,18 @@ struct RowReader {
         }
     }
 
-    /// Calls `read` for each element of a list or map that is there.
+    /// Calls `read` for each element of a non-null list or map.
     private mutating func forEachElement(
         of node: ParquetSchema.Node, _ definition: Int, _ read: (inout RowReader) throws -> Void
     ) throws {
-        // Nothing is in it.
+        // The list or map is empty.
         if definition == node.definition { return try passOver(node) }
         repeat {
             try read(&self)
         } while try columns[node.columns.lowerBound].levels()?.repetition == node.repetition
     }
 
-    /// Each column has a value that says what is missing.
+    /// Skips a null or empty value, for which each of its columns has one placeholder entry.
     private mutating func passOver(_ node: ParquetSchema.Node) throws {
         for column in node.columns { _ = try columns[column].take() }
     }

@@ -1,6 +1,6 @@
 import MartletConnect
 
-/// Reads what the other half writes, and differences of numbers.
+/// Decoding of the RLE/bit-packing hybrid and delta encodings.
 extension SmallNumbers {
     /// - Parameter width: bits of each number, up to 32.
     static func decode(
@@ -19,7 +19,7 @@ extension SmallNumbers {
                 let length = min(Int(clamping: header >> 1), missing)
                 numbers += repeatElement(number, count: length)
             } else {
-                // Groups of eight: what is too much in the last one is not counted.
+                // A bit-packed run has groups of eight; ignore the padding in the last one.
                 let groups = min(Int(clamping: header >> 1), (missing + 7) / 8)
                 guard groups > 0 else { throw cursor.damaged("no groups of numbers") }
                 let bytes = try cursor.take(groups * width)
@@ -31,7 +31,7 @@ extension SmallNumbers {
         return numbers
     }
 
-    /// Numbers whose bits stand side by side, the lowest first.
+    /// Unpacks bit-packed numbers, least significant bit first.
     ///
     /// - Parameter width: bits of each number, up to 64.
     static func unpack(_ bytes: ArraySlice<UInt8>, width: Int, count: Int) -> [UInt64] {
@@ -48,7 +48,7 @@ extension SmallNumbers {
         }
     }
 
-    /// Numbers as differences from one to the next, in blocks of which each part has its own width.
+    /// Decodes DELTA_BINARY_PACKED: blocks of deltas in which each miniblock has its own bit width.
     static func deltas(_ cursor: inout ByteCursor, _ limit: Int) throws(DataError) -> [Int64] {
         let blockSize = try cursor.number(in: 1...1 << 20)
         let parts = try cursor.number(in: 1...blockSize)
@@ -61,7 +61,7 @@ extension SmallNumbers {
         var numbers = count > 0 ? [last] : []
         while numbers.count < count {
             let least = try cursor.zigZag()
-            // Parts behind the last number are not there.
+            // Miniblocks after the last number are omitted.
             for width in try cursor.take(parts) where numbers.count < count {
                 guard width <= 64 else { throw cursor.damaged("numbers have \(width) bits") }
                 let bytes = try cursor.take(partSize / 8 * Int(width))

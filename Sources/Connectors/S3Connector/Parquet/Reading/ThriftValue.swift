@@ -1,17 +1,17 @@
 import MartletConnect
 
-/// What stands in Thrift's compact protocol, of which Parquet uses a part.
+/// A value in the subset of Thrift's compact protocol that Parquet uses.
 indirect enum ThriftValue {
     /// Booleans are 0 and 1.
     case number(Int64)
     case data(ArraySlice<UInt8>)
     case list([ThriftValue])
-    /// By their ids.
+    /// A struct's fields, by id.
     case fields([Int: ThriftValue])
-    /// Kinds that nothing here has: floating numbers and maps.
+    /// Types that the reader does not need, such as doubles and maps.
     case other
 
-    /// Structs and lists in each other.
+    /// The maximum nesting depth of structs and lists.
     private static let depthLimit = 32
 
     /// Reads a struct.
@@ -23,7 +23,7 @@ indirect enum ThriftValue {
         if case .fields(let fields) = self { fields[id] } else { nil }
     }
 
-    /// Nil for what is no number, or does not fit.
+    /// Returns an integer field, or nil if it is not an integer or does not fit in `Int`.
     func number(_ id: Int) -> Int? {
         if case .number(let number)? = self[id] { Int(exactly: number) } else { nil }
     }
@@ -36,7 +36,7 @@ indirect enum ThriftValue {
         if case .list(let values)? = self[id] { values } else { [] }
     }
 
-    /// The fields of a union, of which there is one.
+    /// The only field of a union.
     var choice: (id: Int, value: ThriftValue)? {
         guard case .fields(let fields) = self, fields.count == 1 else { return nil }
         return fields.first.map { (id: $0.key, value: $0.value) }
@@ -96,7 +96,7 @@ indirect enum ThriftValue {
     ) throws(DataError) -> [ThriftValue] {
         guard depth < depthLimit else { throw cursor.damaged("lists are nested too deeply") }
         let header = try cursor.byte()
-        // Each element has a byte at least.
+        // Each element takes at least one byte.
         let count = header < 0xf0 ? Int(header >> 4) : try cursor.number(in: 0...cursor.count)
         var values: [ThriftValue] = []
         for _ in 0..<count { values.append(try read(header & 15, &cursor, depth: depth + 1)) }
