@@ -7,11 +7,11 @@ import KafkaText
 ///         write: { amount, bytes in try Format.int64.write(amount.cents, &bytes) },
 ///         read: { bytes in Money(cents: try Format.int64.read(bytes)) })
 public struct Format<Value>: Sendable {
-    /// Appends a value's bytes.
+    /// Appends the serialized bytes of a value.
     public let write: @Sendable (Value, inout [UInt8]) throws -> Void
-    /// The value that bytes stand for, all of them.
+    /// Deserializes a value from all of the given bytes.
     public let read: @Sendable (Span<UInt8>) throws -> Value
-    /// A value's bytes alone, where that is cheaper than to append them.
+    /// Serializes a value into a new array, for formats where that is cheaper than appending.
     @usableFromInline let make: (@Sendable (Value) throws -> [UInt8])?
     /// Returns whether two values serialize to the same bytes, without serializing them. Only
     /// formats with exactly one encoding for each value have it.
@@ -49,47 +49,47 @@ public struct Format<Value>: Sendable {
         self.read = read
     }
 
-    /// A value's bytes.
+    /// Returns the serialized bytes of a value.
     @inlinable public func bytes(_ value: Value) throws -> [UInt8] {
         if let make { return try make(value) }
         var bytes: [UInt8] = []
-        // Enough for most keys, so that what is written in parts is allocated once.
+        // This fits most keys, so a value written in several parts needs only one allocation.
         bytes.reserveCapacity(32)
         try write(value, &bytes)
         return bytes
     }
 
-    /// The same for a value that may be missing.
+    /// Serializes an optional value.
     @inlinable func bytes(of value: Value?) throws -> [UInt8]? {
         // `map` is not specialized across modules.
         guard let value else { return nil }
         return try bytes(value)
     }
 
-    /// The value that bytes stand for.
+    /// Deserializes a value.
     @inlinable public func value(_ bytes: [UInt8]) throws -> Value { try read(bytes.span) }
 }
 
-/// Bytes that are no value of a format.
+/// The bytes are not a valid value of the format.
 public struct FormatError: Error, Equatable, CustomStringConvertible {
     public let description: String
     @inlinable public init(_ description: String) { self.description = description }
 }
 
-/// Thrown by `Format.read` while the format finds out how to read the bytes, such as by which
-/// schema they were written. The record waits meanwhile, and is then read again.
+/// Thrown by `Format.read` while the format is determining how to read the bytes, for example by
+/// looking up the writer's schema. The record waits and is read again later.
 public struct FormatPending: Error, Equatable, CustomStringConvertible {
     public let description: String
     @inlinable public init(_ description: String) { self.description = description }
 }
 
 extension Format {
-    /// Messages of Protobuf by the functions of their library, such as swift-protobuf:
+    /// Protobuf messages, serialized by the functions of a library such as swift-protobuf:
     ///
     ///     let order = Format<Order>.protobuf(
     ///         write: { try $0.serializedBytes() }, read: { try Order(serializedBytes: $0) })
     ///
-    /// The bytes are the message alone, without the id of a schema.
+    /// The bytes are the bare message, without a schema ID.
     @inlinable public static func protobuf(
         write: @escaping @Sendable (Value) throws -> [UInt8],
         read: @escaping @Sendable ([UInt8]) throws -> Value
@@ -103,7 +103,7 @@ extension Format {
 }
 
 extension Format where Value == String {
-    /// Text, as `StringSerializer` writes it.
+    /// UTF-8 strings, compatible with `StringSerializer`.
     @inlinable public static var utf8: Format {
         Format(
             make: { text in
@@ -118,7 +118,7 @@ extension Format where Value == String {
             read: { bytes in
                 let isASCII = bytes.isASCII
                 let text = unsafe bytes.withUnsafeBufferPointer { bytes -> String? in
-                    // The general way costs three times as much.
+                    // The validating initializer is three times slower.
                     isASCII
                         ? unsafe String(decoding: bytes, as: UTF8.self)
                         : unsafe String(validating: bytes, as: UTF8.self)
@@ -130,7 +130,7 @@ extension Format where Value == String {
 }
 
 extension Format where Value == [UInt8] {
-    /// The bytes themselves.
+    /// Raw bytes.
     @inlinable public static var bytes: Format {
         Format(
             make: nil, hasSameBytes: { $0 == $1 }, write: { $1.append(contentsOf: $0) },
@@ -180,7 +180,7 @@ extension Format where Value == Double {
 }
 
 extension Span<UInt8> {
-    /// Whether all bytes are below 128; eight are looked at in one.
+    /// Whether all bytes are below 128. It checks eight bytes at a time.
     @inlinable var isASCII: Bool {
         let bytes = RawSpan(_elements: self)
         var all: UInt64 = 0
@@ -188,7 +188,7 @@ extension Span<UInt8> {
             for index in 0..<count { all |= UInt64(self[index]) }
             return all < 0x80
         }
-        // The last eight may be looked at twice.
+        // The last word may overlap the previous one.
         let last = count - 8
         for position in stride(from: 0, to: last, by: 8) {
             all |= unsafe bytes.unsafeLoadUnaligned(fromByteOffset: position, as: UInt64.self)
@@ -197,9 +197,9 @@ extension Span<UInt8> {
         return all & 0x8080_8080_8080_8080 == 0
     }
 
-    /// A big-endian integer.
+    /// Reads a big-endian integer.
     ///
-    /// - Precondition: all of its bytes are there.
+    /// - Precondition: all of its bytes are in bounds.
     @inlinable func integer<Value: FixedWidthInteger>(at position: Int) -> Value {
         var value: Value = 0
         for index in position..<position + Value.bitWidth / 8 {

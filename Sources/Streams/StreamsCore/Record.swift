@@ -20,7 +20,7 @@ extension Record: Equatable where Key: Equatable, Value: Equatable {}
 /// A span of event time, in milliseconds since the epoch.
 public struct Window: Hashable, Comparable, Sendable, CustomStringConvertible {
     public var start: Int64
-    /// Tumbling and hopping windows end before it; sliding windows and sessions include it.
+    /// Exclusive for tumbling and hopping windows; inclusive for sliding and session windows.
     public var end: Int64
 
     @inlinable public init(start: Int64, end: Int64) {
@@ -51,7 +51,7 @@ extension Windowed: Hashable where Key: Hashable {}
 extension Format {
     /// Keys of tumbling, hopping and sliding windows, as `TimeWindowedSerializer` writes them.
     ///
-    /// - Parameter size: of the windows, which the bytes do not tell.
+    /// - Parameter size: the window size, which is not part of the serialized key.
     @inlinable public static func windowed<Key>(_ key: Format<Key>, size: Duration) -> Format
     where Value == Windowed<Key> {
         Format(

@@ -1,8 +1,8 @@
 import ClientCore
 import KafkaWire
 
-/// Runs a topology without a broker: the tasks of production on topics in memory, with a time that
-/// moves when the test says so.
+/// Runs a topology without a broker, using the production tasks, in-memory topics and a clock that
+/// the test controls.
 ///
 ///     let test = TopologyTest(topology)
 ///     try test.send("to be or not to be", to: lines)
@@ -13,24 +13,23 @@ public final class TopologyTest {
     private let faults: any FaultRule
     private let commitsAlways: Bool
     private var tasks: [StreamTask] = []
-    /// By task, where states are not in memory alone.
+    /// The storages by task; `nil` unless `usesStorage` is set.
     private var storages: [TaskID: any StateStorage]?
     private let globals: GlobalStates
-    /// Records by partition, as a broker has them.
+    /// The in-memory log of each partition.
     var logs: [TopicPartition: [ProducerRecord]] = [:]
     /// The committed offsets of the application.
     var committed: [TopicPartition: CommittedOffset] = [:]
-    /// How far records were given to tasks, and to the test.
+    /// The number of records per partition delivered to tasks (`given`) and to the test (`seen`).
     private var given: [TopicPartition: Int] = [:]
     private var seen: [TopicPartition: Int] = [:]
-    /// The time of day, in ms since the epoch.
+    /// The simulated wall-clock time, in ms since the epoch.
     public private(set) var now: Int64
 
     /// - Parameters:
-    ///   - partitions: of each topic.
-    ///   - commitsAlways: whether there is a commit after each record, else by `commit()`.
-    ///   - usesStorage: whether states are read from a storage whenever they are needed, as large
-    ///     ones are.
+    ///   - partitions: the partition count of every topic.
+    ///   - commitsAlways: whether to commit after each record instead of only on `commit()`.
+    ///   - usesStorage: whether stores are read from a storage on each access, as large stores are.
     public init(
         _ topology: Topology, partitions: Int32 = 1, faults: any FaultRule = FaultDecision.stop,
         commitsAlways: Bool = true, usesStorage: Bool = false, now: Int64 = 0
@@ -61,9 +60,9 @@ public final class TopologyTest {
 
     // MARK: Records
 
-    /// Writes a record to a topic, and has it processed.
+    /// Writes a record to a topic and processes it.
     ///
-    /// - Parameter time: its timestamp in ms since the epoch; the test's time of day unless given.
+    /// - Parameter time: its timestamp in ms since the epoch; defaults to `now`.
     public func send<Key, Value>(
         _ value: Value?, key: Key? = nil, at time: Int64? = nil, to topic: Topic<Key, Value>
     ) throws {
@@ -74,7 +73,7 @@ public final class TopologyTest {
         try run()
     }
 
-    /// The records of a topic that have come since the last look.
+    /// Returns the records written to a topic since the last call.
     public func read<Key, Value>(_ topic: Topic<Key, Value>) throws -> [Output<Key, Value>] {
         var outputs: [Output<Key, Value>] = []
         for number in 0..<partitions {
@@ -111,7 +110,7 @@ public final class TopologyTest {
         for record in batch.records { try globals.take(record) }
     }
 
-    /// Processes until nothing is left to do.
+    /// Processes records until all tasks are idle.
     private func run() throws {
         var isBusy = true
         while isBusy {
@@ -140,14 +139,14 @@ public final class TopologyTest {
 
     // MARK: Time and restarts
 
-    /// Moves the time of day on.
+    /// Advances the wall clock.
     public func advance(by duration: Duration) throws {
         now += duration.milliseconds
         for task in tasks { try task.advance(to: now) }
         try commitsAlways ? commit() : run()
     }
 
-    /// Moves event time on without a record, as an application does with `idleTime`.
+    /// Advances event time without a record, as `idleTime` does in an application.
     public func advanceStreamTime(by duration: Duration) throws {
         for task in tasks {
             guard let time = task.streamTime else { continue }
@@ -169,8 +168,8 @@ public final class TopologyTest {
         try task.committed()
     }
 
-    /// Starts the application anew: what was not committed is processed again, and states come back
-    /// from their changelogs.
+    /// Simulates a restart: stores are restored from their changelogs, and uncommitted records are
+    /// reprocessed.
     public func restart() throws {
         tasks = makeTasks()
         given = [:]
@@ -188,7 +187,7 @@ public final class TopologyTest {
         try run()
     }
 
-    /// Records that were left out, by cause.
+    /// The number of skipped records, by cause.
     public var skipped: [SkipCause: Int] {
         tasks.reduce(into: [:]) { $0.merge($1.skipped) { $0 + $1 } }
     }

@@ -1,11 +1,11 @@
-/// How the values of a key become one.
+/// The functions that combine the values of a key into one result.
 @usableFromInline struct Aggregation<Key, Value, Result>: Sendable {
-    /// Takes in a value; `nil` for a record without one, where `takesDeletions`. The result so far
-    /// is `nil` for the first.
+    /// Adds a value to the result so far, which is `nil` for the first value. The value is `nil`
+    /// for a tombstone if `takesDeletions` is set.
     @usableFromInline let add: @Sendable (Key, Value?, consuming Result?) throws -> Result?
-    /// Makes one session of two; `nil` where there can be no sessions.
+    /// Merges two sessions; `nil` if sessions are not supported.
     @usableFromInline var merge: (@Sendable (Result, Result) throws -> Result)?
-    /// Whether records without a value count in windows that begin at fixed times, and in sessions.
+    /// Whether tombstones count in tumbling, hopping and session windows.
     @usableFromInline var takesDeletions = false
 
     @inlinable init(
@@ -39,7 +39,7 @@ extension Aggregation {
             }, merge: merge)
     }
 
-    /// The first value is the first result.
+    /// Returns an aggregation whose initial result is the first value.
     @inlinable static func reducing(
         _ combine: @escaping @Sendable (Value, Value) throws -> Value
     ) -> Aggregation where Result == Value {
@@ -54,14 +54,14 @@ extension Aggregation {
 extension Stream where Key: Hashable {
     /// Counts the records of each key.
     ///
-    /// - Parameter name: of the state.
+    /// - Parameter name: the name of the state store.
     @inlinable public func count(_ name: String, emit: Emission = .everyUpdate) -> Table<Key, Int64>
     {
         if lacksRepartitionFormat { return withoutValues.count(name, emit: emit) }
         return aggregate(name, as: .int64, emit: emit, .count)
     }
 
-    /// Makes one value of all that a key has had.
+    /// Combines all values of each key into one.
     @inlinable public func reduce(
         _ name: String, emit: Emission = .everyUpdate,
         _ combine: @escaping @Sendable (Value, Value) throws -> Value
@@ -69,7 +69,7 @@ extension Stream where Key: Hashable {
         aggregate(name, as: value, emit: emit, .reducing(combine))
     }
 
-    /// Takes all values of a key in, one after the other.
+    /// Folds the values of each key into a result, in order.
     @inlinable public func aggregate<Result>(
         _ name: String, as format: Format<Result>, emit: Emission = .everyUpdate,
         initial: @escaping @Sendable @autoclosure () -> Result,
@@ -104,14 +104,14 @@ extension Stream where Key: Hashable {
         return emit == .onCommit ? table.latestOnCommit() : table
     }
 
-    /// Groups the records of each key by their time.
+    /// Groups the records of each key into time windows.
     @inlinable public func windows(_ windows: Windows) -> WindowedStream<Key, Value> {
         if let problem = windows.problem { flow.report(problem) }
         return WindowedStream(stream: self, windows: windows)
     }
 }
 
-/// Keeps a result for each key.
+/// Maintains an aggregate for each key.
 @usableFromInline final class KeyedAggregate<Key: Hashable, Value, Result> {
     @usableFromInline let aggregation: Aggregation<Key, Value, Result>
     @usableFromInline let state: KeyedState<Key, Result>

@@ -1,4 +1,4 @@
-/// Streams that are aggregated into one table: each with a function of its own.
+/// A set of streams that are aggregated into one table, each with its own function.
 ///
 ///     let carts = flow.cogroup("carts", key: .utf8, as: carts, initial: Cart()) { group in
 ///         group.add(added) { cart, item in cart.items.append(item) }
@@ -16,7 +16,7 @@ public final class Cogroup<Key: Hashable & Sendable, Result: Sendable> {
         self.initial = initial
     }
 
-    /// Takes the values of a stream in.
+    /// Adds a stream and the function that aggregates its values.
     @inlinable public func add<Value>(
         _ stream: Stream<Key, Value>,
         _ add: @escaping @Sendable (inout Result, Value) throws -> Void
@@ -34,7 +34,7 @@ public final class Cogroup<Key: Hashable & Sendable, Result: Sendable> {
 extension Flow {
     /// Aggregates several streams into one table.
     ///
-    /// - Parameter name: of the state.
+    /// - Parameter name: the name of the state store.
     @inlinable public func cogroup<Key, Result>(
         _ name: String, key: Format<Key>, as format: Format<Result>,
         initial: @escaping @Sendable @autoclosure () -> Result,

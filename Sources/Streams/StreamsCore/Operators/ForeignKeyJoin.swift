@@ -1,14 +1,14 @@
 extension Table {
-    /// Joins each row with the row of another table that it names; a change of either starts a
-    /// join. Rows that name none, or one that is not there, are left out.
+    /// Joins each row with the row that its foreign key references in another table. A change on
+    /// either side triggers the join. Rows without a foreign key or without a match are dropped.
     ///
     ///     orders.join("with-customer", customers, by: { $1.customer }, as: .utf8) {
     ///         "\($1.name): \($0.total)"
     ///     }
     ///
     /// - Parameters:
-    ///   - name: of the result's state, and of the two topics through which the tables talk.
-    ///   - row: the key in the other table.
+    ///   - name: the name of the result's store and of the subscription and response topics.
+    ///   - row: returns the foreign key, which is a key of the other table.
     @inlinable public func join<ForeignKey, Other, Joined>(
         _ name: String, _ other: Table<ForeignKey, Other>,
         by row: @escaping @Sendable (Key, Value) throws -> ForeignKey?, as format: Format<Joined>,
@@ -19,7 +19,8 @@ extension Table {
         }
     }
 
-    /// The same, with all rows of this table: those without a partner are joined with `nil`.
+    /// Performs a foreign-key join that keeps all rows of this table, joining unmatched ones with
+    /// `nil`.
     @inlinable public func leftJoin<ForeignKey, Other, Joined>(
         _ name: String, _ other: Table<ForeignKey, Other>,
         by row: @escaping @Sendable (Key, Value) throws -> ForeignKey?, as format: Format<Joined>,
@@ -50,7 +51,7 @@ extension Table {
         return resolving(answers, to: requests, row, hashes, format, combine).table(name)
     }
 
-    /// Tells the rows that are named, and those that were.
+    /// Sends subscription updates for a row's current and previous foreign key.
     @inlinable func subscribing<ForeignKey>(
         _ name: String, _ row: @escaping @Sendable (Key, Value) throws -> ForeignKey?,
         _ hashes: SubscriptionHash<ForeignKey, Value>, isLeft: Bool
@@ -87,14 +88,15 @@ extension Table {
                     return
                 }
                 if hasMoved { try tell(old, .leave) }
-                // A result with the row that was named before has to go, too.
+                // The result for the previous foreign key must be deleted even if the new one has
+                // no match.
                 try tell(new, hasMoved ? .answer : .answerIfThere)
             }
         }
         return Stream(flow: flow, step: number, key: hashes.foreignKeys, value: .subscription(key))
     }
 
-    /// Answers those who name a row of this table, now and whenever it changes.
+    /// Responds to subscriptions to this table's rows, immediately and whenever a row changes.
     @inlinable func answering<Primary>(
         _ name: String, _ subscriptions: Stream<Key, Subscription<Primary>>,
         _ primary: Format<Primary>, _ value: Format<Value>
@@ -151,7 +153,7 @@ extension Table {
         return Stream(flow: flow, step: number, key: primary, value: .answer(value))
     }
 
-    /// Joins rows with the answers that they got; those to an earlier value are left out.
+    /// Joins rows with their subscription responses, dropping responses to outdated values.
     @inlinable func resolving<ForeignKey, Other, Joined>(
         _ answers: Stream<Key, SubscriptionAnswer<Other>>,
         to requests: Stream<ForeignKey, Subscription<Key>>,
@@ -193,7 +195,7 @@ extension Table {
 }
 
 extension Flow {
-    /// Sends a stream through a topic whose partitions are those of another step's topics.
+    /// Routes a stream through a topic that is co-partitioned with another step's topics.
     @inlinable func through<Key, Value>(
         _ stream: Stream<Key, Value>, _ name: String, _ format: Format<Value>, beside other: Int,
         partition: (@Sendable (Message<Key, Value>) -> Int32?)? = nil

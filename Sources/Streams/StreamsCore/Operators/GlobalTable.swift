@@ -1,7 +1,7 @@
 public import ClientCore
 
-/// The latest value of each key of a whole topic, which every instance has: streams join it by any
-/// key, whatever the partitions.
+/// The latest value of each key of a topic, fully replicated to every instance. Streams can join it
+/// on any key without co-partitioning.
 public struct GlobalTable<Key: Hashable & Sendable, Value: Sendable> {
     @usableFromInline let name: String
 
@@ -27,8 +27,8 @@ extension Flow {
 }
 
 extension Stream {
-    /// Joins each record with the row of a global table that it names; records without a row are
-    /// left out.
+    /// Joins each record with the global table's row for the key that `row` returns. Records
+    /// without a match are dropped.
     @inlinable public func join<OtherKey, Other, Joined>(
         _ table: GlobalTable<OtherKey, Other>, as format: Format<Joined>? = nil,
         by row: @escaping @Sendable (Record<Key, Value>) throws -> OtherKey?,
@@ -38,7 +38,7 @@ extension Stream {
         }
     }
 
-    /// Joins each record with the row of a global table that it names, if there is one.
+    /// Joins each record with the global table's row for the key that `row` returns, or with `nil`.
     @inlinable public func leftJoin<OtherKey, Other, Joined>(
         _ table: GlobalTable<OtherKey, Other>, as format: Format<Joined>? = nil,
         by row: @escaping @Sendable (Record<Key, Value>) throws -> OtherKey?,

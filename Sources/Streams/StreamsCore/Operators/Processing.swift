@@ -1,6 +1,6 @@
 import KafkaWire
 
-/// A state of one's own making, for `process`: a value for each key.
+/// A custom key-value state store for `process`.
 ///
 ///     let seen = Store("seen", key: .utf8, value: .int64)
 public struct Store<Key: Hashable & Sendable, Value: Sendable>: StateDeclaration {
@@ -19,13 +19,13 @@ public struct Store<Key: Hashable & Sendable, Value: Sendable>: StateDeclaration
     }
 }
 
-/// What `process` can be given as a state.
+/// A state store that can be passed to `process`.
 public protocol StateDeclaration: Sendable {
-    /// The name of the state.
+    /// The name of the store.
     var name: String { get }
 }
 
-/// A store at work in one task.
+/// One task's instance of a `Store`.
 public final class LiveStore<Key: Hashable & Sendable, Value: Sendable> {
     @usableFromInline let state: KeyedState<Key, Value>
     @usableFromInline unowned let context: TaskContext
@@ -35,26 +35,26 @@ public final class LiveStore<Key: Hashable & Sendable, Value: Sendable> {
         self.context = context
     }
 
-    /// The value of a key; `nil` deletes it.
+    /// Accesses the value of a key. Assigning `nil` deletes the key.
     @inlinable public subscript(key: Key) -> Value? {
         get { state.row(key)?.value }
         set { state.set(state.place(key), newValue, max(0, context.streamTime)) }
     }
 
-    /// How many keys there are. Where states are on disk, they are all read for it.
+    /// The number of keys. For a store on disk, this reads every entry.
     @inlinable public var count: Int {
         var count = 0
         state.forEach { _ in count += 1 }
         return count
     }
 
-    /// All keys with their values, in no order.
+    /// Calls `body` with every key and value, in unspecified order.
     @inlinable public func forEach(_ body: (Key, Value) throws -> Void) rethrows {
         try state.forEach { row in if let value = row.value { try body(row.key, value) } }
     }
 }
 
-/// What a step of one's own can do: send, keep state, and be called at intervals.
+/// The context of a custom step, used to emit records, access stores and schedule timers.
 public final class StepContext<Key: Sendable, Value: Sendable> {
     @usableFromInline let next: Outlet<Key, Value>
     @usableFromInline let context: TaskContext
@@ -66,7 +66,7 @@ public final class StepContext<Key: Sendable, Value: Sendable> {
         self.stores = stores
     }
 
-    /// The partition that the task works on.
+    /// The partition that the task processes.
     @inlinable public var partition: Int32 { context.partition }
 
     /// The largest event time so far, in ms since the epoch; `nil` before the first record.
@@ -74,16 +74,16 @@ public final class StepContext<Key: Sendable, Value: Sendable> {
         context.streamTime == .min ? nil : context.streamTime
     }
 
-    /// Sends a record on.
+    /// Forwards a record downstream.
     ///
     /// - Parameter time: its event time in ms since the epoch.
     @inlinable public func send(_ value: Value?, key: Key?, at time: Int64) throws {
         try next.send(key, value, time)
     }
 
-    /// A store that the step was declared with.
+    /// Returns one of the step's stores.
     ///
-    /// - Precondition: `process` was given the store.
+    /// - Precondition: the store was passed to `process`.
     @inlinable public subscript<StoreKey, Kept>(store: Store<StoreKey, Kept>) -> LiveStore<
         StoreKey, Kept
     > {
@@ -100,7 +100,7 @@ public final class StepContext<Key: Sendable, Value: Sendable> {
 }
 
 extension Stream {
-    /// A step of one's own.
+    /// Adds a custom processing step.
     ///
     ///     let last = Store("last", key: .utf8, value: .int64)
     ///     readings.process("changes", stores: last) { step in
@@ -116,8 +116,8 @@ extension Stream {
     /// operator. If it keeps the keys, avoid that with `markAsPartitioned()`.
     ///
     /// - Parameters:
-    ///   - stores: that the step keeps state in; records with equal keys then come to one task.
-    ///   - begin: called once in each task; gives what is called with each record.
+    ///   - stores: the step's state stores. If there are any, equal keys are routed to one task.
+    ///   - begin: called once per task; returns the function to call with each record.
     @inlinable public func process<NewKey, NewValue>(
         _ name: String, stores: any StateDeclaration..., key: Format<NewKey>? = nil,
         value: Format<NewValue>? = nil,

@@ -1,10 +1,10 @@
 import KafkaWire
 
 extension Table {
-    /// Groups the rows by another key, to count them or to make one value of each group. A row that
-    /// changes leaves its old group and joins its new one.
+    /// Groups the rows by a new key for counting or aggregation. An updated row is removed from its
+    /// old group and added to its new one.
     ///
-    /// - Parameter name: of the topic that brings the groups together.
+    /// - Parameter name: the name of the repartition topic.
     @inlinable public func regroup<NewKey>(
         _ name: String, as format: Format<NewKey>,
         _ newKey: @escaping @Sendable (Key, Value) throws -> NewKey?
@@ -40,7 +40,7 @@ extension Table {
     }
 }
 
-/// Rows of a table in groups.
+/// The rows of a table, grouped by a new key.
 public struct RegroupedTable<Key: Hashable & Sendable, Value: Sendable> {
     @usableFromInline let changes: Stream<Key, Change<Value>>
 
@@ -54,11 +54,11 @@ public struct RegroupedTable<Key: Hashable & Sendable, Value: Sendable> {
             name, as: .int64, initial: 0, add: { n, _ in n += 1 }, subtract: { n, _ in n -= 1 })
     }
 
-    /// Makes one value of each group.
+    /// Aggregates the rows of each group.
     ///
     /// - Parameters:
-    ///   - name: of the state.
-    ///   - subtract: takes out what a row had added.
+    ///   - name: the name of the state store.
+    ///   - subtract: removes a row's previous contribution.
     @inlinable public func aggregate<Result>(
         _ name: String, as format: Format<Result>,
         initial: @escaping @Sendable @autoclosure () -> Result,
@@ -92,8 +92,8 @@ public struct RegroupedTable<Key: Hashable & Sendable, Value: Sendable> {
 }
 
 extension Format {
-    /// What happened to a row, as Kafka Streams writes it (KIP-904): the value and 1 for a new one,
-    /// 0 for an old one; of both, the length of the new one comes first, and 2 last.
+    /// Serializes a change as Kafka Streams does (KIP-904): the value followed by 1 if it is new or
+    /// 0 if it is old. If both are present, the new value's length is written first and 2 last.
     @inlinable static func change<Row>(_ format: Format<Row>) -> Format where Value == Change<Row> {
         Format(
             write: { change, bytes in
@@ -122,7 +122,7 @@ extension Format {
                 case 0: return Change(new: nil, old: try format.read(rest))
                 case 1: return Change(new: try format.read(rest), old: nil)
                 case 2:
-                    // Bytes have no padding.
+                    // Safe: `UInt8` has no padding.
                     var reader = unsafe WireReader(rest.bytes)
                     let length = Int(try reader.readVarint())
                     let start = reader.offset

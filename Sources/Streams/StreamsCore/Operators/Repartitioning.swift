@@ -16,7 +16,7 @@ extension Stream {
         Stream(flow: flow, step: step, key: key, value: value)
     }
 
-    /// The stream with equal keys in one partition.
+    /// The stream, repartitioned if necessary so that equal keys are in one partition.
     @inlinable var together: Stream {
         if let repartition { return flow.repartition(self, repartition) }
         guard let processor else { return self }

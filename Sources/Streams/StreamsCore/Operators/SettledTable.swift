@@ -2,10 +2,10 @@ import HeapModule
 import KafkaWire
 
 extension Table {
-    /// Sends on the latest change of each key once event time has moved on by `delay` since its
-    /// first one, so that values which change often come out seldom.
+    /// Emits the latest change of each key once event time has advanced by `delay` since its first
+    /// buffered change. This limits the update rate of frequently changing keys.
     ///
-    /// - Parameter name: of the state that keeps changes meanwhile.
+    /// - Parameter name: the name of the store that buffers the changes.
     @inlinable public func settled(_ name: String, after delay: Duration) -> Table {
         guard let value else {
             flow.report(
@@ -32,7 +32,7 @@ extension Table {
     }
 }
 
-/// A change that waits, and when its key began to wait.
+/// A buffered change, and the time at which its key was first buffered.
 @usableFromInline struct HeldChange<Value: Sendable>: Sendable {
     @usableFromInline var change: Change<Value>
     @usableFromInline let since: Int64
@@ -44,7 +44,7 @@ extension Table {
 }
 
 extension Format {
-    /// int64 since when, then the change; nothing of it where a row without a value is gone.
+    /// The int64 `since`, then the change, which is empty if it has neither an old nor a new value.
     @inlinable static func held<Row>(_ row: Format<Row>) -> Format
     where Value == HeldChange<Row> {
         let changes = Format<Change<Row>>.change(row)
@@ -63,7 +63,7 @@ extension Format {
     }
 }
 
-/// Keeps the latest change of each key until its time has come.
+/// Buffers the latest change of each key until its delay has elapsed.
 @usableFromInline final class SettledChanges<Key: Hashable, Value: Sendable> {
     @usableFromInline struct Waiting: Comparable {
         @usableFromInline let since: Int64
@@ -116,7 +116,7 @@ extension Format {
         count += 1
     }
 
-    /// Sends what has waited long enough at this event time.
+    /// Emits the changes whose delay has elapsed at this event time.
     @inlinable func send(before time: Int64) throws {
         streamTime = max(streamTime, time)
         while let first = waiting.min, first.since.saturatingSum(delay) <= streamTime {
@@ -127,7 +127,7 @@ extension Format {
         }
     }
 
-    /// Finds those that waited before a restart.
+    /// Reschedules the buffered changes after a restart.
     @inlinable func resume() {
         state.forEach { row in if let held = row.value { wait(row.key, since: held.since) } }
     }

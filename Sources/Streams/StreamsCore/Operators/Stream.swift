@@ -1,18 +1,18 @@
 import ClientCore
 import KafkaRecords
 
-/// Records, one after the other: each is an event of its own.
+/// A sequence of records, each an independent event.
 ///
-/// A record without a value, a deletion in the eyes of tables, passes steps that look at values as
-/// it is. Functions may throw; what then becomes of the record is a setting of the application.
+/// A record without a value (a tombstone) passes unchanged through steps that inspect values.
+/// Functions may throw; the application's `faults` setting then decides what happens to the record.
 public struct Stream<Key: Sendable, Value: Sendable> {
     @usableFromInline let flow: Flow
     @usableFromInline let step: Int
     @usableFromInline let key: Format<Key>
-    /// `nil` after a step that has made values of another type.
+    /// `nil` after a step that changed the value type.
     @usableFromInline let value: Format<Value>?
-    /// Records with equal keys may be in several partitions: the name of the topic that brings them
-    /// together where a step needs that.
+    /// Set if equal keys may be in different partitions: the name of the repartition topic to use
+    /// if a later step needs one.
     @usableFromInline var repartition: String?
     /// The name of an upstream `process` step, which may have changed keys, if no repartition has
     /// followed it.
@@ -30,7 +30,7 @@ public struct Stream<Key: Sendable, Value: Sendable> {
         self.processor = processor
     }
 
-    /// A step that sends on whatever `body` makes of a message.
+    /// Adds a step that passes each message to `body`, which emits the results.
     @inlinable func then<NewKey, NewValue>(
         _ what: String, name: String? = nil, key: Format<NewKey>, value: Format<NewValue>?,
         _ body:
@@ -46,7 +46,7 @@ public struct Stream<Key: Sendable, Value: Sendable> {
             processor: processor)
     }
 
-    /// The same for a step that keeps the key, and may keep the type of the value.
+    /// Adds a step that preserves the key, and keeps the value format if the type is unchanged.
     @inlinable func values<NewValue>(
         _ what: String, as format: Format<NewValue>?,
         _ body: @escaping @Sendable (Message<Key, Value>, Outlet<Key, NewValue>) throws -> Void
@@ -56,7 +56,7 @@ public struct Stream<Key: Sendable, Value: Sendable> {
 
     // MARK: One record at a time
 
-    /// Keeps the records that `isWanted` is true for.
+    /// Keeps the records for which `isWanted` returns true.
     @inlinable public func filter(
         _ isWanted: @escaping @Sendable (Record<Key, Value>) throws -> Bool
     ) -> Stream {
@@ -66,10 +66,10 @@ public struct Stream<Key: Sendable, Value: Sendable> {
         }
     }
 
-    /// Makes another value of each.
+    /// Transforms each value.
     ///
-    /// - Parameter format: of the new values, which states and repartition topics need where they
-    ///   are of another type.
+    /// - Parameter format: the format of the new values. Stores and repartition topics need it if
+    ///   the type changes.
     @inlinable public func mapValues<NewValue>(
         as format: Format<NewValue>? = nil,
         _ transform: @escaping @Sendable (Value) throws -> NewValue
@@ -79,7 +79,7 @@ public struct Stream<Key: Sendable, Value: Sendable> {
         }
     }
 
-    /// Makes any number of values of each.
+    /// Transforms each value into zero or more values.
     @inlinable public func flatMapValues<NewValue>(
         as format: Format<NewValue>? = nil,
         _ transform: @escaping @Sendable (Value) throws -> [NewValue]
@@ -90,7 +90,7 @@ public struct Stream<Key: Sendable, Value: Sendable> {
         }
     }
 
-    /// Calls `body` with each record, and sends it on.
+    /// Calls `body` with each record and forwards the record unchanged.
     @inlinable public func peek(_ body: @escaping @Sendable (Record<Key, Value>) throws -> Void)
         -> Stream
     {
@@ -100,7 +100,7 @@ public struct Stream<Key: Sendable, Value: Sendable> {
         }
     }
 
-    /// Says how values are written, where a step has changed their type.
+    /// Sets the value format after a step has changed the value type.
     @inlinable public func values(as format: Format<Value>) -> Stream {
         Stream(
             flow: flow, step: step, key: key, value: format, repartition: repartition,
@@ -109,10 +109,9 @@ public struct Stream<Key: Sendable, Value: Sendable> {
 
     // MARK: Other keys
 
-    /// Gives each record another key.
+    /// Assigns a new key to each record.
     ///
-    /// - Parameter name: of the topic that brings equal keys together, should a later step need
-    ///   that.
+    /// - Parameter name: the name of the repartition topic, if a later step needs one.
     @inlinable public func rekey<NewKey>(
         _ name: String, as format: Format<NewKey>,
         _ newKey: @escaping @Sendable (Record<Key, Value>) throws -> NewKey?
@@ -125,7 +124,7 @@ public struct Stream<Key: Sendable, Value: Sendable> {
         return stream
     }
 
-    /// Makes any number of records of each, with keys of their own.
+    /// Transforms each record into zero or more records with new keys.
     ///
     /// - Parameter name: as for `rekey`.
     @inlinable public func flatMap<NewKey, NewValue>(
@@ -146,7 +145,7 @@ public struct Stream<Key: Sendable, Value: Sendable> {
 
     // MARK: Several streams
 
-    /// The records of both, in the order of their times as far as they are known.
+    /// Merges two streams, in timestamp order among the records that are available.
     @inlinable public func merge(_ other: Stream) -> Stream {
         let inputs = [step, other.step]
         let number = flow.add(.step("merge", name: nil), inputs: inputs) { context, number in
@@ -160,7 +159,7 @@ public struct Stream<Key: Sendable, Value: Sendable> {
             repartition: repartition ?? other.repartition, processor: processor ?? other.processor)
     }
 
-    /// Those that `isFirst` is true for, and the others.
+    /// Splits the stream into the records for which `isFirst` returns true and the rest.
     @inlinable public func split(
         _ isFirst: @escaping @Sendable (Record<Key, Value>) throws -> Bool
     ) -> (Stream, Stream) {
@@ -174,7 +173,7 @@ public struct Stream<Key: Sendable, Value: Sendable> {
         send(to: topic.name, topic.key, topic.value) { _ in topic.name }
     }
 
-    /// Writes each record to the topic that `topic` names, which has to exist.
+    /// Writes each record to the topic that `topic` returns. That topic must exist.
     @inlinable public func to(
         value: Format<Value>? = nil, _ topic: @escaping @Sendable (Record<Key, Value>) -> String
     ) {
@@ -200,7 +199,7 @@ public struct Stream<Key: Sendable, Value: Sendable> {
         }
     }
 
-    /// Calls `body` with each record; nothing comes after it.
+    /// Calls `body` with each record. This is a terminal step.
     @inlinable public func forEach(_ body: @escaping @Sendable (Record<Key, Value>) throws -> Void)
     {
         _ = peek(body)

@@ -1,8 +1,8 @@
 import KafkaWire
 
-/// Which records of two streams meet.
+/// The time range within which records of two streams are joined.
 public struct JoinWindow: Sendable {
-    /// How much older, and newer, the other record may be, in ms.
+    /// How much older (`before`) and newer (`after`) the other record may be, in ms.
     @usableFromInline let before: Int64
     @usableFromInline let after: Int64
     @usableFromInline let grace: Int64
@@ -13,7 +13,7 @@ public struct JoinWindow: Sendable {
         self.grace = grace
     }
 
-    /// Records whose times differ by no more.
+    /// Joins records whose timestamps differ by at most `difference`.
     @inlinable public static func within(_ difference: Duration, grace: Duration = .zero)
         -> JoinWindow
     {
@@ -22,7 +22,7 @@ public struct JoinWindow: Sendable {
             grace: grace.milliseconds)
     }
 
-    /// Records of the other stream that are so much older, or newer, at most.
+    /// Joins records of the other stream that are at most `before` older or `after` newer.
     @inlinable public static func between(
         before: Duration, after: Duration, grace: Duration = .zero
     ) -> JoinWindow {
@@ -30,15 +30,15 @@ public struct JoinWindow: Sendable {
             before: before.milliseconds, after: after.milliseconds, grace: grace.milliseconds)
     }
 
-    /// The same, seen from the other stream.
+    /// The window from the other stream's perspective.
     @inlinable var reversed: JoinWindow { JoinWindow(before: after, after: before, grace: grace) }
     @inlinable var retention: Int64 { before.saturatingSum(after).saturatingSum(grace) }
 }
 
 extension Stream where Key: Hashable {
-    /// Joins the records of two streams that have equal keys and times close to each other.
+    /// Joins the records of two streams that have equal keys and timestamps within the window.
     ///
-    /// - Parameter name: of the states that keep them meanwhile.
+    /// - Parameter name: the name of the stores that buffer the records.
     @inlinable public func join<Other, Joined>(
         _ name: String, _ other: Stream<Key, Other>, _ window: JoinWindow,
         as format: Format<Joined>? = nil,
@@ -50,8 +50,8 @@ extension Stream where Key: Hashable {
         }
     }
 
-    /// The same, with the records of this stream also that have no partner. Those come out once the
-    /// time for partners is over.
+    /// Performs a windowed join that also emits this stream's unmatched records once their window
+    /// has closed.
     @inlinable public func leftJoin<Other, Joined>(
         _ name: String, _ other: Stream<Key, Other>, _ window: JoinWindow,
         as format: Format<Joined>? = nil,
@@ -63,7 +63,7 @@ extension Stream where Key: Hashable {
         }
     }
 
-    /// The same, with the records of both streams that have no partner.
+    /// Performs a windowed join that also emits the unmatched records of both streams.
     @inlinable public func outerJoin<Other, Joined>(
         _ name: String, _ other: Stream<Key, Other>, _ window: JoinWindow,
         as format: Format<Joined>? = nil,

@@ -1,4 +1,4 @@
-/// What a table has for a key.
+/// A table's value and timestamp for one key.
 @usableFromInline struct TableRow<Value> {
     @usableFromInline let value: Value
     @usableFromInline let timestamp: Int64
@@ -9,8 +9,8 @@
     }
 }
 
-/// Finds the row of a key, within a task: the latest one, or that of a time where the table is
-/// versioned. Other tables have no times but the present.
+/// Looks up a key's row within a task: the latest row or, in a versioned table, the row as of a
+/// time. Unversioned tables ignore the time.
 @usableFromInline typealias TableLookup<Key, Value> = (Key, _ asOf: Int64?) throws -> TableRow<
     Value
 >?
@@ -27,13 +27,13 @@ extension KeyedState {
 /// The latest value of each key; a record without a value deletes its key.
 public struct Table<Key: Hashable & Sendable, Value: Sendable> {
     @usableFromInline let flow: Flow
-    /// A step that sends changes.
+    /// The step that emits the table's changes.
     @usableFromInline let step: Int
     @usableFromInline let key: Format<Key>
     @usableFromInline let value: Format<Value>?
-    /// States that `lookup` needs.
+    /// The stores that `lookup` needs.
     @usableFromInline let states: [String]
-    /// Whether `lookup` knows earlier rows, and late changes are told apart.
+    /// Whether `lookup` supports past times and out-of-order changes are flagged.
     @usableFromInline let isVersioned: Bool
     @usableFromInline let lookup: @Sendable (TaskContext) -> TableLookup<Key, Value>
 
@@ -51,7 +51,7 @@ public struct Table<Key: Hashable & Sendable, Value: Sendable> {
         self.lookup = lookup
     }
 
-    /// Stands where a problem was reported: the topology is not made.
+    /// Returns a placeholder for use after a problem was reported, so the topology is never built.
     @inlinable static func missing<Other>(
         _ stream: Stream<Key, Other>, _ format: Format<Value>?
     ) -> Table {
@@ -91,14 +91,14 @@ public struct Table<Key: Hashable & Sendable, Value: Sendable> {
         }
     }
 
-    /// Keeps the rows that `isWanted` is true for; of others, a deletion goes on.
+    /// Keeps the rows for which `isWanted` returns true, and emits deletions for the others.
     @inlinable public func filter(
         _ isWanted: @escaping @Sendable (Key, Value) throws -> Bool
     ) -> Table {
         then("filter", value) { try isWanted($0, $1) ? $1 : nil }
     }
 
-    /// Makes another value of each.
+    /// Transforms each value.
     @inlinable public func mapValues<NewValue>(
         as format: Format<NewValue>? = nil,
         _ transform: @escaping @Sendable (Value) throws -> NewValue
@@ -106,7 +106,7 @@ public struct Table<Key: Hashable & Sendable, Value: Sendable> {
         then("mapValues", format ?? (value as? Format<NewValue>)) { try transform($1) }
     }
 
-    /// The changes, each as a record: the new value, or none for a key that is gone.
+    /// Returns the changes as a stream: the new value, or a tombstone for a deleted key.
     @inlinable public func changes() -> Stream<Key, Value> {
         let input = step
         let number = flow.add(.step("changes", name: nil), inputs: [input]) { context, number in
@@ -121,7 +121,7 @@ public struct Table<Key: Hashable & Sendable, Value: Sendable> {
     /// Writes the changes to a topic.
     @inlinable public func to(_ topic: Topic<Key, Value>) { changes().to(topic) }
 
-    /// Sends on, with each commit, the latest value of the keys that have changed.
+    /// Emits the latest value of each changed key at every commit.
     @inlinable func latestOnCommit() -> Table {
         let (input, keys) = (step, key)
         let number = flow.add(.step("latest", name: nil), inputs: [input]) { context, number in
@@ -167,14 +167,14 @@ public struct Table<Key: Hashable & Sendable, Value: Sendable> {
 }
 
 extension Stream where Key: Hashable {
-    /// Takes the stream for the changes of a table: each record replaces the one with its key, and
-    /// one without a value deletes it.
+    /// Interprets the stream as a table's changelog: each record replaces its key's value, and a
+    /// tombstone deletes the key.
     ///
     /// - Parameters:
-    ///   - name: of the state.
-    ///   - history: makes the table versioned: how far back in event time earlier values are known.
-    ///     Streams are then joined with the row as it was at their records' time, and a late change
-    ///     takes its place among the earlier values instead of replacing the latest one.
+    ///   - name: the name of the state store.
+    ///   - history: makes the table versioned, retaining old values for this much event time.
+    ///     Streams then join with the row as of each record's timestamp, and an out-of-order change
+    ///     is inserted into the history instead of replacing the latest value.
     @inlinable public func table(_ name: String, history: Duration? = nil) -> Table<Key, Value> {
         let stream = together
         guard let format = stream.value else {

@@ -1,8 +1,8 @@
 extension Stream where Key: Hashable {
-    /// Joins each record with the row that its key has in a table at that moment; records without a
-    /// row are left out. Only records start a join: a later change of the table changes nothing.
+    /// Joins each record with its key's current row in a table, dropping records without a row.
+    /// Only stream records trigger the join; later table updates have no effect.
     ///
-    /// Of a versioned table it is the row that the key had at the record's time.
+    /// For a versioned table, the row as of the record's timestamp is used.
     @inlinable public func join<Other, Joined>(
         _ table: Table<Key, Other>, as format: Format<Joined>? = nil,
         _ combine: @escaping @Sendable (Value, Other) throws -> Joined
@@ -10,7 +10,7 @@ extension Stream where Key: Hashable {
         join("join", table, format) { value, other in try other.map { try combine(value, $0) } }
     }
 
-    /// Joins each record with the row that its key has in a table at that moment, if there is one.
+    /// Joins each record with its key's current row in a table, or with `nil` if there is none.
     @inlinable public func leftJoin<Other, Joined>(
         _ table: Table<Key, Other>, as format: Format<Joined>? = nil,
         _ combine: @escaping @Sendable (Value, Other?) throws -> Joined
@@ -46,7 +46,7 @@ extension Stream where Key: Hashable {
 }
 
 extension Table {
-    /// The rows that both tables have, joined. Changes of either start a join.
+    /// Joins the rows whose key is in both tables. A change on either side triggers the join.
     @inlinable public func join<Other, Joined>(
         _ other: Table<Key, Other>, as format: Format<Joined>? = nil,
         _ combine: @escaping @Sendable (Value, Other) throws -> Joined
@@ -57,7 +57,7 @@ extension Table {
         }
     }
 
-    /// All rows of this table, joined with those of the other where there are some.
+    /// Joins every row of this table with the other table's row, or with `nil` if there is none.
     @inlinable public func leftJoin<Other, Joined>(
         _ other: Table<Key, Other>, as format: Format<Joined>? = nil,
         _ combine: @escaping @Sendable (Value, Other?) throws -> Joined
@@ -65,7 +65,7 @@ extension Table {
         join("leftJoin", other, format) { left, right in try left.map { try combine($0, right) } }
     }
 
-    /// All rows that one of the tables has, joined where both have them.
+    /// Joins the rows whose key is in either table, passing `nil` for a missing side.
     @inlinable public func outerJoin<Other, Joined>(
         _ other: Table<Key, Other>, as format: Format<Joined>? = nil,
         _ combine: @escaping @Sendable (Value?, Other?) throws -> Joined
@@ -111,7 +111,7 @@ extension Table {
             flow: flow, step: number, key: key, value: format, states: states
         ) { context in
             let (leftRow, rightRow) = (leftRows(context), rightRows(context))
-            // Joined rows are not versioned, also where both tables are (KIP-914).
+            // The result is not versioned, even if both tables are (KIP-914).
             return { key, _ in
                 let (left, right) = (try leftRow(key, nil), try rightRow(key, nil))
                 guard let value = try combine(left?.value, right?.value) else { return nil }
@@ -124,7 +124,7 @@ extension Table {
 }
 
 extension Outlet {
-    /// Sends a change of a joined row, unless there was none and is none.
+    /// Emits a change of a joined row, unless both the old and the new value are `nil`.
     @inlinable func send<Joined>(
         _ key: Key, old: Joined?, new: Joined?, _ timestamp: Int64, _ other: Int64?
     ) throws where Value == Change<Joined> {

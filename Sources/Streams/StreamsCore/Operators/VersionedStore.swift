@@ -1,4 +1,4 @@
-/// A state for `process` that knows which values a key has had, and since when.
+/// A state store for `process` that keeps the timestamped history of each key's values.
 ///
 ///     let prices = VersionedStore("prices", key: .utf8, value: .int64, history: .seconds(86_400))
 public struct VersionedStore<Key: Hashable & Sendable, Value: Sendable>: StateDeclaration {
@@ -7,8 +7,8 @@ public struct VersionedStore<Key: Hashable & Sendable, Value: Sendable>: StateDe
     @usableFromInline let value: Format<Value>
     @usableFromInline let history: Int64
 
-    /// - Parameter history: how far back in event time earlier values are known. Changes that come
-    ///   later than that are left out.
+    /// - Parameter history: how long old values are retained, in event time. Updates that arrive
+    ///   later than that are dropped.
     @inlinable public init(
         _ name: String, key: Format<Key>, value: Format<Value>, history: Duration
     ) {
@@ -29,7 +29,7 @@ extension VersionedStore: DeclaredConfigs {
     }
 }
 
-/// A declaration whose changelog has configs of its own.
+/// A store declaration with custom changelog configs.
 @usableFromInline protocol DeclaredConfigs {
     var configs: [String: String] { get }
 }
@@ -40,7 +40,7 @@ extension StateDeclaration {
     }
 }
 
-/// A versioned store at work in one task. Times are in ms since the epoch.
+/// One task's instance of a `VersionedStore`. Times are in ms since the epoch.
 public final class LiveVersionedStore<Key: Hashable & Sendable, Value: Sendable> {
     @usableFromInline let state: VersionedState<Key, Value>
 
@@ -49,15 +49,15 @@ public final class LiveVersionedStore<Key: Hashable & Sendable, Value: Sendable>
     /// The latest value of a key.
     @inlinable public subscript(key: Key) -> Value? { state.latest(key)?.value }
 
-    /// The value that a key had at a time; `nil` also when that is beyond the store's history.
+    /// Returns a key's value as of `time`; `nil` if it had none or the time is outside the history.
     @inlinable public func get(_ key: Key, asOf time: Int64) -> Value? {
         state.row(key, asOf: time)?.value
     }
 
-    /// Gives a key a value from a time on, until the next one that it has.
+    /// Sets a key's value from `time` until its next version.
     ///
     /// - Parameter value: `nil` deletes the key.
-    /// - Returns: whether the time is within the store's history; if not, nothing has changed.
+    /// - Returns: whether the time is within the store's history. If not, the store is unchanged.
     @discardableResult
     @inlinable public func set(_ value: Value?, for key: Key, from time: Int64) -> Bool {
         state.put(key, value, from: time) != nil
@@ -65,9 +65,9 @@ public final class LiveVersionedStore<Key: Hashable & Sendable, Value: Sendable>
 }
 
 extension StepContext {
-    /// A versioned store that the step was declared with.
+    /// Returns one of the step's versioned stores.
     ///
-    /// - Precondition: `process` was given the store.
+    /// - Precondition: the store was passed to `process`.
     @inlinable
     public subscript<StoreKey, Kept>(
         store: VersionedStore<StoreKey, Kept>

@@ -10,7 +10,7 @@ public struct WindowedStream<Key: Hashable & Sendable, Value: Sendable> {
 
     /// Counts the records of each key in each window.
     ///
-    /// - Parameter name: of the state.
+    /// - Parameter name: the name of the state store.
     @inlinable public func count(
         _ name: String, emit: Emission = .everyUpdate
     ) -> Table<Windowed<Key>, Int64> {
@@ -19,7 +19,7 @@ public struct WindowedStream<Key: Hashable & Sendable, Value: Sendable> {
             .count(name, emit: emit)
     }
 
-    /// Makes one value of all that a key has had in a window.
+    /// Combines the values of each key in each window into one.
     @inlinable public func reduce(
         _ name: String, emit: Emission = .everyUpdate,
         _ combine: @escaping @Sendable (Value, Value) throws -> Value
@@ -27,9 +27,9 @@ public struct WindowedStream<Key: Hashable & Sendable, Value: Sendable> {
         aggregate(name, stream.value, emit, .reducing(combine))
     }
 
-    /// Takes all values in that a key has had in a window.
+    /// Folds the values of each key in each window into a result.
     ///
-    /// - Parameter merge: makes one result of two, for sessions that a record has joined.
+    /// - Parameter merge: combines the results of two sessions that a record has connected.
     @inlinable public func aggregate<Result>(
         _ name: String, as format: Format<Result>, emit: Emission = .everyUpdate,
         initial: @escaping @Sendable @autoclosure () -> Result,

@@ -1,8 +1,8 @@
 import KafkaWire
 
-/// How records are grouped by their event time.
+/// Defines how records are grouped by event time.
 ///
-/// A record that is later than the grace period is left out of the windows that have closed.
+/// A record that arrives after the grace period is excluded from the windows that have closed.
 public struct Windows: Sendable {
     @usableFromInline enum Kind: Sendable, Equatable {
         case hopping(size: Int64, advance: Int64)
@@ -19,12 +19,12 @@ public struct Windows: Sendable {
         self.grace = grace
     }
 
-    /// Windows of equal length, one after the other.
+    /// Fixed-size windows that do not overlap.
     @inlinable public static func tumbling(_ size: Duration, grace: Duration = .zero) -> Windows {
         hopping(size, every: size, grace: grace)
     }
 
-    /// Windows of equal length, of which one begins every so often.
+    /// Fixed-size windows that start at intervals of `advance`.
     @inlinable public static func hopping(
         _ size: Duration, every advance: Duration, grace: Duration = .zero
     ) -> Windows {
@@ -33,19 +33,20 @@ public struct Windows: Sendable {
             grace: grace.milliseconds)
     }
 
-    /// For each record, the records that are at most so much older, and at most so much newer.
+    /// For each record, one window reaching `difference` back and one reaching `difference`
+    /// forward.
     @inlinable public static func sliding(_ difference: Duration, grace: Duration = .zero)
         -> Windows
     {
         Windows(kind: .sliding(difference: difference.milliseconds), grace: grace.milliseconds)
     }
 
-    /// Records of a key that follow each other within the gap.
+    /// Session windows: a key's records that are separated by at most `gap`.
     @inlinable public static func sessions(gap: Duration, grace: Duration = .zero) -> Windows {
         Windows(kind: .sessions(gap: gap.milliseconds), grace: grace.milliseconds)
     }
 
-    /// What is wrong with the lengths; `nil` when they are sound.
+    /// The validation error for the durations; `nil` if they are valid.
     @inlinable var problem: String? {
         let isSound =
             switch kind {
@@ -61,7 +62,7 @@ public struct Windows: Sendable {
         return nil
     }
 
-    /// How long their states are kept, in ms of event time.
+    /// How long window state is retained, in ms of event time.
     @inlinable var retention: Int64 {
         switch kind {
         case .hopping(let size, _): size.saturatingSum(grace)
@@ -71,13 +72,13 @@ public struct Windows: Sendable {
     }
 }
 
-/// When a table sends on what it has.
+/// Specifies when a table emits its results.
 public enum Emission: Sendable {
-    /// Each change at once.
+    /// Emits every change immediately.
     case everyUpdate
-    /// The latest value of each key that has changed, with each commit.
+    /// Emits the latest value of each changed key at every commit.
     case onCommit
-    /// The final value, once a window has closed: its end and the grace period are past. Only for
-    /// tables with windows.
+    /// Emits the final value once the window's end and grace period have passed. Windowed tables
+    /// only.
     case onClose
 }

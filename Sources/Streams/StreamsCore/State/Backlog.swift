@@ -1,13 +1,13 @@
-/// Committed changes that a storage does not have yet.
+/// Committed changes that have not been written to the storage yet.
 ///
-/// To write a key costs a page of the storage, whether the page gets one key or fifty. So the
-/// changes of many commits are written together, and are read from here until then.
+/// A write costs a whole page, whether it changes one key or fifty. The changes of many commits are
+/// therefore written together, and reads are served from here until then.
 struct Backlog {
     private(set) var changes = StateChanges()
-    /// For each stem the index of its last change.
+    /// The index of the last change for each stem.
     private var slots = HashedSlots()
 
-    /// Bytes of memory, about.
+    /// The approximate memory use in bytes.
     var size: Int { changes.isEmpty ? 0 : changes.size + slots.size }
 
     mutating func add(_ new: StateChanges) {
@@ -23,7 +23,7 @@ struct Backlog {
         }
     }
 
-    /// Keeps its memory for the next changes.
+    /// Removes all changes but keeps the capacity.
     mutating func removeAll() {
         changes.removeAll()
         slots.removeAll()
@@ -36,7 +36,7 @@ struct Backlog {
 
     private static func hash(_ stem: Span<UInt8>) -> UInt32 { UInt32(Murmur3(of: stem).high >> 32) }
 
-    /// The slot that a stem has, or would get.
+    /// Returns the stem's slot, or the free slot that it would occupy.
     private func find(_ stem: Span<UInt8>, _ hash: UInt32) -> Int {
         slots.place(of: hash) { changes.withStem(at: $0) { $0.equals(stem) } }
     }

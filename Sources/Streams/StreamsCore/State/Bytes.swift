@@ -7,7 +7,7 @@ extension FixedWidthInteger {
 }
 
 extension [UInt8] {
-    /// Appends an integer, its highest byte first.
+    /// Appends an integer in big-endian order.
     @inlinable mutating func append(bigEndian value: some FixedWidthInteger) {
         unsafe Swift.withUnsafeBytes(of: value.bigEndian) { unsafe append(contentsOf: $0) }
     }
@@ -34,7 +34,7 @@ extension Span<UInt8> {
         return true
     }
 
-    /// Of up to 8 bytes.
+    /// Reads a little-endian integer of up to 8 bytes.
     func littleEndianWord(at start: Int, count wanted: Int) -> UInt64 {
         guard start + 8 <= count else {
             return (0..<wanted).reduce(0) { $0 | UInt64(self[start + $1]) &<< UInt64(8 * $1) }

@@ -1,16 +1,16 @@
-/// Fills an empty storage with what another instance's has, page by page in the order of the keys.
+/// Fills an empty storage from another instance's, page by page in key order.
 ///
-/// The other task goes on meanwhile, so later pages are newer. That does no harm: the first page
-/// says how far the changelogs were then, and all after that is read from them again. It is written
-/// last, so a copy that breaks off is restored over from the changelogs' begin.
+/// The source task keeps running, so later pages are newer. This is safe: the first page holds the
+/// changelog positions at the start, and everything after them is replayed. The positions are
+/// written last, so an interrupted copy is restored from the beginning of the changelogs.
 package final class CheckpointCopy {
     private let storage: any StateStorage
     private var positions = StateChanges()
-    /// The key that the next page begins with; `nil` once the copy is complete.
+    /// The start key of the next page; `nil` once the copy is complete.
     package private(set) var next: [UInt8]? = []
     package private(set) var bytes = 0
 
-    /// `nil` for a storage that has something already.
+    /// Returns `nil` if the storage is not empty.
     package init?(into storage: any StateStorage) throws {
         var isEmpty = true
         try storage.scan(from: []) { _, _ in
@@ -21,9 +21,9 @@ package final class CheckpointCopy {
         self.storage = storage
     }
 
-    /// Takes what `checkpointPage` gave for `next`.
+    /// Applies the page that `checkpointPage` returned for `next`.
     ///
-    /// - Throws: `FormatError` for bytes that are no page; `StateStorageError`.
+    /// - Throws: `FormatError` for a malformed page; `StateStorageError`.
     package func take(_ page: ArraySlice<UInt8>) throws {
         var (rest, entries) = (page, StateChanges())
         var last: [UInt8]?
@@ -38,17 +38,17 @@ package final class CheckpointCopy {
             last = key
         }
         bytes += page.count
-        // Nothing lies between a key and the same with a zero.
+        // Appending a zero byte yields the next possible key.
         next = last.map { $0 + [0] }
         try storage.write(next == nil ? positions : entries)
     }
 }
 
 extension StreamTask {
-    /// The committed entries of the storage from a key on, each key and value behind its int32
-    /// length; none after the last. `nil` for a task without a storage.
+    /// Returns the committed entries starting at a key, each key and value prefixed by its int32
+    /// length. The page is empty after the last entry, and `nil` if the task has no storage.
     ///
-    /// - Parameter size: bytes after which a page ends.
+    /// - Parameter size: the size in bytes after which the page ends.
     package func checkpointPage(from first: [UInt8], size: Int = 1 << 20) throws -> [UInt8]? {
         guard let storage else { return nil }
         var page: [UInt8] = []

@@ -1,11 +1,11 @@
 public import ClientCore
 
-/// The global tables of an instance: each has all partitions of its topic, and serves all tasks.
+/// An instance's global tables. Each holds all partitions of its topic and is shared by all tasks.
 ///
-/// The owner hands over every record of `topics`, from the first on, and lets tasks begin once the
-/// ends are reached that the topics had.
+/// The owner passes in every record of `topics` from the beginning, and starts tasks only after
+/// reaching the topics' initial end offsets.
 public final class GlobalStates {
-    /// The topics whose records the tables want.
+    /// The source topics of the tables.
     public let topics: [String]
     private let states: [String: GlobalState]
 
@@ -14,7 +14,7 @@ public final class GlobalStates {
         topics = Set(states.values.map(\.topic)).sorted()
     }
 
-    /// Takes up a record of a topic.
+    /// Applies a record to the tables of its topic.
     public func take(_ record: ConsumerRecord) throws {
         for state in states.values where state.topic == record.topic { try state.take(record) }
     }
@@ -30,7 +30,7 @@ public final class GlobalStates {
     @usableFromInline func object(_ name: String) -> AnyObject? { states[name]?.object }
 }
 
-/// What an instance knows of a global table, whatever its keys and values.
+/// A type-erased global table.
 @usableFromInline final class GlobalState {
     let topic: String
     let object: AnyObject

@@ -1,5 +1,5 @@
-/// Values by group and member, all of them as bytes: which rows of one table want which row of
-/// another. In the changelog a key is int32 length of the group, group, member.
+/// Serialized values by group and member, which record the rows of one table that subscribe to each
+/// row of another. A changelog key is the group's int32 length, the group and the member.
 @usableFromInline final class GroupedState: KeptState {
     @usableFromInline struct Place: Hashable {
         @usableFromInline let group: [UInt8]
@@ -23,13 +23,13 @@
     }
 
     private struct Kept {
-        /// `nil` for a member that has left, until the shelf knows it.
+        /// `nil` for a removed member, until the shelf reflects the removal.
         var value: [UInt8]?
         var timestamp: Int64
     }
 
     @usableFromInline var shelf: StateShelf?
-    /// All there is, or what the shelf does not have yet.
+    /// All entries or, with a shelf, those that it does not have yet.
     private var groups: [[UInt8]: [[UInt8]: Kept]] = [:]
     private var changed: [Place] = []
     @usableFromInline let keyEncoding: KeyEncoding?
@@ -56,7 +56,7 @@
         changed.append(place)
     }
 
-    /// The members of a group with their values, in the order of their bytes.
+    /// Returns the members of a group and their values, in byte order.
     @usableFromInline func members(of group: [UInt8]) -> [(member: [UInt8], value: [UInt8])] {
         let known = groups[group] ?? [:]
         var members = known.compactMap { member, kept in kept.value.map { (member, $0) } }

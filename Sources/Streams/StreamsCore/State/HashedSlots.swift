@@ -1,25 +1,25 @@
-/// Finds by their hashes the indices of elements that somebody else keeps.
+/// A hash index into elements that are stored elsewhere.
 @usableFromInline struct HashedSlots {
-    /// A hash in the upper half and an index plus one in the lower; zero where free. A power of
-    /// two, at most half of them in use.
+    /// Each slot holds a hash in its upper half and an index plus one in its lower half; zero means
+    /// free. The count is a power of two, and at most half of the slots are used.
     @usableFromInline var slots: [UInt64]
     @usableFromInline var count = 0
 
-    /// With room for a third more than so many.
+    /// Creates an index with room for a third more than `expected` elements.
     @inlinable init(for expected: Int = 0) {
         var size = 8
         while 3 * size < 8 * expected { size *= 2 }
         slots = [UInt64](repeating: 0, count: size)
     }
 
-    /// Bytes of memory.
+    /// The memory use in bytes.
     var size: Int { 8 * slots.count }
 
     @inlinable @inline(__always) func prefetch(_ hash: UInt32) {
         slots.prefetch(element: Int(hash) & (slots.count - 1))
     }
 
-    /// The slot that an element has, or would get.
+    /// Returns an element's slot, or the free slot that it would occupy.
     @inlinable @inline(__always) func place(
         of hash: UInt32, where isWanted: (_ index: Int) -> Bool
     ) -> Int {
@@ -34,19 +34,19 @@
         slots[place] == 0 ? nil : Int(slots[place] & 0xFFFF_FFFF) - 1
     }
 
-    /// Fills the slot that `place` gave; all places are others after that.
+    /// Fills the slot that `place` returned. This invalidates all previously returned slots.
     @inlinable mutating func set(_ index: Int, _ hash: UInt32, at place: Int) {
         if slots[place] == 0 { count += 1 }
         slots[place] = UInt64(hash) << 32 | UInt64(index + 1)
         if 2 * count > slots.count { grow() }
     }
 
-    /// For an element that has no slot.
+    /// Adds an element that is not in the index yet.
     @inlinable mutating func add(_ index: Int, _ hash: UInt32) {
         set(index, hash, at: place(of: hash) { _ in false })
     }
 
-    /// Keeps its memory.
+    /// Removes all elements but keeps the capacity.
     mutating func removeAll() {
         for place in slots.indices { slots[place] = 0 }
         count = 0

@@ -1,7 +1,8 @@
-/// Tells most keys that a part of a shelf does not have without a search: a Bloom filter that
-/// grows, at two bytes a key. It is in memory only, so it serves parts that it has seen empty.
+/// A growing Bloom filter, at two bytes per key, that rules out most absent keys without searching
+/// a part of a shelf. It is not persisted, so it only works for parts that were empty when it was
+/// created.
 @usableFromInline struct KeyFilter {
-    /// The bits of a key: four of one word, so that a layer costs one cache miss.
+    /// A key's four bits, all in one word, so that checking a layer costs one cache miss.
     @usableFromInline struct Mark: Equatable {
         fileprivate let word: Int
         fileprivate let bits: UInt64
@@ -14,24 +15,25 @@
     }
 
     private static let keysOfWord = 4
-    /// Each is a power of two, and four times the one before. Keys go to the last.
+    /// Each layer's size is a power of two and four times the previous one. Keys are added to the
+    /// last.
     private var layers: [[UInt64]] = []
-    /// Keys that are not in the layers yet: their words are being prefetched.
+    /// Keys that have not been added to a layer yet because their words are being prefetched.
     private var arrivals: [Mark] = []
-    /// Keys that the last layer has room for.
+    /// The remaining capacity of the last layer, in keys.
     private var room = 0
-    /// Whether it has seen all keys; any may be there otherwise.
+    /// Whether the filter has seen all keys. If not, any key may be present.
     private var isComplete: Bool
-    /// Words of the next layer.
+    /// The size of the next layer in words.
     private var words = 2048
-    /// Keys that it has taken, about.
+    /// The approximate number of keys inserted.
     @usableFromInline private(set) var count = 0
-    /// Bytes of memory.
+    /// The memory use in bytes.
     @usableFromInline private(set) var size = 0
 
     /// - Parameters:
-    ///   - isEmpty: whether the part has no keys now.
-    ///   - expected: keys that the first layer has room for, at least.
+    ///   - isEmpty: whether the part currently has no keys.
+    ///   - expected: the minimum capacity of the first layer, in keys.
     @usableFromInline init(isEmpty: Bool, expecting expected: Int = 0) {
         isComplete = isEmpty
         while words * Self.keysOfWord < expected { words *= 2 }
@@ -56,7 +58,7 @@
         return false
     }
 
-    /// - Parameter memory: bytes beyond which it gives up.
+    /// - Parameter memory: the size in bytes above which the filter disables itself.
     @usableFromInline mutating func insert(_ key: Span<UInt8>, memory: @autoclosure () -> Int) {
         guard isComplete else { return }
         let mark = Mark(key)
@@ -65,7 +67,7 @@
         if arrivals.count == 2 * stepsAhead { trim(to: memory()) }
     }
 
-    /// Takes in the arrivals; gives up if it would need more than so many bytes.
+    /// Adds the pending keys to the layers. Disables the filter if it would exceed `memory` bytes.
     @usableFromInline mutating func trim(to memory: Int) {
         guard size <= memory else { return self = KeyFilter(isEmpty: false) }
         while let mark = arrivals.popLast() {

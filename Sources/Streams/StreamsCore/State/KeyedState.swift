@@ -1,11 +1,11 @@
-/// A value for each key: tables and aggregates without windows.
+/// A key-value store for tables and unwindowed aggregates.
 ///
-/// All rows are in memory, or those in use where the state has a shelf.
+/// All rows are in memory; with a shelf, only the recently used ones.
 @usableFromInline final class KeyedState<Key: Hashable, Value>: KeptState {
-    /// A key's place, for as long as it is in use.
+    /// The in-memory entry of a key.
     @usableFromInline final class Row: KeyedObject {
         @usableFromInline var key: Key
-        /// `nil` for a key that is gone, or was never there.
+        /// `nil` if the key is deleted or never existed.
         @usableFromInline var value: Value?
         @usableFromInline var timestamp: Int64
         @usableFromInline var isChanged = false
@@ -26,7 +26,7 @@
     @usableFromInline let values: Format<Value>
     @usableFromInline var rows: RecentlyUsed<Row>
     @usableFromInline var changed: [Row] = []
-    /// Deletions since the rows without a value were let go.
+    /// The number of deletions since the last sweep.
     @usableFromInline var deletions = 0
     @usableFromInline var filter = KeyFilter(isEmpty: true)
     @usableFromInline var shelf: StateShelf? {
@@ -42,24 +42,25 @@
         rows = RecentlyUsed(keys.keyEquality)
     }
 
-    /// The row of a key, if it has a value.
+    /// Returns the row of a key if it has a value.
     @inlinable func row(_ key: Key) -> Row? {
         let row = find(key, RecentlyUsed<Row>.hash(key))
         return row?.value == nil ? nil : row
     }
 
-    /// The row of a key; one without a value is made when there is none.
+    /// Returns the row of a key, creating an empty one if necessary.
     @inlinable func place(_ key: Key) -> Row {
         let hash = RecentlyUsed<Row>.hash(key)
         return find(key, hash) ?? rows.add(key, hash)
     }
 
-    /// The row of a key in memory, or as the shelf has it; `nil` where it need not be asked.
+    /// Returns a key's row from memory or the shelf; `nil` if the key is known to be absent without
+    /// a read.
     @inlinable func find(_ key: Key, _ hash: UInt32) -> Row? {
         guard !rows.isWhole, let shelf else { return rows.use(key, hash) }
         var bytes: [UInt8]?
         let known = rows.use(key, hash) {
-            // A key that cannot be written has no row, and fails when it gets one.
+            // A key that cannot be serialized has no row; it fails later if it gets one.
             guard let written = try? keys.bytes(key) else { return }
             if filter.mayHave(KeyFilter.Mark(written.span)) { bytes = written }
         }
@@ -82,7 +83,8 @@
         changed.append(row)
     }
 
-    /// Calls `body` with all rows that have a value, in no order. It may change them.
+    /// Calls `body` with every row that has a value, in unspecified order. `body` may modify the
+    /// rows.
     @inlinable func forEach(_ body: (Row) throws -> Void) rethrows {
         for row in rows.all where row.value != nil { try body(row) }
         guard let shelf else { return }
@@ -113,11 +115,11 @@
             if row.value == nil { deletions += 1 }
         }
         changed.shorten(to: 0) { $0 }
-        // Until a shelf has a deletion, the row stands in front of what it still has.
+        // Until the shelf has applied a deletion, the empty row must shadow the stored value.
         if shelf == nil { sweep() }
     }
 
-    /// Lets go of rows without a value, once they may be half of all. None has changed.
+    /// Evicts empty rows once they may be half of all rows. No row may have unflushed changes.
     @inlinable func sweep() {
         guard 2 * deletions > rows.count else { return }
         rows.freeSpares()

@@ -1,5 +1,5 @@
-/// By which the values of a key are told apart. A session has its end as the time, and its start as
-/// the rank; others with one time are numbered.
+/// Distinguishes the values of one key. For a session, the time is its end and the rank its start.
+/// Other values with equal times are numbered by rank.
 @usableFromInline struct Moment: Comparable {
     @usableFromInline var time: Int64
     @usableFromInline var rank: Int64 = 0
@@ -13,9 +13,9 @@
     }
 }
 
-/// What keys end with in a changelog of windows, sessions or records, as Kafka Streams writes it.
+/// The key suffix in a changelog of windows, sessions or join records, in Kafka Streams' format.
 @frozen @usableFromInline enum MomentSuffix: Sendable {
-    /// int64 time, int32 number: windows by their start, records by their timestamp.
+    /// int64 time, int32 sequence number. The time is a window's start or a record's timestamp.
     case window
     /// int64 end, int64 start.
     case session

@@ -1,19 +1,19 @@
 import Builtin
 
-/// Has the processor begin to load the first 128 bytes of an object.
+/// Prefetches the first 128 bytes of an object into the CPU cache.
 @usableFromInline func prefetch(_ object: ObjectIdentifier) { prefetch(UInt(bitPattern: object)) }
 
 @usableFromInline func prefetch(_ address: UInt) {
     for line in 0..<2 as Range<UInt> {
-        // To be written, into all caches, as data.
+        // The arguments mean: for writing, into all cache levels, as data.
         Builtin.int_prefetch_RawPointer(
             Builtin.inttoptr_Word((address &+ 64 * line)._builtinWordValue), (1 as Int32)._value,
             (3 as Int32)._value, (1 as Int32)._value)
     }
 }
 
-/// Prefetches the objects of a value, such as the bytes of a string: each word of it that could be
-/// an address. A wrong guess costs little, and nothing is read there.
+/// Prefetches the objects that a value references, such as a string's bytes, by treating each
+/// plausible word as an address. A wrong guess is cheap, and the address is never dereferenced.
 @inlinable @inline(__always) func prefetch<Value>(objectsOf value: inout Value) {
     unsafe withUnsafeBytes(of: &value) { bytes in
         for index in 0..<min(bytes.count / 8, 16) {
@@ -25,18 +25,18 @@ import Builtin
     }
 }
 
-/// How long before its use an object is prefetched.
+/// The prefetch distance, in elements.
 @inlinable var stepsAhead: Int { 8 }
 
-/// Walks over many objects that are in no cache. To count a reference is atomic, so the processor
-/// waits for each of them by itself, unless it was told of it some steps before.
+/// Helpers for iterating over many uncached objects. Reference counting is atomic, so the CPU
+/// stalls on each object in turn unless it was prefetched a few steps earlier.
 extension Array {
     /// Prefetches the object of an element, if there is one at `index`.
     @inlinable @inline(__always) func prefetch(at index: Int, _ object: (Element) -> AnyObject) {
         if indices.contains(index) { StreamsCore.prefetch(ObjectIdentifier(object(self[index]))) }
     }
 
-    /// Prefetches what a walk that is at `index` comes to: first an object, later its values.
+    /// Prefetches ahead of an iteration at `index`: first an object, and later its values.
     @inlinable @inline(__always) func prefetch(
         after index: Int, _ object: (Element) -> some KeyedObject
     ) {
@@ -50,7 +50,7 @@ extension Array {
         StreamsCore.prefetch(first + UInt(index * MemoryLayout<Element>.stride))
     }
 
-    /// Removes all but so many elements, and keeps the capacity.
+    /// Removes all but the first `kept` elements, keeping the capacity.
     @inlinable @inline(__always) mutating func shorten(
         to kept: Int, prefetching object: (Element) -> AnyObject
     ) {

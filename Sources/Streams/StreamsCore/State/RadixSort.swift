@@ -1,6 +1,6 @@
 extension Array {
-    /// Sorts a range by numbers, and keeps the order of equal ones. A long range takes one pass for
-    /// each byte in which they differ.
+    /// Stably sorts a range by integer keys. A long range takes one pass per byte in which the keys
+    /// differ.
     @inline(__always) mutating func sort(_ range: Range<Int>, by number: (Element) -> UInt64) {
         guard range.count > 128 else { return self[range].sort { number($0) < number($1) } }
         let first = number(self[range.lowerBound])

@@ -1,24 +1,25 @@
-/// What a state has in memory of one key.
+/// A store's in-memory entry for one key.
 @usableFromInline protocol KeyedObject: AnyObject {
     associatedtype Key: Hashable
     var key: Key { get }
-    /// Without values.
+    /// Creates an entry without values.
     init(_ key: Key)
-    /// Makes it what `init` would give.
+    /// Resets the entry to the state that `init` produces.
     func renew(as key: Key)
     func prefetchValues()
 }
 
-/// Objects by key. Those that nobody has used for long can be let go where memory is short.
+/// A cache of objects by key, which evicts unused objects when memory is short.
 ///
-/// Objects are visited and freed in the order in which they came, which is about that of their
-/// addresses. In a `Dictionary`'s order each is a cache miss, and so is the next one in its place.
-/// Those that were let go serve new keys: to free and to allocate in bulk costs more.
+/// Objects are visited and freed in insertion order, which approximates address order. In a
+/// `Dictionary`'s order, each would be a cache miss, as would the next object allocated in its
+/// place. Evicted objects are reused for new keys, because freeing and allocating in bulk costs
+/// more.
 @usableFromInline struct RecentlyUsed<Object: KeyedObject> {
     @usableFromInline struct Member {
         @usableFromInline var object: Object
         @usableFromInline var hash: UInt32
-        /// Whether it was asked for since it came, and since the last trim.
+        /// Whether the object was looked up since its insertion and since the last trim.
         @usableFromInline var isUsed = false
 
         @inlinable init(_ object: Object, hash: UInt32) {
@@ -27,15 +28,15 @@
         }
     }
 
-    /// Those from `count` on are spares.
+    /// The elements from `count` onward are spares.
     @usableFromInline var members: [Member] = []
     @usableFromInline var count = 0
     @usableFromInline var slots = HashedSlots()
-    /// Whether the state has nothing else, so that what is not here need not be looked for.
+    /// Whether the cache holds the whole store, so that a miss needs no further lookup.
     @usableFromInline var isWhole = true
-    /// Whether the last key that was looked for was new here, as the next one may be.
+    /// Whether the last lookup missed, which suggests that the next one will too.
     @usableFromInline var hasMissed = false
-    /// Bytes of keys and values that were read or written, and how many there were.
+    /// The total bytes and number of the entries that were read or written.
     @usableFromInline var bytes = 0
     @usableFromInline var entries = 0
     @usableFromInline let isSame: KeyEquality<Object.Key>
@@ -59,15 +60,15 @@
 
     @inlinable func contains(_ key: Object.Key) -> Bool { index(of: key, Self.hash(key)) != nil }
 
-    /// The object of a key, which counts as used.
+    /// Returns the object of a key and marks it as used.
     @inlinable mutating func use(_ key: Object.Key, _ hash: UInt32) -> Object? {
         guard let index = index(of: key, hash) else { return nil }
         members[index].isUsed = true
         return members[index].object
     }
 
-    /// The same, and calls `lookElsewhere` where there is none. While keys are new it does so
-    /// before it knows: the two cache misses are one wait then.
+    /// Like `use`, but calls `lookElsewhere` on a miss. After a miss it calls it speculatively, so
+    /// that the two CPU cache misses overlap.
     @inlinable @inline(__always) mutating func use(
         _ key: Object.Key, _ hash: UInt32, or lookElsewhere: () -> Void
     ) -> Object? {
@@ -82,7 +83,7 @@
         return object
     }
 
-    /// An object without values for a key that has none.
+    /// Adds and returns an empty object for a key that has none.
     @inlinable mutating func add(_ key: Object.Key, _ hash: UInt32) -> Object {
         members.prefetch(after: count) { $0.object }
         if count == members.count {
@@ -91,7 +92,7 @@
             members[count].object.renew(as: key)
             (members[count].hash, members[count].isUsed) = (hash, false)
         } else {
-            // A step, or a list of changes, still has the spare.
+            // A step or a list of changes still references the spare.
             members[count] = Member(Object(key), hash: hash)
         }
         slots.add(count, hash)
@@ -101,7 +102,7 @@
 
     // MARK: Letting go
 
-    /// Looks at all objects: there is no way to remove a single one.
+    /// Removes matching objects by scanning all of them. Removing a single object is not supported.
     @inlinable mutating func removeAll(where isGone: (Object) -> Bool) {
         removeMembers { members, index in
             members.prefetch(at: index + stepsAhead) { $0.object }
@@ -109,7 +110,7 @@
         }
     }
 
-    /// Touches no object by itself, which would wait for its memory.
+    /// Removes members without dereferencing their objects, which would stall on memory.
     @inlinable @inline(__always) mutating func removeMembers(
         where isGone: (borrowing [Member], _ index: Int) -> Bool
     ) {
@@ -126,25 +127,25 @@
         for index in 0..<count { slots.add(index, members[index].hash) }
     }
 
-    /// Frees spares until there are no more objects than so many, or no spares.
+    /// Frees spares until at most `total` objects or no spares remain.
     @inlinable mutating func freeSpares(beyond total: Int = 0) {
         members.shorten(to: max(count, total)) { $0.object }
     }
 
-    /// Notes the size of an entry, for the average.
+    /// Records an entry's size for the average.
     @inlinable mutating func note(_ key: Int, _ value: Int) {
         bytes += key + value
         entries += 1
     }
 
-    /// Bytes that an object takes, about.
+    /// The approximate size of an object in bytes.
     @inlinable var sizeOfEach: Int { objectOverhead + 2 * bytes / max(1, entries) }
 
-    /// Bytes that all of them take, about. Spares fill what a trim has left of its limit.
+    /// The approximate size of all objects in bytes. Spares fill the rest of the last trim's limit.
     @inlinable var memory: Int { count * sizeOfEach }
 
-    /// Where the objects take more than `limit` bytes, goes down to half of that: the unused go
-    /// before the used, the older before the younger.
+    /// If the objects exceed `limit` bytes, evicts down to half of it: unused objects first, then
+    /// oldest first.
     @inlinable mutating func trim(to limit: Int) {
         defer { freeSpares(beyond: limit / sizeOfEach) }
         guard memory > limit else { return }
@@ -161,5 +162,5 @@
     }
 }
 
-/// Bytes that it takes to have a key in memory, besides those of key and value.
+/// The memory overhead in bytes of a cached key, excluding the key and value.
 @inlinable var objectOverhead: Int { 240 }

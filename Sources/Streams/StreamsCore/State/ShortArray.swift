@@ -1,6 +1,7 @@
-/// An array that allocates nothing for its first element: where keys are many, most have only one.
+/// An array that stores a single element without allocating. When there are many keys, most have
+/// only one value.
 @usableFromInline struct ShortArray<Element>: RandomAccessCollection, MutableCollection {
-    /// Only while `many` has none.
+    /// Set only while `many` is empty.
     @usableFromInline var one: Element?
     @usableFromInline var many: [Element] = []
 
@@ -27,7 +28,7 @@
             many.reserveCapacity(2)
             many.append(first)
         }
-        // Most come last, and `insert` costs more.
+        // Most insertions are at the end, where `append` is cheaper than `insert`.
         if index == many.count { many.append(element) } else { many.insert(element, at: index) }
     }
 

@@ -1,12 +1,12 @@
-/// New values of keys in a storage. They lie in one buffer, for a commit has very many.
+/// A batch of writes to a storage. They share one buffer, because a commit has very many.
 public struct StateChanges: Sendable {
-    /// Where a key is in the buffer; its value follows it.
+    /// The location of a key in the buffer. Its value follows it.
     private struct Place {
         let start: Int
         let keyCount: Int32
-        /// Below zero for a removal.
+        /// Negative for a removal.
         let valueCount: Int32
-        /// Bytes at the key's begin by which it is looked up.
+        /// The length of the key's stem, the prefix by which it is looked up.
         let stemCount: Int32
 
         var key: Range<Int> { start..<start + Int(keyCount) }
@@ -21,7 +21,7 @@ public struct StateChanges: Sendable {
 
     public var isEmpty: Bool { places.isEmpty }
 
-    /// Bytes of memory that it takes to keep and to sort them, about.
+    /// The approximate memory in bytes needed to hold and sort the changes.
     var size: Int { bytes.count + places.count * 72 }
 
     /// - Parameter value: `nil` removes the key.
@@ -35,9 +35,10 @@ public struct StateChanges: Sendable {
         }
     }
 
-    /// The same by functions that append the bytes; that of the value tells whether there is one.
+    /// Adds a change through closures that append its bytes. `value` returns false for a removal.
     ///
-    /// - Parameter suffix: bytes at the key's end that tell it from others with the same stem.
+    /// - Parameter suffix: the number of trailing key bytes that distinguish keys with the same
+    ///   stem.
     mutating func set(
         suffix: Int = 0, key: (inout [UInt8]) -> Void, to value: (inout [UInt8]) -> Bool
     ) {
@@ -99,7 +100,8 @@ public struct StateChanges: Sendable {
         bytes += others.bytes[new.start..<new.value.upperBound]
     }
 
-    /// Has one of others take the place of a change of the same key and size; whether they were.
+    /// Overwrites a change in place with one from `others` if the key and value size match. Returns
+    /// whether they did.
     mutating func overwrite(_ own: Int, with index: Int, of others: StateChanges) -> Bool {
         let (old, new) = (places[own], others.places[index])
         guard old.valueCount == new.valueCount,
@@ -111,24 +113,25 @@ public struct StateChanges: Sendable {
 
     // MARK: Sorting
 
-    /// A change while it is sorted; none where a later one has the same key.
+    /// A change being sorted. `place` is negative if a later change has the same key.
     private struct Rank {
-        /// Seven bytes of the key, and in the lowest byte how many are left with those, up to 8.
+        /// Seven bytes of the key. The lowest byte holds the remaining key length including them,
+        /// capped at 8.
         var digits: UInt64 = 0
         var place: Int
     }
 
-    /// Compares numbers, seven bytes of the keys at a time: to compare the keys themselves would
-    /// cost a cache miss each time.
+    /// Sorts by comparing seven key bytes at a time as integers, because each comparison of the
+    /// keys themselves would be a cache miss.
     private func sort(_ order: inout [Rank]) {
-        // Changes whose keys are equal up to a depth.
+        // Ranges of changes whose keys are equal up to a depth.
         var pending = [(order.indices, 0)]
         while let (range, depth) = pending.popLast() {
             for index in range {
                 prefetch(order, after: index)
                 order[index].digits = digits(order[index].place, at: depth)
             }
-            // It is stable: of equal keys the last one stays the last.
+            // The sort is stable, so the last change of a key stays last.
             order.sort(range) { $0.digits }
             var first = range.lowerBound
             while first < range.upperBound {
@@ -145,7 +148,8 @@ public struct StateChanges: Sendable {
         }
     }
 
-    /// Prefetches what a walk in this order comes to: first a place, later its bytes.
+    /// Prefetches ahead of an iteration in this order: first a change's location, and later its
+    /// bytes.
     @inline(__always) private func prefetch(_ order: borrowing [Rank], after index: Int) {
         guard index + 2 * stepsAhead < order.count else { return }
         places.prefetch(element: max(0, order[index + 2 * stepsAhead].place))

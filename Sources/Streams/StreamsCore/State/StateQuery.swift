@@ -1,11 +1,11 @@
-/// A question to a state of another instance, in bytes: that instance knows the state, but not the
-/// types of who asks.
+/// A serialized query on another instance's store. That instance knows the store but not the
+/// caller's types.
 package enum StateQuery: Equatable, Sendable {
     /// The latest value of a key.
     case value(key: [UInt8])
-    /// The value that a key had at a time, in ms since the epoch.
+    /// The value of a key as of a time in ms since the epoch.
     case earlier(key: [UInt8], time: Int64)
-    /// The results that a key has in windows.
+    /// A key's windowed results.
     case windows(key: [UInt8])
 
     /// int8 kind, int64 time, then the key.
@@ -19,7 +19,7 @@ package enum StateQuery: Equatable, Sendable {
         return [kind] + time.bigEndianBytes + key
     }
 
-    /// - Throws: `FormatError` for bytes that are no question.
+    /// - Throws: `FormatError` for a malformed query.
     package init(_ bytes: [UInt8]) throws(FormatError) {
         guard bytes.count >= 9 else { throw FormatError("a query of \(bytes.count) bytes") }
         let key = Array(bytes[9...])
@@ -32,10 +32,10 @@ package enum StateQuery: Equatable, Sendable {
     }
 }
 
-/// What a state has for a question: one value at most, or one for each window.
+/// The result of a query: at most one value, or one per window.
 package struct StateAnswer: Equatable, Sendable {
     package struct Entry: Equatable, Sendable {
-        /// Of a value without windows, since when it is.
+        /// For an unwindowed value, both bounds are its timestamp.
         package let window: Window
         package let value: [UInt8]
 
@@ -49,7 +49,7 @@ package struct StateAnswer: Equatable, Sendable {
 
     package init(entries: [Entry]) { self.entries = entries }
 
-    /// Of each entry int64 start, int64 end, int32 length of the value, and the value.
+    /// For each entry: int64 start, int64 end, int32 value length, and the value.
     package var bytes: [UInt8] {
         entries.reduce(into: []) { bytes, entry in
             bytes += entry.window.start.bigEndianBytes + entry.window.end.bigEndianBytes
@@ -57,7 +57,7 @@ package struct StateAnswer: Equatable, Sendable {
         }
     }
 
-    /// - Throws: `FormatError` for bytes that are no answer.
+    /// - Throws: `FormatError` for a malformed response.
     package init(_ bytes: [UInt8]) throws(FormatError) {
         var position = 0
         while position < bytes.count {
@@ -77,9 +77,9 @@ package struct StateAnswer: Equatable, Sendable {
     }
 }
 
-/// A state that answers questions in bytes.
+/// A store that serves serialized queries.
 protocol AnsweringState {
-    /// `nil` for a question that is not for states of this kind.
+    /// Returns `nil` if this kind of store does not support the query.
     func answer(_ query: StateQuery) throws -> StateAnswer?
 }
 
@@ -120,9 +120,10 @@ extension TimedState: AnsweringState {
 }
 
 extension StreamTask {
-    /// Answers a question to a state by its name.
+    /// Runs a query on the named store.
     ///
-    /// - Throws: `StateStorageError` where the task has no such state, or one of another kind.
+    /// - Throws: `StateStorageError` if the task has no such store, or it does not support the
+    ///   query.
     package func answer(_ query: StateQuery, in state: String) throws -> StateAnswer {
         guard let object = states[state] as? any AnsweringState,
             let answer = try object.answer(query)
@@ -136,12 +137,12 @@ extension StreamTask {
 }
 
 extension Store {
-    /// How its keys and values are written.
+    /// The store's key and value formats.
     package var formats: (key: Format<Key>, value: Format<Value>) { (key, value) }
 }
 
 extension Topology {
-    /// The part that keeps a state; `nil` when there is none of this name.
+    /// Returns the part that owns a store, or `nil` if no store has this name.
     package func part(keeping state: String) -> TopologyPart? {
         parts.first { $0.states.contains(state) }
     }

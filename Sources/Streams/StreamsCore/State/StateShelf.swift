@@ -1,9 +1,9 @@
-/// One state's part of a storage. A value is kept behind its timestamp.
+/// One store's keyspace within a storage. Each value is prefixed by its timestamp.
 @usableFromInline final class StateShelf {
     private let state: String
     private unowned let storage: TaskStorage
     private let prefix: [UInt8]
-    /// The key that is being looked for, kept for its capacity.
+    /// The key being looked up; the buffer is reused for its capacity.
     private var wanted: [UInt8] = []
 
     init(_ state: String, _ storage: TaskStorage, prefix: [UInt8]) {
@@ -12,16 +12,17 @@
         self.prefix = prefix
     }
 
-    /// Bytes that the state may keep in memory, about.
+    /// The store's approximate memory budget in bytes.
     @usableFromInline var memory: Int { storage.memoryOfEach }
 
-    /// Bytes of those that its `KeyFilter`s may take.
+    /// The part of `memory` that its `KeyFilter`s may use.
     @usableFromInline var filterMemory: Int { memory / 4 }
 
-    /// Whether the storage has nothing of the state.
+    /// Whether the storage has no entries for the store.
     @usableFromInline var isEmpty: Bool { firstKey(after: nil) == nil }
 
-    /// Milliseconds that the state's segments cover; what is given the first time stays.
+    /// Returns the segment length in milliseconds. The first value given is persisted and never
+    /// changes.
     @usableFromInline func segmentLength(ifNew length: Int64) -> Int64 {
         storage.constant("s", of: state) { length }
     }
@@ -34,8 +35,8 @@
         }
     }
 
-    /// Calls `body` with key, timestamp and value of all entries with the stem that `stem` appends,
-    /// in their order. It must not use the state.
+    /// Calls `body` with the key, timestamp and value of each entry whose stem `stem` appends, in
+    /// key order. `body` must not access the store.
     @usableFromInline func read(
         stem: (inout [UInt8]) -> Void, _ body: (Span<UInt8>, Int64, Span<UInt8>) throws -> Void
     ) {
@@ -54,7 +55,7 @@
         key(&wanted)
     }
 
-    /// What formats make of an entry; `nil` where they fail, which is a failure of the storage.
+    /// Runs a deserialization. On an error, marks the storage as failed and returns `nil`.
     @usableFromInline func decoded<Result>(_ body: () throws -> Result) -> Result? {
         var result: Result?
         storage.attempt { try wrapping { result = try body() } }
@@ -67,10 +68,10 @@
         @usableFromInline let value: [UInt8]
     }
 
-    /// Calls `body` with all entries whose keys begin with `start`, in their order. It may use the
-    /// state.
+    /// Calls `body` with each entry whose key begins with `start`, in key order. `body` may access
+    /// the store.
     ///
-    /// - Parameter first: the key to begin with; the first of all unless given.
+    /// - Parameter first: the key to start at; defaults to the first.
     @usableFromInline func forEach(
         _ start: [UInt8], from first: [UInt8]? = nil, _ body: (Entry) throws -> Void
     ) rethrows {
@@ -80,7 +81,7 @@
             let entries = entries(start, from: next, limit)
             for entry in entries { try body(entry) }
             guard entries.count == limit, let last = entries.last else { return }
-            // Nothing lies between a key and the same with a zero.
+            // Appending a zero byte yields the next possible key.
             next = last.key + [0]
         }
     }
@@ -99,7 +100,7 @@
         return entries
     }
 
-    /// The first key after one; the first of all without one.
+    /// Returns the first key at or after `last`, or the very first key if `last` is `nil`.
     @usableFromInline func firstKey(after last: [UInt8]?) -> [UInt8]? {
         var first: [UInt8]?
         storage.scan(from: prefix + (last ?? [])) { key, _ in
@@ -113,7 +114,7 @@
         set(value, timestamp) { $0 += key }
     }
 
-    /// The same for the key that `key` appends, which is a stem and so many bytes of a suffix.
+    /// Sets the value of the key that `key` appends, which is a stem followed by `suffix` bytes.
     @usableFromInline func set(
         _ value: [UInt8]?, _ timestamp: Int64, suffix: Int = 0, key: (inout [UInt8]) -> Void
     ) {
@@ -128,7 +129,7 @@
         }
     }
 
-    /// Writes changes that need not wait for a commit, once they are many.
+    /// Writes changes that need not wait for a commit, once enough have accumulated.
     @usableFromInline func writeIfFull() { storage.writeIfFull() }
 
     /// Removes all keys that begin with `start`.
@@ -147,7 +148,7 @@
 }
 
 extension [UInt8] {
-    /// The first key that is after all that begin with this one.
+    /// The smallest key greater than all keys with this prefix.
     fileprivate var successor: [UInt8] {
         var end = self
         while let last = end.popLast() { if last < .max { return end + [last + 1] } }

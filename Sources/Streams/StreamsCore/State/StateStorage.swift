@@ -1,6 +1,7 @@
-/// Where a task keeps its states when they need not fit into memory, and outlive the process.
+/// Persistent storage for a task's state stores, which may exceed memory and outlive the process.
 ///
-/// Keys and values are bytes; keys are ordered as bytes. One task uses it at a time.
+/// Keys and values are bytes, and keys are ordered lexicographically. Only one task uses it at a
+/// time.
 public protocol StateStorage: AnyObject {
     /// Calls `body` with the value of a key, if it has one.
     func read(_ key: [UInt8], _ body: (Span<UInt8>) throws -> Void) throws
@@ -9,27 +10,27 @@ public protocol StateStorage: AnyObject {
     func scan(
         from first: [UInt8], _ body: (_ key: Span<UInt8>, _ value: Span<UInt8>) throws -> Bool
     ) throws
-    /// Makes all changes or none: whoever opens the storage after a crash finds no half of them.
+    /// Applies the changes atomically, even across a crash.
     func write(_ changes: StateChanges) throws
-    /// Removes the keys from `first` up to, and without, `end`.
+    /// Removes the keys from `first` (inclusive) to `end` (exclusive).
     func remove(from first: [UInt8], to end: [UInt8]) throws
-    /// Frees what it holds. What was written is found again.
+    /// Releases the storage's resources. Written data is available when it is reopened.
     func close()
 }
 
-/// Gives each task its storage.
+/// Provides each task with its storage.
 public protocol StateDirectory: Sendable {
     /// - Throws: `StateStorageError`.
     func open(_ task: TaskID, of application: String) throws -> any StateStorage
 }
 
-/// Why a storage cannot be used. What was not committed is processed again.
+/// A storage failure. Uncommitted records are reprocessed.
 public struct StateStorageError: Error, Equatable, CustomStringConvertible {
     public let description: String
     public init(_ description: String) { self.description = description }
 }
 
-/// A storage in memory, for tests.
+/// An in-memory storage for tests.
 public final class MemoryStorage: StateStorage {
     private var entries: [[UInt8]: [UInt8]] = [:]
     private var sorted: [[UInt8]]?

@@ -1,4 +1,4 @@
-/// A state of a task as others may read it: what has been processed, committed or not.
+/// A read-only view of a task's store, including uncommitted changes.
 public struct StateView<Key: Hashable & Sendable, Value: Sendable> {
     @usableFromInline enum State {
         case latest(KeyedState<Key, Value>)
@@ -17,7 +17,7 @@ public struct StateView<Key: Hashable & Sendable, Value: Sendable> {
         }
     }
 
-    /// Calls `body` with all keys and their values, in no order.
+    /// Calls `body` with every key and value, in unspecified order.
     @inlinable public func forEach(_ body: (Key, Value) throws -> Void) rethrows {
         switch state {
         case .latest(let state):
@@ -29,9 +29,10 @@ public struct StateView<Key: Hashable & Sendable, Value: Sendable> {
 }
 
 extension StreamTask {
-    /// A table's or aggregate's state; `nil` when the task has none of this name.
+    /// Returns a view of a table's or aggregate's store, or `nil` if the task has none with this
+    /// name.
     ///
-    /// - Throws: `StateStorageError` for one that has other keys or values.
+    /// - Throws: `StateStorageError` if the store has different key or value types.
     public func view<Key, Value>(of store: Store<Key, Value>) throws -> StateView<Key, Value>? {
         guard let object = states[store.name] else { return nil }
         if let state = object as? KeyedState<Key, Value> { return StateView(.latest(state)) }
@@ -39,10 +40,11 @@ extension StreamTask {
         throw Self.mismatch(store)
     }
 
-    /// The value that a key had at a time; `nil` when it had none, or the task no state of this
+    /// Returns a key's value as of `time`; `nil` if it had none or the task has no store with this
     /// name.
     ///
-    /// - Throws: `StateStorageError` for a state that has other keys or values, or no earlier ones.
+    /// - Throws: `StateStorageError` if the store has different key or value types or is not
+    ///   versioned.
     public func value<Key, Value>(
         of key: Key, in store: Store<Key, Value>, asOf time: Int64
     ) throws -> Value? {
@@ -51,10 +53,11 @@ extension StreamTask {
         return state.row(key, asOf: time)?.value
     }
 
-    /// The results that a key has in windows, the oldest first; `nil` when the task has no state of
-    /// this name.
+    /// Returns a key's windowed results, oldest first, or `nil` if the task has no store with this
+    /// name.
     ///
-    /// - Throws: `StateStorageError` for one that has other keys or values, or no windows.
+    /// - Throws: `StateStorageError` if the store has different key or value types or is not
+    ///   windowed.
     public func windows<Key, Value>(
         of key: Key, in store: Store<Key, Value>
     ) throws -> [(window: Window, value: Value)]? {

@@ -1,26 +1,27 @@
 import ClientCore
 
-/// A state of a task. Each change also goes to a changelog topic at the next commit, from which
-/// another instance takes it up.
+/// A task's state store. Each change is written to a changelog topic at the next commit, from which
+/// another instance can restore it.
 @usableFromInline protocol KeptState: AnyObject {
-    /// Where the state is kept besides; `nil` when all of it is in memory.
+    /// The store's persistent keyspace; `nil` if the store is entirely in memory.
     var shelf: StateShelf? { get set }
     /// The encoding of the changelog's keys; `nil` if each key has exactly one.
     var keyEncoding: KeyEncoding? { get }
     /// Returns whether the state has a value for a changelog key.
     func hasValue(for key: [UInt8]) throws -> Bool
-    /// Gives what has changed since the last time to `log`.
+    /// Passes the changes since the last flush to `log`.
     func flush(_ log: (_ key: [UInt8], _ value: [UInt8]?, _ timestamp: Int64) throws -> Void) throws
-    /// Takes up a record of the changelog, in memory.
+    /// Applies a changelog record in memory.
     func restore(key: [UInt8], value: [UInt8]?, timestamp: Int64) throws
-    /// Puts a record of the changelog on the shelf.
+    /// Writes a changelog record to the shelf.
     func keep(
         _ key: [UInt8], _ value: [UInt8]?, _ timestamp: Int64, on shelf: StateShelf) throws
-    /// Bytes that it has in memory, about; known where it has a shelf.
+    /// The approximate memory use in bytes. Only tracked if there is a shelf.
     var memory: Int { get }
-    /// Lets go of what can be read again, now that all changes are on the shelf.
+    /// Evicts entries that can be reloaded. Call it once all changes are on the shelf.
     func trim()
-    /// Lets go of all that the shelf has, for it has changed; nothing is uncommitted.
+    /// Drops all cached entries because the shelf has changed. There must be no uncommitted
+    /// changes.
     func forget()
 }
 
@@ -30,13 +31,14 @@ extension KeptState {
     ) { shelf.set(key, value, timestamp) }
 }
 
-/// What a task knows of a state, whatever its keys and values.
+/// A type-erased state store.
 @usableFromInline final class TaskState {
     @usableFromInline let changelog: String
     @usableFromInline let object: AnyObject
     @usableFromInline let state: any KeptState
 
-    /// Of the state: through the protocol these would be the ones for all types, which are slower.
+    /// The store's specialized methods. Calls through the protocol would use the slower generic
+    /// versions.
     @usableFromInline let flushState: (Log) throws -> Void
     @usableFromInline let keep: Log
     @usableFromInline let trimState: () -> Void
@@ -83,7 +85,7 @@ extension KeptState {
         aliases?.trim()
     }
 
-    /// Gives `send` the records of the changelog for what has changed.
+    /// Passes the changelog records for the pending changes to `send`.
     func flush(to partition: Int32, _ send: (ProducerRecord) throws -> Void) throws {
         func log(_ key: [UInt8], _ value: [UInt8]?, _ timestamp: Int64) throws {
             if value == nil, let aliases {
@@ -107,7 +109,7 @@ extension KeptState {
         }
     }
 
-    /// Takes up a record of the changelog.
+    /// Applies a changelog record.
     func restore(_ record: ConsumerRecord) throws {
         guard var key = record.key else { return }
         if let aliases {
@@ -119,7 +121,7 @@ extension KeptState {
     }
 }
 
-/// Names of the topics that belong to an application, as Kafka Streams makes them up.
+/// The names of an application's internal topics, following Kafka Streams' convention.
 @usableFromInline enum InternalTopic {
     @inlinable static func changelog(of state: String, in topology: String) -> String {
         "\(topology)-\(state)-changelog"

@@ -1,27 +1,27 @@
 import KafkaWire
 
-/// The storage of a task as its states see it: each has a shelf of its own. What they change counts
-/// once the commit is through, so that a commit that fails leaves nothing behind.
+/// A task's storage, divided into one shelf per store. Changes take effect only once the commit
+/// succeeds, so a failed commit leaves nothing behind.
 @usableFromInline final class TaskStorage {
     private let storage: any StateStorage
-    /// What no read sees yet: it waits for a commit, or for `write`.
+    /// Changes that are not visible to reads until a commit or `write`.
     var changes = StateChanges()
     private var backlog = Backlog()
     private var shelves: [String: StateShelf] = [:]
-    /// The first failure: reads give nothing from then on, and `check` throws it.
+    /// The first failure. After it, reads return nothing and `check` throws it.
     private(set) var failure: (any Error)?
-    /// Bytes that the backlog and all states of the task together may keep in memory, about.
+    /// The approximate memory budget in bytes for the backlog and all of the task's stores.
     var memory: Int
 
-    /// A key that begins with two zeros is the storage's own: `n` and a state's name has the number
-    /// that its keys begin with, `s` and that name the length of its segments, `p` and a
-    /// changelog's name how far that was taken up. `k` and a state's name has the version of its
-    /// key encoding, and `a` and a state's number is the prefix of its `KeyAliases`.
+    /// Keys that begin with two zeros hold metadata. With a store's name, `n` holds the number that
+    /// prefixes its keys, `s` its segment length and `k` its key encoding version. `p` with a
+    /// changelog's name holds the restored position, and `a` with a store's number is the prefix of
+    /// its `KeyAliases`.
     private static func ownKey(_ kind: Unicode.Scalar, _ name: String) -> [UInt8] {
         [0, 0, UInt8(ascii: kind)] + Array(name.utf8)
     }
 
-    /// Whether a key has how far a changelog was taken up.
+    /// Returns whether a key holds a changelog position.
     static func isPosition(_ key: [UInt8]) -> Bool { key.starts(with: ownKey("p", "")) }
 
     init(_ storage: any StateStorage, memory: Int) {
@@ -29,7 +29,7 @@ import KafkaWire
         self.memory = memory
     }
 
-    /// The part of a state.
+    /// Returns the shelf of a store.
     func shelf(of state: String) -> StateShelf {
         if let known = shelves[state] { return known }
         let shelf = StateShelf(
@@ -58,7 +58,7 @@ import KafkaWire
         attempt { try storage.write(change) }
     }
 
-    /// A number of a state, which `make` gives the first time.
+    /// Returns a persistent constant of a store, calling `make` to create it on first use.
     func constant<Number: FixedWidthInteger & BitwiseCopyable>(
         _ kind: Unicode.Scalar, of state: String, _ make: () -> Number
     ) -> Number {
@@ -91,7 +91,7 @@ import KafkaWire
 
     // MARK: Reads
 
-    /// For keys that have no suffix.
+    /// Reads a key that has no suffix.
     func read(_ key: [UInt8], _ body: (Span<UInt8>) throws -> Void) {
         attempt {
             guard let index = backlog.last(of: key.span) else { return try storage.read(key, body) }
@@ -99,7 +99,7 @@ import KafkaWire
         }
     }
 
-    /// Calls `body` with the entries whose keys are a stem and a suffix, in their order.
+    /// Calls `body` with each entry whose key is `stem` plus a suffix, in key order.
     func read(stem: [UInt8], _ body: (Span<UInt8>, Span<UInt8>) throws -> Void) {
         attempt {
             if backlog.last(of: stem.span) != nil { try writeBacklog() }
@@ -123,16 +123,15 @@ import KafkaWire
         do { try body() } catch { failure = error }
     }
 
-    /// - Throws: the first failure that there has been.
+    /// - Throws: the first failure, if any.
     func check() throws { if let failure { throw failure } }
 
     // MARK: Writes
 
-    /// Whether the changes take as much memory as they should. The more there are, the fewer pages
-    /// are written twice.
+    /// Whether the changes have reached their memory limit. Larger batches rewrite fewer pages.
     var isFull: Bool { changes.size > max(1 << 20, memory / 4) }
 
-    /// The changes count from now on.
+    /// Makes the pending changes visible.
     func commit() throws {
         try check()
         if backlog.size + changes.size > memoryOfBacklog { try writeBacklog() }
@@ -141,25 +140,26 @@ import KafkaWire
         changes.removeAll()
     }
 
-    /// Writes what has changed, committed or not.
+    /// Writes all changes, whether committed or not.
     func write() throws {
         try check()
         try writeBacklog()
-        // The task may have gone quiet, or have less memory now.
+        // Free the backlog's capacity: the task may have become idle, or its budget may have
+        // shrunk.
         backlog = Backlog()
         guard !changes.isEmpty else { return }
         try storage.write(changes)
         changes.removeAll()
     }
 
-    /// Writes what was committed.
+    /// Writes the committed changes.
     func writeBacklog() throws {
         guard !backlog.changes.isEmpty else { return }
         try storage.write(backlog.changes)
         backlog.removeAll()
     }
 
-    /// Writes what has changed if it is much. Nothing of it may wait for a commit.
+    /// Writes the changes if `isFull`. None of them may depend on a pending commit.
     func writeIfFull() { if isFull { attempt { try write() } } }
 
     func remove(from first: [UInt8], to end: [UInt8]) {
@@ -169,7 +169,7 @@ import KafkaWire
         }
     }
 
-    /// How far a changelog was taken up; `nil` when never.
+    /// Returns the restored position in a changelog, or `nil` if there is none.
     func position(in changelog: String) -> Offset? {
         var position: Offset?
         read(Self.ownKey("p", changelog)) { position = Offset($0.integer(at: 0)) }
@@ -180,7 +180,7 @@ import KafkaWire
         changes.set(Self.ownKey("p", changelog), position.rawValue.bigEndianBytes)
     }
 
-    /// A backlog that cannot be written is not lost: the changelogs have it.
+    /// Closes the storage. If the backlog cannot be written, it is recovered from the changelogs.
     func close() {
         attempt(writeBacklog)
         storage.close()

@@ -1,10 +1,10 @@
 import KafkaWire
 
-/// The part of a `TimedState` that is not in memory: the values of a key lie in several segments of
-/// time, as int64 segment, int32 length of the key, and what the changelog has for a key.
+/// The persistent part of a `TimedState`. A key's values are spread over time segments, and stored
+/// under an int64 segment, the int32 key length, and the changelog key.
 extension TimedState {
     @usableFromInline struct Segment {
-        /// Its first time, divided by its length.
+        /// The segment's start time divided by its length.
         @usableFromInline let number: Int64
         @usableFromInline var filter: KeyFilter
 
@@ -33,16 +33,17 @@ extension TimedState {
         }
     }
 
-    /// Appends what comes before a key in a segment.
+    /// Appends the prefix of a key in a segment.
     @inlinable static func begin(_ bytes: inout [UInt8], in segment: Int64, keyCount: Int) {
         bytes.append(bigEndian: segment)
         bytes.append(bigEndian: Int32(clamping: keyCount))
     }
 
-    /// Finds out which segments there are.
+    /// Discovers the segments on the shelf.
     @usableFromInline func findSegments() {
         guard let shelf else { return }
-        // As Kafka Streams cuts its window stores. Keys go by it, so it outlives the retention.
+        // Kafka Streams segments its window stores the same way. Keys depend on the length, so it
+        // must not change with the retention.
         segmentLength = shelf.segmentLength(ifNew: max(retention / 2, 60_000))
         segments = []
         var last: [UInt8]?
@@ -53,12 +54,13 @@ extension TimedState {
         }
     }
 
-    /// The values of a key in memory, or as the shelf has them; `nil` where it need not be asked.
+    /// Returns a key's values from memory or the shelf; `nil` if the key is known to be absent
+    /// without a read.
     @inlinable func find(_ key: Key, _ hash: UInt32) -> Series? {
         guard !series.isWhole, let shelf else { return series.use(key, hash) }
         var wanted: (bytes: [UInt8], mark: KeyFilter.Mark)?
         let known = series.use(key, hash) {
-            // A key that cannot be written has no values, and fails when it gets one.
+            // A key that cannot be serialized has no values; it fails later if it gets one.
             guard let bytes = try? keys.bytes(key) else { return }
             let mark = KeyFilter.Mark(bytes.span)
             for index in segments.indices { segments[index].filter.prefetch(mark) }
@@ -86,13 +88,13 @@ extension TimedState {
         return new
     }
 
-    /// Notes the size of a series, about, by the bytes of its key and of one of its values.
+    /// Records a series' approximate size, estimated from the sizes of its key and one value.
     @inlinable func note(_ values: Series, _ key: Int, _ value: Int) {
         let array = MemoryLayout<Entry>.stride * values.entries.many.count
         series.note(key, value * values.entries.count + array)
     }
 
-    /// What is not in memory.
+    /// Returns the entries that are not in memory.
     @inlinable func entriesOnShelf() -> [(key: Key, bytes: [UInt8], entry: Entry)] {
         var all: [(key: Key, bytes: [UInt8], entry: Entry)] = []
         guard let shelf else { return [] }
@@ -110,7 +112,7 @@ extension TimedState {
     @inlinable var filterSize: Int { segments.reduce(0) { $0 + $1.filter.size } }
     @inlinable var memory: Int { series.memory + filterSize }
 
-    /// Removes segments that are too old, and lets go of keys that can be read again.
+    /// Removes expired segments and evicts keys that can be reloaded.
     @inlinable func trim() {
         guard let shelf else { return }
         removeOldSegments(shelf)
@@ -127,7 +129,7 @@ extension TimedState {
 
     @inlinable func removeOldSegments(_ shelf: StateShelf) {
         guard let last = segments.last?.number else { return }
-        // A copy has no time of its own, but the last segment has begun.
+        // A standby has no stream time, but the start of the last segment is a lower bound.
         let time = max(lastSweep, last * segmentLength)
         let oldest = max(0, firstKept(time).time) / segmentLength
         while let segment = segments.first?.number, segment < oldest {

@@ -1,9 +1,9 @@
 import KafkaWire
 
-/// Several values for each key, in the order of their times: windows, sessions, and records that
-/// wait for their partners in a join. What is older than the retention goes by itself.
+/// A store with several time-ordered values per key: windows, sessions, or records buffered for a
+/// join. Entries expire after the retention period.
 ///
-/// On a shelf, keys begin with a segment of time, so that old ones are removed at once.
+/// On a shelf, keys are prefixed by a time segment, so that expired entries can be removed in bulk.
 @usableFromInline final class TimedState<Key: Hashable, Value>: KeptState {
     @usableFromInline struct Entry {
         @usableFromInline let at: Moment
@@ -19,7 +19,7 @@ import KafkaWire
         }
     }
 
-    /// The values of a key, in their order.
+    /// The values of a key, in time order.
     @usableFromInline final class Series: KeyedObject {
         @usableFromInline var key: Key
         @usableFromInline var entries = ShortArray<Entry>()
@@ -27,12 +27,13 @@ import KafkaWire
         @inlinable func renew(as key: Key) { (self.key, entries) = (key, ShortArray()) }
         @inlinable func prefetchValues() { prefetch(objectsOf: &entries) }
 
-        /// Copies no value, which would wait for that value's memory.
+        /// Returns an entry's moment without copying its value, which would stall on the value's
+        /// memory.
         @inlinable func moment(_ index: Int) -> Moment { entries.one?.at ?? entries.many[index].at }
 
-        /// The first entry that is not before `moment`.
+        /// Returns the index of the first entry that is not before `moment`.
         @inlinable func index(from moment: Moment) -> Int {
-            // Most of what is looked for is at the end.
+            // Most lookups are for the end.
             if entries.isEmpty || self.moment(entries.count - 1) < moment { return entries.count }
             var (low, high) = (0, entries.count - 1)
             while low < high {
@@ -42,7 +43,7 @@ import KafkaWire
             return low
         }
 
-        /// The place of an entry; `nil` when there is none for the moment.
+        /// Returns the index of the entry at `moment`, or `nil` if there is none.
         @inlinable func index(of moment: Moment) -> Int? {
             let index = index(from: moment)
             return index < entries.count && self.moment(index) == moment ? index : nil
@@ -58,15 +59,15 @@ import KafkaWire
     @usableFromInline var changed: [(series: Series, at: Moment)] = []
     @usableFromInline var removed: [(key: Key, at: Moment, timestamp: Int64)] = []
     @usableFromInline var lastSweep = Int64.min
-    /// Entries that have come since the last sweep.
+    /// The number of entries added since the last sweep.
     @usableFromInline var added = 0
-    /// Keys that the last sweep has left.
+    /// The number of keys that survived the last sweep.
     @usableFromInline var survivors = 0
-    /// The window of an entry, where the state has windows.
+    /// Returns an entry's window; `nil` if the store is not windowed.
     @usableFromInline let span: (@Sendable (Moment) -> Window)?
-    /// Segments that the shelf has, the oldest first.
+    /// The segments on the shelf, oldest first.
     @usableFromInline var segments: [Segment] = []
-    /// Milliseconds that each of them covers.
+    /// The length of a segment in milliseconds.
     @usableFromInline var segmentLength: Int64 = 1
     @usableFromInline var shelf: StateShelf? {
         didSet {
@@ -87,10 +88,10 @@ import KafkaWire
         series = RecentlyUsed(keys.keyEquality)
     }
 
-    /// The values of a key, if it has had any.
+    /// Returns the values of a key, if it has had any.
     @inlinable func existing(_ key: Key) -> Series? { find(key, RecentlyUsed<Series>.hash(key)) }
 
-    /// The values of a key, none where it is new.
+    /// Returns the values of a key, creating an empty series for a new key.
     @inlinable func place(_ key: Key) -> Series {
         let hash = RecentlyUsed<Series>.hash(key)
         return find(key, hash) ?? series.add(key, hash)
@@ -119,7 +120,7 @@ import KafkaWire
         noteChange(series, index)
     }
 
-    /// Adds a value beside those that there are for the time.
+    /// Adds a value after any others with the same time.
     @inlinable func append(_ series: Series, time: Int64, _ value: Value) {
         let index = series.index(from: Moment(time: time, rank: .max))
         let last = index > 0 ? series.entries[index - 1].at : Moment(time: .min)
@@ -134,20 +135,20 @@ import KafkaWire
         changed.append((series, series.entries[index].at))
     }
 
-    /// Removes an entry for good.
+    /// Removes an entry permanently.
     @inlinable func remove(_ series: Series, _ index: Int) {
         let entry = series.entries[index]
         series.entries.removeSubrange(index..<index + 1)
         removed.append((series.key, entry.at, entry.timestamp))
     }
 
-    /// The first moment that is not older than the retention.
+    /// Returns the earliest moment within the retention period.
     @inlinable func firstKept(_ streamTime: Int64) -> Moment {
         Moment(time: streamTime.saturatingSum(-retention), rank: .min)
     }
 
-    /// Forgets what is older than the retention, half of it at a time. It looks at all keys,
-    /// and so waits for as many new entries or keys as it has left.
+    /// Drops expired entries, at most once per half retention period. A sweep visits all keys, so
+    /// it also waits for as many new entries or keys as survived the last one.
     @inlinable func expire(_ streamTime: Int64) {
         if lastSweep > .min {
             guard streamTime - lastSweep > retention / 2,
@@ -156,17 +157,17 @@ import KafkaWire
         }
         (lastSweep, added) = (streamTime, 0)
         let first = firstKept(streamTime)
-        // Until a shelf has a removal, the series stands in front of what it still has.
+        // Until the shelf has applied a removal, the series must shadow the stored entry.
         let isSame = series.isSame
         let removals = Set(shelf == nil ? [] : removed.map { StateKey($0.key, isSame) })
-        // With a shelf, trims see to that.
+        // With a shelf, `trim` frees the spares.
         if shelf == nil { series.freeSpares() }
         series.removeAll { values in
             let count = values.index(from: first)
             let isGone =
                 count == values.entries.count && !removals.contains(StateKey(values.key, isSame))
-            // A value that no flush will look at is freed when the series is renewed: the next
-            // record gets that memory then, which is in the cache.
+            // A value that no flush will read is freed when the series is reused, so the next
+            // record gets memory that is still in the CPU cache.
             if isGone, values.entries.one?.isChanged == false { return true }
             if count > 0 { values.entries.removeSubrange(0..<count) }
             return isGone
@@ -174,11 +175,11 @@ import KafkaWire
         survivors = series.count
     }
 
-    /// All there is, in the order of the times.
+    /// Returns all entries in time order.
     @inlinable func entries() -> [(key: Key, entry: Entry)] {
         var all: [(key: Key, bytes: [UInt8], entry: Entry)] = []
         for series in series.all {
-            // Keys that were written before can be written.
+            // A key that was serialized before can be serialized again.
             let bytes = (try? keys.bytes(series.key)) ?? []
             for entry in series.entries { all.append((series.key, bytes, entry)) }
         }
@@ -212,7 +213,7 @@ import KafkaWire
         removed.removeAll(keepingCapacity: true)
         for (place, (series, moment)) in changed.enumerated() {
             changed.prefetch(after: place) { $0.series }
-            // It may be gone already.
+            // The entry may already have been removed.
             guard let index = series.index(of: moment), series.entries[index].isChanged else {
                 continue
             }
@@ -244,7 +245,7 @@ import KafkaWire
         series.entries.insert(
             Entry(at: moment, value: try values.value(value), timestamp: timestamp), at: index)
         added += 1
-        // A copy has no records that would move its time.
+        // A standby processes no records that would advance its time.
         expire(moment.time)
     }
 }

@@ -1,10 +1,9 @@
-/// The part of a `VersionedState` that is not in memory. A version lies under a zero, int32 length
-/// of the key, key, int64 time from which it counts; its value is behind a one, and a deletion is
-/// empty.
+/// The persistent part of a `VersionedState`. A version's key is a zero, the int32 key length, the
+/// key, and the int64 valid-from time. Its value is prefixed by a one; a deletion is empty.
 ///
-/// Besides, there is an empty entry under a one, int64 time with all bits turned, key. So the first
-/// of them has the latest time, and from the history's begin on are keys of which something may be
-/// outdated.
+/// Each version also has an empty index entry under a one, the bitwise-inverted int64 time, and the
+/// key. The first index entry thus has the latest time, and those past the start of the history
+/// identify keys that may have expired versions.
 extension VersionedState {
     @inlinable func keep(
         _ key: [UInt8], _ value: [UInt8]?, _ timestamp: Int64, on shelf: StateShelf
@@ -15,7 +14,7 @@ extension VersionedState {
         shelf.set([1] + (~timestamp).bigEndianBytes + key, [], timestamp)
     }
 
-    /// What all versions of a key begin with.
+    /// Returns the common prefix of all versions of a key.
     @inlinable func start(of key: [UInt8]) -> [UInt8] {
         [0] + Int32(clamping: key.count).bigEndianBytes + key
     }
@@ -25,9 +24,10 @@ extension VersionedState {
         streamTime = ~first.span.integer(at: 1)
     }
 
-    /// Adds the versions of a key as the shelf has them; `nil` where it need not be asked.
+    /// Loads a key's versions from the shelf; `nil` if the key is known to be absent without a
+    /// read.
     @inlinable func load(_ key: Key, _ hash: UInt32) -> Versions? {
-        // A key that cannot be written has no versions, and fails when it gets one.
+        // A key that cannot be serialized has no versions; it fails later if it gets one.
         guard !rows.isWhole, let shelf, let bytes = try? keys.bytes(key) else { return nil }
         let new = rows.add(key, hash)
         var size = 0
@@ -41,7 +41,7 @@ extension VersionedState {
         return new
     }
 
-    /// A version of the shelf; `nil` for one that cannot be read.
+    /// Decodes a version from the shelf; `nil` if it is unreadable.
     @inlinable func version(_ entry: StateShelf.Entry, _ shelf: StateShelf) -> Version? {
         let from: Int64 = entry.key.span.integer(at: entry.key.count - 8)
         guard !entry.value.isEmpty else { return Version(from: from, value: nil) }
@@ -50,19 +50,19 @@ extension VersionedState {
         }
     }
 
-    /// Notes the size of a key's versions, about, of which one has been written.
+    /// Records the approximate size of a key's versions, estimated from the one just written.
     @inlinable func note(_ key: [UInt8], _ value: [UInt8]?, _ versions: Versions) {
         let size = (value?.count ?? 0) + MemoryLayout<Version>.stride
         rows.note(key.count, size * versions.all.count)
     }
 
-    /// Calls `body` with the latest value of each key that has one, in no order.
+    /// Calls `body` with the latest value of each key that has one, in unspecified order.
     @inlinable func forEach(_ body: (Key, Value) throws -> Void) rethrows {
         for versions in rows.all {
             if let value = versions.all.last?.value { try body(versions.key, value) }
         }
         guard let shelf else { return }
-        /// The versions of a key follow each other, the latest last.
+        /// A key's versions are contiguous, with the latest last.
         var last: StateShelf.Entry?
         func finish() throws {
             guard let last, let value = version(last, shelf)?.value,
@@ -81,7 +81,7 @@ extension VersionedState {
 
     @inlinable var memory: Int { rows.memory }
 
-    /// Removes what ended before the history begins, and lets go of keys that can be read again.
+    /// Removes versions that ended before the history starts, and evicts keys that can be reloaded.
     @inlinable func trim() {
         guard let shelf else { return }
         sweep(shelf)
@@ -103,7 +103,7 @@ extension VersionedState {
             shelf.forEach(start) { versions.append($0) }
             let times = versions.map { $0.key.span.integer(at: start.count) as Int64 }
             var count = max(0, times.count { $0 <= firstKept } - 1)
-            // A deletion that nothing follows.
+            // The last version is a deletion.
             if count + 1 == times.count, times[count] < firstKept, versions[count].value.isEmpty {
                 count += 1
             }

@@ -1,15 +1,15 @@
 import KafkaWire
 
-/// The values that each key has had, with the times from which they counted (KIP-889): the latest
-/// one, and those that were valid within the history. A late record files its value where it
-/// belongs.
+/// A store of each key's values with their valid-from times (KIP-889). It keeps the latest value
+/// and those that were valid within the history. An out-of-order record is inserted at its
+/// position.
 ///
-/// All versions are in memory, or those of keys in use where the state has a shelf.
+/// All versions are in memory; with a shelf, only those of recently used keys.
 @usableFromInline final class VersionedState<Key: Hashable, Value>: KeptState {
-    /// Valid until the next one of its key begins.
+    /// A value that is valid until the key's next version starts.
     @usableFromInline struct Version {
         @usableFromInline let from: Int64
-        /// `nil` from a deletion on.
+        /// `nil` for a deletion.
         @usableFromInline var value: Value?
 
         @inlinable init(from: Int64, value: Value?) {
@@ -18,7 +18,7 @@ import KafkaWire
         }
     }
 
-    /// The versions of a key, the oldest first.
+    /// The versions of a key, oldest first.
     @usableFromInline final class Versions: KeyedObject {
         @usableFromInline var key: Key
         @usableFromInline var all: [Version] = []
@@ -27,9 +27,9 @@ import KafkaWire
         @inlinable func renew(as key: Key) { (self.key, all) = (key, []) }
         @inlinable func prefetchValues() { prefetch(objectsOf: &all) }
 
-        /// How many began at a time or before it.
+        /// Returns the number of versions that start at or before `time`.
         @inlinable func count(upTo time: Int64) -> Int {
-            // Most of what is looked for is at the end.
+            // Most lookups are for the end.
             if let last = all.last, last.from <= time { return all.count }
             var (low, high) = (0, all.count)
             while low < high {
@@ -46,7 +46,7 @@ import KafkaWire
     @usableFromInline let history: Int64
     @usableFromInline var rows: RecentlyUsed<Versions>
     @usableFromInline var changed: [(versions: Versions, from: Int64)] = []
-    /// The largest time that a value has had.
+    /// The largest timestamp seen.
     @usableFromInline var streamTime = Int64.min
     @usableFromInline var lastSweep = Int64.min
     @usableFromInline var shelf: StateShelf? {
@@ -63,20 +63,20 @@ import KafkaWire
         rows = RecentlyUsed(keys.keyEquality)
     }
 
-    /// Times before it are forgotten, but for the latest value of a key.
+    /// The start of the history. Earlier versions are dropped, except a key's latest value.
     @inlinable var firstKept: Int64 {
         streamTime == .min ? .min : streamTime.saturatingSum(-history)
     }
 
     // MARK: Values
 
-    /// The versions of a key, if it has had any.
+    /// Returns the versions of a key, if it has had any.
     @inlinable func existing(_ key: Key) -> Versions? {
         let hash = RecentlyUsed<Versions>.hash(key)
         return rows.use(key, hash) ?? load(key, hash)
     }
 
-    /// The versions of a key, none where it is new.
+    /// Returns the versions of a key, creating an empty list for a new key.
     @inlinable func place(_ key: Key) -> Versions {
         existing(key) ?? rows.add(key, RecentlyUsed<Versions>.hash(key))
     }
@@ -84,7 +84,7 @@ import KafkaWire
     /// The latest value of a key; `nil` when it has none.
     @inlinable func latest(_ key: Key) -> TableRow<Value>? { Self.row(existing(key)?.all.last) }
 
-    /// The value that a key had at a time; `nil` also when that is beyond the history.
+    /// Returns a key's value as of `time`; `nil` if it had none or the time is outside the history.
     @inlinable func row(_ key: Key, asOf time: Int64) -> TableRow<Value>? {
         guard let versions = existing(key) else { return nil }
         let count = versions.count(upTo: time)
@@ -104,14 +104,14 @@ import KafkaWire
         }
     }
 
-    /// Files a value.
+    /// Inserts a version.
     ///
     /// - Parameter value: `nil` for a deletion.
-    /// - Returns: whether it is the latest one of its key; `nil` when it was too old to be kept.
+    /// - Returns: whether it is the key's latest version; `nil` if it is too old to keep.
     @inlinable func put(_ key: Key, _ value: Value?, from time: Int64) -> Bool? {
         guard let (versions, isLatest) = file(key, value, from: time) else { return nil }
         changed.append((versions, time))
-        // Compaction keeps what was written last: that has to be the latest value.
+        // Compaction keeps the last record written, which must be the latest value.
         if !isLatest, let latest = versions.all.last { changed.append((versions, latest.from)) }
         return isLatest
     }
@@ -133,7 +133,8 @@ import KafkaWire
         return (versions, isLatest)
     }
 
-    /// How many versions of a key ended before the history begins, and a deletion before it.
+    /// Returns the number of a key's versions that ended before the history starts, including a
+    /// final deletion before it.
     @inlinable func outdated(_ versions: Versions) -> Int {
         let first = firstKept
         let count = versions.count(upTo: first)
@@ -152,7 +153,7 @@ import KafkaWire
     @inlinable func flush(_ log: ([UInt8], [UInt8]?, Int64) throws -> Void) throws {
         for (versions, time) in changed {
             let count = versions.count(upTo: time)
-            // It may be forgotten already.
+            // The version may already have expired.
             guard count > 0, versions.all[count - 1].from == time else { continue }
             let key = try keys.bytes(versions.key)
             let value = try values.bytes(of: versions.all[count - 1].value)

@@ -1,15 +1,15 @@
 import HeapModule
 import KafkaWire
 
-/// One of the two streams of a join: keeps its records, and joins each with those of the other that
-/// are there.
+/// One side of a stream-stream join. It buffers its records and joins each with the other side's
+/// buffered records.
 @usableFromInline final class JoinSide<Key: Hashable, Value, Other, Joined> {
     @usableFromInline let window: JoinWindow
     @usableFromInline let mine: TimedState<Key, Value>
     @usableFromInline let others: TimedState<Key, Other>
     @usableFromInline let time: JoinTime
     @usableFromInline let next: Outlet<Key, Joined>
-    /// Whether records without a partner come out, too.
+    /// Whether unmatched records are emitted too.
     @usableFromInline let sendsAlone: Bool
     @usableFromInline let combine: (Value?, Other?) throws -> Joined
 
@@ -36,7 +36,7 @@ import KafkaWire
             return try next.send(nil, try combine(value, nil), timestamp)
         }
         try time.sendAlone()
-        // Not before: who is alone is found by who is there.
+        // Expire only after `sendAlone`, which needs the buffered records to detect unmatched ones.
         mine.expire(time.streamTime)
         others.expire(time.streamTime)
         mine.append(mine.place(key), time: timestamp, value)
@@ -58,7 +58,8 @@ import KafkaWire
         return series.entries[first..<max(first, end)]
     }
 
-    /// Has a record come out alone once no partner can come: at once where that is past.
+    /// Schedules a record to be emitted unmatched once no match can arrive, or emits it now if that
+    /// time has passed.
     @inlinable func expectPartner(_ key: Key, _ value: Value, _ timestamp: Int64) throws {
         let end = timestamp.saturatingSum(window.after).saturatingSum(window.grace)
         guard end >= time.streamTime else {
@@ -70,18 +71,18 @@ import KafkaWire
         }
     }
 
-    /// Finds those that were alone before a restart.
+    /// Reschedules the records that were unmatched before a restart.
     @inlinable func resume() throws {
         guard sendsAlone else { return }
         for (key, entry) in mine.entries() where partners(key, entry.at.time).isEmpty {
             let end = entry.at.time.saturatingSum(window.after).saturatingSum(window.grace)
-            // Those before came out already.
+            // Earlier records have already been emitted.
             if end >= time.streamTime { try expectPartner(key, entry.value, entry.at.time) }
         }
     }
 }
 
-/// The time of a join, which the records of both streams move, and who waits for a partner.
+/// A join's stream time, which both sides advance, and the records waiting for a match.
 @usableFromInline final class JoinTime {
     @usableFromInline struct Waiting: Comparable {
         @usableFromInline let end: Int64
@@ -115,7 +116,7 @@ import KafkaWire
         count += 1
     }
 
-    /// Sends those to whom no partner can come any more.
+    /// Emits the records that can no longer be matched.
     @inlinable func sendAlone() throws {
         while let first = waiting.min, first.end < streamTime {
             waiting.removeMin()

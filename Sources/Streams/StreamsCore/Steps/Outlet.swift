@@ -1,4 +1,4 @@
-/// What goes from step to step: a record, whose value is missing when it deletes.
+/// A record passed between steps. Its value is `nil` for a tombstone.
 @usableFromInline struct Message<Key, Value> {
     @usableFromInline var key: Key?
     @usableFromInline var value: Value?
@@ -18,16 +18,16 @@ extension Message where Key: Sendable, Value: Sendable {
     }
 }
 
-/// Where a step sends what it makes, within one task.
+/// The output of a step within one task.
 @usableFromInline final class Outlet<Key, Value> {
     @usableFromInline let context: TaskContext
-    /// Most steps have one.
+    /// The first receiver, which is the only one for most steps.
     @usableFromInline var receiver: ((Message<Key, Value>) throws -> Void)?
     @usableFromInline var others: [(Message<Key, Value>) throws -> Void] = []
 
     @inlinable init(_ context: TaskContext) { self.context = context }
 
-    /// Has `receive` called with each message.
+    /// Registers `receive` to be called with each message.
     @inlinable func add(_ receive: @escaping (Message<Key, Value>) throws -> Void) {
         if receiver == nil { receiver = receive } else { others.append(receive) }
     }
@@ -42,15 +42,16 @@ extension Message where Key: Sendable, Value: Sendable {
         try send(Message(key: key, value: value, timestamp: timestamp))
     }
 
-    /// Counts a record that goes no further.
+    /// Counts a skipped record.
     @inlinable func skip(_ cause: SkipCause) { context.skip(cause) }
 }
 
-/// What happened to a key of a table.
+/// An update of a table's key.
 @usableFromInline struct Change<Value> {
     @usableFromInline var new: Value?
     @usableFromInline var old: Value?
-    /// `false` for a late change of a versioned table: the key had a later value already.
+    /// `false` for an out-of-order update of a versioned table, where the key already has a later
+    /// value.
     @usableFromInline var isLatest: Bool
 
     @inlinable init(new: Value?, old: Value?, isLatest: Bool = true) {

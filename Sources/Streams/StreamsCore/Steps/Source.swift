@@ -1,8 +1,8 @@
 import ClientCore
 
-/// Where the records of one partition enter a task.
+/// The entry point of one partition's records into a task.
 @usableFromInline final class SourceInput {
-    /// Reads a record, which becomes the next to be sent, and gives its event time.
+    /// Deserializes a record as the next to send, and returns its event time.
     @usableFromInline let load: (ConsumerRecord) throws -> Int64
     /// Sends the record that was loaded last.
     @usableFromInline let send: () throws -> Void

@@ -1,23 +1,23 @@
-/// What a row says to the row of another table that it names, in a join on a foreign key.
+/// A foreign-key join's request from a row to the row that it references in the other table.
 @usableFromInline struct Subscription<Primary: Sendable>: Sendable {
-    /// What becomes of it, by the numbers that Kafka Streams writes.
+    /// The requested action, numbered as in Kafka Streams.
     @usableFromInline enum Instruction: UInt8, Sendable {
-        /// The row names another one now, which answers.
+        /// Unsubscribes. The row now references another key, which sends the response.
         case leave = 0
-        /// The row is gone, or names none.
+        /// Unsubscribes and requests a response. The row was deleted or has no foreign key.
         case leaveAndAnswer = 1
-        /// An answer is due even if there is no row of that name.
+        /// Subscribes and requests a response even if the referenced row does not exist.
         case answer = 2
         case answerIfThere = 3
     }
 
-    /// Of the row's value; `nil` for one that is gone. The answer repeats it, so that an answer to
-    /// an earlier value is known as such.
+    /// The hash of the row's value; `nil` if it was deleted. The response echoes it, so that
+    /// responses to outdated values can be detected.
     @usableFromInline let hash: Murmur3?
     @usableFromInline let instruction: Instruction
     /// The key of the row.
     @usableFromInline let primary: Primary
-    /// Where the row is, and the answer goes.
+    /// The row's partition, to which the response is sent.
     @usableFromInline let partition: Int32
 
     @inlinable init(
@@ -30,12 +30,12 @@
     }
 }
 
-/// What the row of the other table answers.
+/// The response from the referenced row.
 @usableFromInline struct SubscriptionAnswer<Value: Sendable>: Sendable {
     @usableFromInline let hash: Murmur3?
     /// `nil` when there is no such row.
     @usableFromInline let value: Value?
-    /// Where the answer goes; not in its bytes.
+    /// The destination partition. It is not serialized.
     @usableFromInline var partition: Int32 = -1
 
     @inlinable init(hash: Murmur3?, value: Value?, partition: Int32 = -1) {
@@ -68,7 +68,8 @@ extension Format {
             })
     }
 
-    /// The same for answers. An empty value cannot be told from none, as in Kafka Streams.
+    /// Kafka Streams' format for subscription responses. As there, an empty value is
+    /// indistinguishable from none.
     @inlinable static func answer<Row>(_ row: Format<Row>) -> Format
     where Value == SubscriptionAnswer<Row> {
         Format(

@@ -1,4 +1,4 @@
-/// Windows that begin at multiples of `advance`.
+/// Aggregates over windows that start at multiples of `advance`.
 @usableFromInline final class HoppingAggregate<Key: Hashable & Sendable, Value, Result> {
     @usableFromInline let aggregation: Aggregation<Key, Value, Result>
     @usableFromInline let results: WindowResults<Key, Result>
@@ -27,7 +27,7 @@
         while start <= timestamp {
             let window = Window(start: start, end: start + size)
             start += advance
-            // One record can be late for one window, and in time for the next.
+            // A record can be late for one window and on time for the next.
             guard !results.isClosed(window.end) else {
                 results.skip(.late)
                 continue
@@ -45,7 +45,7 @@
     }
 }
 
-/// Sessions: records of a key that follow each other within the gap.
+/// Aggregates over sessions: a key's records that are separated by at most the gap.
 @usableFromInline final class SessionAggregate<Key: Hashable & Sendable, Value, Result> {
     @usableFromInline let aggregation: Aggregation<Key, Value, Result>
     @usableFromInline let results: WindowResults<Key, Result>
@@ -108,8 +108,9 @@
     }
 }
 
-/// A window for each record that ends with it, and one that begins just after it, as far as their
-/// records differ. What comes before the first full window is in one that begins at 0.
+/// Aggregates over sliding windows. Each record defines a window that ends at it and one that
+/// starts just after it, provided that their contents differ. Records before the first full window
+/// belong to a window that starts at 0.
 @usableFromInline final class SlidingAggregate<Key: Hashable & Sendable, Value, Result> {
     @usableFromInline typealias Series = TimedState<Key, Result>.Series
     @usableFromInline typealias Entry = TimedState<Key, Result>.Entry
@@ -141,9 +142,10 @@
 
     @inlinable func add(_ value: Value, at timestamp: Int64, to series: Series) throws {
         let leftStart = max(0, timestamp - difference)
-        /// The time of the record before this one.
+        /// The timestamp of the previous record.
         var previous: Int64?
-        /// What the windows that end with, and begin after, this record have besides.
+        /// The aggregates of the other records in the windows that end at and start after this
+        /// record.
         var (left, right): (Entry?, Entry?)
         var starts: Set<Int64> = []
         let first = series.index(from: .init(time: max(0, timestamp - 2 * difference)))
@@ -160,7 +162,7 @@
             if start == leftStart, entry.timestamp < timestamp { previous = entry.timestamp }
             try update(series, start, entry, value, timestamp)
         }
-        // The window after the record before has this record, unless another one lies between.
+        // The window after the previous record contains this record, unless another lies between.
         if let previous, previous + 1 + difference >= timestamp, !starts.contains(previous + 1) {
             try update(series, previous + 1, nil, value, timestamp)
         }

@@ -1,15 +1,15 @@
 import HeapModule
 import KafkaWire
 
-/// The results of windows: kept, and sent on at once or when their windows have closed.
+/// Stores windowed results and emits them either immediately or when their windows close.
 @usableFromInline final class WindowResults<Key: Hashable & Sendable, Result> {
     @usableFromInline typealias State = TimedState<Key, Result>
 
-    /// A window whose result is still to be sent.
+    /// A window whose result has not been emitted yet.
     @usableFromInline struct Open: Comparable {
         @usableFromInline let window: Window
         @usableFromInline let key: Key
-        /// Of windows that end together, the first that was made goes first.
+        /// The creation order, which breaks ties between windows with the same bounds.
         @usableFromInline let number: Int
 
         @inlinable init(window: Window, key: Key, number: Int) {
@@ -31,7 +31,7 @@ import KafkaWire
     @usableFromInline unowned let context: TaskContext
     @usableFromInline var open = Heap<Open>()
     @usableFromInline var opened = 0
-    /// The largest time of the records that have come here.
+    /// The largest timestamp that this step has seen.
     @usableFromInline var streamTime = Int64.min
 
     @inlinable init(
@@ -56,7 +56,7 @@ import KafkaWire
         }
     }
 
-    /// Goes on where the time was before a restart, with the windows that were open.
+    /// Restores the stream time and the open windows after a restart.
     @inlinable func resume() {
         let mark = context.restoredMark(name)
         if let mark { streamTime = mark.saturatingSum(windows.closeDelay) }
@@ -69,17 +69,17 @@ import KafkaWire
         }
     }
 
-    /// Moves time on with a record.
+    /// Advances the stream time to a record's timestamp.
     @inlinable func advance(to timestamp: Int64) { streamTime = max(streamTime, timestamp) }
 
-    /// Whether a window with this end takes no more records.
+    /// Returns whether a window with this end no longer accepts records.
     @inlinable func isClosed(_ end: Int64) -> Bool { windows.isClosed(end, at: closeTime) }
 
     @inlinable var closeTime: Int64 { streamTime.saturatingSum(-windows.closeDelay) }
 
     @inlinable func skip(_ cause: SkipCause) { context.skip(cause) }
 
-    /// Keeps a result, and sends it on if that is done at once.
+    /// Stores a result, and emits it unless results are emitted on close.
     @inlinable func set(
         _ series: State.Series, _ window: Window, _ value: Result, _ timestamp: Int64
     ) throws {
@@ -87,7 +87,7 @@ import KafkaWire
         try set(series, window, moment, series.index(of: moment), value, timestamp)
     }
 
-    /// - Parameter index: of the window's entry; `nil` for a new one.
+    /// - Parameter index: the index of the window's entry; `nil` for a new window.
     @inlinable func set(
         _ series: State.Series, _ window: Window, _ moment: Moment, _ index: Int?,
         _ value: Result, _ timestamp: Int64
@@ -106,7 +106,7 @@ import KafkaWire
         if index == nil { expect(window, series.key) }
     }
 
-    /// Removes a session that has become part of another.
+    /// Removes a session that was merged into another.
     @inlinable func remove(_ series: State.Series, _ index: Int, _ window: Window) throws {
         let old = series.entries[index].value
         state.remove(series, index)
@@ -114,18 +114,18 @@ import KafkaWire
         try next.send(Windowed(series.key, window), Change(new: nil, old: old), window.end)
     }
 
-    /// Has a window sent on once it has closed.
+    /// Schedules a window's result to be emitted when it closes.
     @inlinable func expect(_ window: Window, _ key: Key) {
         open.insert(Open(window: window, key: key, number: opened))
         opened += 1
     }
 
-    /// Sends on what has closed, if that was waited for, and forgets what is too old.
+    /// Emits the scheduled results of closed windows and drops expired entries.
     @inlinable func finish() throws {
         while let first = open.min, isClosed(first.window.end) {
             open.removeMin()
             let moment = windows.moment(of: first.window)
-            // A session may have become part of another.
+            // The session may have been merged into another.
             guard let series = state.existing(first.key), let index = series.index(of: moment)
             else { continue }
             let entry = series.entries[index]
@@ -138,7 +138,7 @@ import KafkaWire
 }
 
 extension Windows {
-    /// How long after its end a window takes records, in ms of event time.
+    /// How long after its end a window accepts records, in ms of event time.
     @inlinable var closeDelay: Int64 {
         if case .sessions(let gap) = kind { grace.saturatingSum(gap) } else { grace }
     }
@@ -146,7 +146,7 @@ extension Windows {
     @inlinable func isClosed(_ end: Int64, at closeTime: Int64) -> Bool {
         switch kind {
         case .hopping: end <= closeTime
-        // Their end is part of them.
+        // Their end is inclusive.
         case .sliding, .sessions: end < closeTime
         }
     }
@@ -159,7 +159,7 @@ extension Windows {
         }
     }
 
-    /// By which the result of a window is kept.
+    /// Returns the moment under which a window's result is stored.
     @inlinable func moment(of window: Window) -> Moment {
         switch kind {
         case .hopping, .sliding: .init(time: window.start)

@@ -1,7 +1,7 @@
 import ClientCore
 import KafkaWire
 
-/// The records of one partition that wait to be processed.
+/// The queue of one partition's unprocessed records.
 final class PartitionQueue {
     let partition: TopicPartition
     private let source: SourceInput
@@ -9,15 +9,15 @@ final class PartitionQueue {
     private let context: TaskContext
     private var batches: [ConsumerBatch] = []
     private var firstBatch = 0
-    /// Which record of the first batch comes next.
+    /// The index of the next record in the first batch.
     private var nextRecord = 0
     /// The event time of the next record, which the source has loaded; `nil` without one.
     private(set) var headTime: Int64?
-    /// Why the next record cannot be read yet.
+    /// The reason why the next record cannot be deserialized yet.
     private(set) var obstacle: FormatPending?
-    /// Records that have not been processed.
+    /// The number of queued records.
     private(set) var count = 0
-    /// The largest time that has been processed.
+    /// The largest event time processed.
     private(set) var time = Int64.min
     private var nextOffset: Offset?
     private var leaderEpoch = LeaderEpoch.none
@@ -58,7 +58,7 @@ final class PartitionQueue {
         try loadNext()
     }
 
-    /// Reads the next record again, if it could not be read yet.
+    /// Retries deserializing the next record if it is pending.
     func retry() throws { if obstacle != nil { try loadNext() } }
 
     /// The key of the record that was loaded last, until it has been processed.
@@ -75,7 +75,7 @@ final class PartitionQueue {
         }
     }
 
-    /// Loads the next record that can be processed; what cannot is left out or thrown.
+    /// Loads the next processable record. Other records are skipped or cause an error.
     private func loadNext() throws {
         headTime = nil
         if obstacle != nil { obstacle = nil }

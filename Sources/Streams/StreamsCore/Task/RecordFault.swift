@@ -7,14 +7,14 @@ public struct RecordFault: Sendable, Equatable, CustomStringConvertible {
     public let partition: TopicPartition
     public let offset: Offset
     public let cause: SkipCause
-    /// What the format or the step said.
+    /// The error from the format or the step.
     public let reason: String
 
     public var description: String {
         "\(partition) at offset \(offset): \(cause.rawValue): \(reason)"
     }
 
-    /// The record as it came, with headers that say what was wrong.
+    /// Returns the dead letter: the original record with headers that describe the error.
     func letter(_ record: ConsumerRecord, to topic: String) -> ProducerRecord {
         let notes = [
             ("streams.error", description), ("streams.topic", partition.topic),
@@ -27,17 +27,17 @@ public struct RecordFault: Sendable, Equatable, CustomStringConvertible {
     }
 }
 
-/// What becomes of a record that cannot be processed.
+/// The action to take for a record that cannot be processed.
 public enum FaultDecision: Sendable, Equatable {
-    /// The application stops, and begins with this record when it is started again.
+    /// Stops the application. After a restart, it processes this record again.
     case stop
-    /// The record is left out, and counted.
+    /// Skips and counts the record.
     case skip
-    /// The same, and it is written to this topic.
+    /// Skips and counts the record, and writes it to this dead letter topic.
     case send(to: String)
 }
 
-/// Decides over records that cannot be processed.
+/// Decides how to handle records that cannot be processed.
 public protocol FaultRule: Sendable {
     func decide(_ fault: RecordFault) -> FaultDecision
 }
@@ -46,7 +46,7 @@ extension FaultDecision: FaultRule {
     public func decide(_ fault: RecordFault) -> FaultDecision { self }
 }
 
-/// A task that does not go on.
+/// A task stopped because of a record that it could not process.
 public struct TaskFailure: Error, Equatable, CustomStringConvertible {
     public let fault: RecordFault
     public var description: String {

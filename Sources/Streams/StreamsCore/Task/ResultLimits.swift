@@ -1,8 +1,8 @@
 package import ClientCore
 import KafkaRecords
 
-/// How large results may be. A broker refuses whole batches, and with them a transaction; here the
-/// record is still known that a result was made of.
+/// The size limits for results. A broker would reject the whole batch and abort its transaction;
+/// checking here identifies the input record that caused the result.
 package struct ResultLimits {
     private var ofProducer = Int.max
     private var ofTopics: [String: Int] = [:]
@@ -10,7 +10,7 @@ package struct ResultLimits {
 
     package init() {}
 
-    /// - Parameter topics: their `max.message.bytes`.
+    /// - Parameter topics: the `max.message.bytes` of each topic.
     package init(_ producer: ProducerSettings, topics: [String: Int] = [:]) {
         ofProducer = producer.largestRecord
         ofTopics = topics.mapValues { $0 - RecordBatchHeader.byteCount }
@@ -31,7 +31,7 @@ package struct ResultLimits {
     }
 }
 
-/// A record that the producer or its topic would not take.
+/// A record exceeds the size limit of the producer or its topic.
 struct ResultTooLarge: Error, CustomStringConvertible {
     let topic: String
     let bytes: Int

@@ -1,10 +1,10 @@
 public import ClientCore
 public import KafkaWire
 
-/// A part of a topology at work on one partition of its topics: records go in, records come out.
+/// Runs one part of a topology on one partition of its input topics.
 ///
-/// Sans I/O: the owner adds what it has fetched, sends what comes out, and commits. Each record is
-/// taken in the order of event time, as far as the partitions are ahead of each other.
+/// The task does no I/O: its owner adds fetched records, sends the outputs and commits. Across
+/// partitions, the available records are processed in event-time order.
 public final class StreamTask {
     public let part: TopologyPart
     public let partition: Int32
@@ -15,16 +15,16 @@ public final class StreamTask {
     private let queues: [PartitionQueue]
     private let byPartition: [TopicPartition: PartitionQueue]
     private let byChangelog: [String: TaskState]
-    /// Where to go on with each changelog.
+    /// The next offset to restore from each changelog.
     private var restoredUpTo: [String: Offset] = [:]
     private var hasRestored = false
 
     /// - Parameters:
-    ///   - partition: the number of those that the task reads, one of each topic of the part.
-    ///   - globals: the global tables of the instance; those of the task alone unless given.
-    ///   - storage: where its states are kept besides; all of them is in memory unless given.
-    ///   - memory: bytes of states that a task with a storage holds in memory, about.
-    ///   - faults: what becomes of records that cannot be processed.
+    ///   - partition: the partition number that the task reads from each of the part's topics.
+    ///   - globals: the instance's global tables; by default the task creates its own.
+    ///   - storage: persistent storage for its stores; by default they are entirely in memory.
+    ///   - memory: the approximate memory budget in bytes for stores, if there is a storage.
+    ///   - faults: how to handle records that cannot be processed.
     public init(
         _ topology: Topology, _ part: TopologyPart, partition: Int32,
         globals: GlobalStates? = nil, storage: (any StateStorage)? = nil,
@@ -50,7 +50,7 @@ public final class StreamTask {
         byPartition = Dictionary(uniqueKeysWithValues: queues.map { ($0.partition, $0) })
         byChangelog = Dictionary(
             uniqueKeysWithValues: context.states.values.map { ($0.changelog, $0) })
-        // A state of which the storage has nothing is restored in full.
+        // A store with no entries in the storage is restored from the beginning.
         for (changelog, state) in byChangelog
         where state.state.shelf?.isEmpty == false {
             restoredUpTo[changelog] = context.storage?.position(in: changelog)
@@ -64,8 +64,7 @@ public final class StreamTask {
 
     // MARK: State
 
-    /// The partitions of the changelogs that the task's states are restored from, and where to
-    /// begin with each: after what is known already.
+    /// The changelog partitions of the task's stores, each with the next offset to restore.
     public var changelogs: [TopicPartition: Offset] {
         let all = part.changelogs.map {
             (
@@ -76,7 +75,7 @@ public final class StreamTask {
         return Dictionary(uniqueKeysWithValues: all)
     }
 
-    /// Takes up a record of a changelog. Where the task has a storage, it is seen after
+    /// Applies a changelog record. If the task has a storage, the record is visible after
     /// `writeRestored`.
     public func restore(_ record: ConsumerRecord) throws {
         try byChangelog[record.topic]?.restore(record)
@@ -85,12 +84,12 @@ public final class StreamTask {
         if let storage = context.storage, storage.isFull { try writeRestored() }
     }
 
-    /// Writes what was taken up of changelogs to the storage.
+    /// Writes the restored changelog records to the storage.
     public func writeRestored() throws {
         guard hasRestored, let storage = context.storage else { return }
         hasRestored = false
         try write(positions: storage)
-        // A query may have looked before.
+        // An earlier query may have cached stale entries.
         for state in byChangelog.values { state.forget() }
     }
 
@@ -99,8 +98,8 @@ public final class StreamTask {
         try storage.write()
     }
 
-    /// All changelogs have been read up to these ends, and the task goes on where its offsets were
-    /// committed.
+    /// Completes restoration: all changelogs have been read up to `ends`, and the task resumes at
+    /// the committed offsets.
     public func restored(
         from committed: [TopicPartition: CommittedOffset], upTo ends: [TopicPartition: Offset] = [:]
     ) throws {
@@ -120,44 +119,44 @@ public final class StreamTask {
         try checkStates()
     }
 
-    /// Notes that the storage has all that the changelogs have up to these ends, so that a restart
-    /// reads only what comes after them.
+    /// Records that the storage is up to date with the changelogs up to `ends`, so that a restart
+    /// reads only later records.
     public func keep(_ ends: [TopicPartition: Offset]) throws {
         for (partition, end) in ends { restoredUpTo[partition.topic] = end }
         if let storage = context.storage { try write(positions: storage) }
     }
 
-    /// What `prepareCommit` gave has been committed. The storage gets it together with later
-    /// commits, with `keep`, `writeCommitted` and `close` at the latest.
+    /// Signals that the result of `prepareCommit` was committed. The changes are written to the
+    /// storage together with later commits, at the latest by `keep`, `writeCommitted` or `close`.
     public func committed() throws {
         guard let storage = context.storage else { return }
         try storage.commit()
         for state in byChangelog.values { state.trim() }
     }
 
-    /// Writes all that has been committed to the storage.
+    /// Writes all committed changes to the storage.
     public func writeCommitted() throws { try context.storage?.writeBacklog() }
 
-    /// A state that cannot be read seems to have nothing; this is due before anybody is told what
-    /// came of that.
+    /// Throws if a store read failed. A failed read looks like a missing key, so call this before
+    /// emitting results.
     ///
     /// - Throws: `StateStorageError`.
     public func checkStates() throws { try context.storage?.check() }
 
-    /// Ends the use of the storage.
+    /// Closes the storage.
     public func close() { context.storage?.close() }
 
-    /// Bytes of states that a task with a storage holds in memory, about.
+    /// Sets the approximate memory budget in bytes for the stores of a task with a storage.
     public func limit(memory: Int) { context.storage?.memory = memory }
 
-    /// Bytes of states that a task with a storage has in memory now, about.
+    /// The approximate memory use in bytes of the stores of a task with a storage.
     public var memory: Int {
         guard let storage = context.storage else { return 0 }
         return byChangelog.values.reduce(storage.backlogSize) { $0 + $1.state.memory }
     }
 
-    /// Whether its states stay within their memory only if there is a commit now: what has changed
-    /// can be let go then, and not before.
+    /// Whether a commit is needed to keep the stores within their memory budget. Changed entries
+    /// can only be evicted after a commit.
     public var needsCommit: Bool {
         guard let memory = context.storage?.memoryOfEach else { return false }
         return byChangelog.values.contains { $0.state.memory > memory }
@@ -165,39 +164,39 @@ public final class StreamTask {
 
     var storage: TaskStorage? { context.storage }
 
-    /// By name.
+    /// The stores by name.
     var states: [String: AnyObject] { context.states.mapValues(\.object) }
 
     // MARK: Records
 
-    /// Adds records that were fetched.
+    /// Adds fetched records.
     ///
-    /// - Throws: `TaskFailure` for one that cannot be read.
+    /// - Throws: `TaskFailure` for a record that cannot be deserialized.
     public func add(_ batch: ConsumerBatch) throws { try byPartition[batch.partition]?.add(batch) }
 
-    /// Records of a partition that wait.
+    /// Returns the number of queued records of a partition.
     public func waiting(_ partition: TopicPartition) -> Int { byPartition[partition]?.count ?? 0 }
 
-    /// Whether any record waits.
+    /// Whether any record is ready to be processed.
     public var hasRecords: Bool { queues.contains { $0.headTime != nil } }
 
-    /// Has results fail that are larger than can be sent.
+    /// Sets the size limits above which results fail.
     package func limitResults(to limits: ResultLimits) { context.limits = limits }
 
     /// Sets the number of tasks in this task's part, which enables the check that keys belong to
     /// this partition where they cannot be repartitioned.
     package func setTaskCount(_ count: Int?) { context.taskCount = count }
 
-    /// Why a record cannot be read yet, if one waits for that; each `process` tries again.
+    /// The reason why a queued record cannot be deserialized yet, if any. Each `process` call
+    /// retries.
     public var obstacle: FormatPending? { queues.lazy.compactMap(\.obstacle).first }
 
-    /// Processes up to so many records.
+    /// Processes up to `limit` records.
     ///
-    /// - Parameter isComplete: whether nothing more can be had of a partition that has no records:
-    ///   where not, the task waits for it, for what comes may be older.
-    /// - Returns: how many there were.
-    /// - Throws: `TaskFailure`; what the record had done until then stays, and must not be
-    ///   committed.
+    /// - Parameter isComplete: returns whether a partition with an empty queue has no more records
+    ///   to fetch. If it has, the task waits for them, since they may be older.
+    /// - Returns: the number of records processed.
+    /// - Throws: `TaskFailure`. The record's partial effects remain and must not be committed.
     public func process(
         upTo limit: Int, isComplete: (TopicPartition) -> Bool = { _ in true }
     ) throws -> Int {
@@ -228,10 +227,10 @@ public final class StreamTask {
         return first
     }
 
-    /// Moves event time on without a record, so that what waits for it comes out: the last window
-    /// of a topic that has gone quiet. Records that come later may be late then.
+    /// Advances event time without a record to emit pending results, such as the last window of an
+    /// idle topic. Records that arrive afterwards may be late.
     public func advanceStreamTime(to time: Int64) throws {
-        // Before the first record there is nothing that could wait.
+        // Nothing can be pending before the first record.
         guard context.streamTime > .min, time > context.streamTime else { return }
         context.streamTime = time
         for body in context.clocks { try body(time) }
@@ -241,7 +240,7 @@ public final class StreamTask {
     /// The largest event time so far; `nil` before the first record.
     public var streamTime: Int64? { context.streamTime == .min ? nil : context.streamTime }
 
-    /// Fires the timers of the time of day, in ms since the epoch.
+    /// Fires the wall-clock timers that are due at `timeOfDay`, in ms since the epoch.
     public func advance(to timeOfDay: Int64) throws { try fireTimers(.timeOfDay, timeOfDay) }
 
     private func fireTimers(_ clock: TimerClock, _ now: Int64) throws {
@@ -251,7 +250,7 @@ public final class StreamTask {
                 continue
             }
             guard due <= now else { continue }
-            // Times that were jumped over are not made up for.
+            // Missed intervals are skipped.
             timer.next = max(due.saturatingSum(timer.interval), now.saturatingSum(1))
             try timer.body(now)
         }
@@ -259,14 +258,14 @@ public final class StreamTask {
 
     // MARK: What comes out
 
-    /// Records to be sent, in order.
+    /// Removes and returns the records to send, in order.
     public func takeOutputs() -> [ProducerRecord] { context.takeOutputs() }
 
-    /// Sends on what waits for a commit, and what has changed in the states, to the outputs. The
-    /// offsets may be committed once those are sent.
+    /// Flushes buffered results and store changes to the outputs. Returns the offsets, which may be
+    /// committed once the outputs are sent.
     ///
-    /// - Parameter take: is offered the records of changelogs, which may be millions, as they are
-    ///   made. From the first one on that it does not take, they go to the outputs.
+    /// - Parameter take: is offered each changelog record as it is created, since there may be
+    ///   millions. After it declines one, that record and all later ones go to the outputs.
     public func prepareCommit(
         offering take: (ProducerRecord) throws -> Bool = { _ in false }
     ) throws -> [TopicPartition: CommittedOffset] {
@@ -289,6 +288,6 @@ public final class StreamTask {
         return offsets
     }
 
-    /// Records that were left out, by cause.
+    /// The number of skipped records, by cause.
     public var skipped: [SkipCause: Int] { context.skipped }
 }

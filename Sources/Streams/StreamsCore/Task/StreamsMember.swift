@@ -2,50 +2,52 @@ package import ClientCore
 import KafkaProtocol
 package import KafkaWire
 
-/// A member of the group that runs a topology (KIP-1071): the coordinator says which tasks it has.
+/// A member of a streams group (KIP-1071), whose tasks the coordinator assigns.
 ///
-/// A member gives up tasks first, and says so by `own`; others get them after that. What it commits
-/// is committed in its name, so that nobody commits for tasks that are no longer his.
+/// A member first releases revoked tasks and reports that through `own`; only then do other members
+/// receive them. Commits carry the member's identity, so it cannot commit for tasks that it no
+/// longer owns.
 package struct StreamsMember: ClientMachine {
     package enum Output: Sendable {
-        /// The tasks that the member should have.
+        /// The member's target assignment.
         case assigned(TaskShare)
-        /// What keeps the application from running, in the coordinator's words.
+        /// The coordinator's reasons why the application cannot run.
         case obstacles([Obstacle])
-        /// Where members that answer queries can be reached, with what they have.
+        /// The members' query endpoints and their partitions.
         case endpoints([MemberEndpoint])
-        /// The group goes on without the member, whose tasks may be others' by now. It joins again.
+        /// The member was removed from the group, and its tasks may have been reassigned. It
+        /// rejoins.
         case evicted
-        /// The end of a `commit`.
+        /// The result of a `commit`.
         case committed(UInt64, ClientError?)
-        /// The end of a `fetchOffsets`.
+        /// The result of a `fetchOffsets`.
         case fetched(UInt64, Result<[TopicPartition: CommittedOffset], ClientError>)
         case left
-        /// A retry would not change it.
+        /// A non-retriable error.
         case failed(ClientError)
     }
 
     package struct Obstacle: Sendable, Equatable {
         package let reason: String
-        /// Whether it goes without anybody's doing.
+        /// Whether the condition resolves without intervention.
         package let passes: Bool
     }
 
     package typealias Member = GroupMember<GroupCall>
 
-    /// How soon to ask again while there are obstacles.
+    /// The heartbeat interval while there are obstacles.
     private static let patience = Duration.milliseconds(500)
 
     private let topology: Topology
     private let processID: String
     /// `application.server`
     private let endpoint: BrokerAddress?
-    /// Of the endpoints that are known; the coordinator sends others.
+    /// The epoch of the known endpoints. The coordinator sends new ones if it differs.
     private var endpointEpoch: Int32 = -1
     private var network: Network<GroupCall>
     private var member: Member
     private var owned = TaskShare()
-    /// What the coordinator was last told.
+    /// The tasks last reported to the coordinator.
     private var told: TaskShare?
     private var obstacles: [Obstacle] = []
     private var outputs: [Output] = []
@@ -54,8 +56,8 @@ package struct StreamsMember: ClientMachine {
     package private(set) var nextWake: ClientInstant?
 
     /// - Parameters:
-    ///   - processID: what the members of one process share.
-    ///   - endpoint: where other instances can ask this one for its states.
+    ///   - processID: the ID shared by all members of one process.
+    ///   - endpoint: the address at which other instances can query this one's stores.
     package init(
         _ topology: Topology, _ settings: NetworkSettings, processID: String,
         endpoint: BrokerAddress? = nil, seed: UInt64
@@ -69,10 +71,10 @@ package struct StreamsMember: ClientMachine {
 
     // MARK: What the owner does
 
-    /// Says which tasks the member has now.
+    /// Reports the tasks that the member currently owns.
     package mutating func own(_ tasks: TaskShare) { owned = tasks }
 
-    /// The member, for transactions that commit its offsets.
+    /// The member's identity, for committing offsets in a transaction.
     package var groupMetadata: ConsumerGroupMetadata {
         ConsumerGroupMetadata(
             groupID: topology.name, generation: member.isMember ? member.epoch : -1,
@@ -91,7 +93,7 @@ package struct StreamsMember: ClientMachine {
         member.fetchOffsets(of: partitions, waiter: waiter, deadline: now + .seconds(60))
     }
 
-    /// Leaves the group, so that others go on with its tasks at once; `left` is told.
+    /// Leaves the group, so that its tasks are reassigned immediately. Outputs `left` when done.
     package mutating func leave() { isLeaving = true }
 
     package mutating func shutDown(now: ClientInstant) {
@@ -146,7 +148,7 @@ package struct StreamsMember: ClientMachine {
             request.userEndpoint = endpoint.map { .init(host: $0.host, port: $0.port) }
             request.clientTags = []
         }
-        // A member that has joined may not name another.
+        // The topology may only be sent when joining.
         if !member.isMember { request.topology = .init(topology) }
         return request
     }
@@ -173,7 +175,7 @@ package struct StreamsMember: ClientMachine {
         }
     }
 
-    /// Adds the remedy to the coordinator's refusal of a topology that is not the group's.
+    /// Adds a remedy to the coordinator's rejection of a topology that differs from the group's.
     private func explained(_ error: ClientError) -> ClientError {
         guard case .broker(.invalidRequest, let message?) = error, message.hasPrefix("Topology up")
         else { return error }
@@ -190,7 +192,8 @@ package struct StreamsMember: ClientMachine {
         do throws(Member.Failure) {
             let answer = try member.takeHeartbeat(
                 of: StreamsGroupHeartbeatRequest.self, completion, &network, now)
-            // 3: the coordinator makes the topics; 5: it waits for more members.
+            // Status 3: the coordinator is creating topics. Status 5: it is waiting for more
+            // members.
             report(
                 (answer.status ?? []).map {
                     Obstacle(reason: $0.statusDetail, passes: [3, 5].contains($0.statusCode))
@@ -255,12 +258,12 @@ package struct StreamsMember: ClientMachine {
     package mutating func metrics(now: ClientInstant) -> [ClientMetric] { network.metrics(now) }
 }
 
-/// A member that answers queries, and the partitions whose states it has.
+/// A member's query endpoint, and the partitions whose stores it holds.
 package struct MemberEndpoint: Sendable, Equatable {
     package let address: BrokerAddress
-    /// Inputs of the tasks that it runs.
+    /// The input partitions of its active tasks.
     package let active: Set<TopicPartition>
-    /// Inputs of the tasks whose states it has a copy of.
+    /// The input partitions of its standby tasks.
     package let copies: Set<TopicPartition>
 
     package init(
@@ -290,7 +293,7 @@ extension Set<TaskID> {
     fileprivate init(tasks: [StreamsGroupHeartbeatResponse.TaskIDs]) {
         self.init()
         for task in tasks {
-            // Parts are numbered by us.
+            // This library always uses part numbers as subtopology IDs.
             guard let part = Int(task.subtopologyID) else { continue }
             for partition in task.partitions { insert(TaskID(part: part, partition: partition)) }
         }

@@ -1,6 +1,6 @@
 import ClientCore
 
-/// Why a record was left out of a result, or of everything.
+/// The reason why a record was skipped, for one result or entirely.
 public enum SkipCause: String, Sendable, CaseIterable {
     case noKey = "no key"
     case noValue = "no value"
@@ -11,19 +11,19 @@ public enum SkipCause: String, Sendable, CaseIterable {
     case unsendable = "its result cannot be sent"
 }
 
-/// What the steps of one task share: their states, where they send, and what is done at a commit.
+/// The context that a task's steps share: their stores, outlets and commit callbacks.
 @usableFromInline final class TaskContext {
     @usableFromInline let topology: String
     @usableFromInline let partition: Int32
-    /// The largest time taken so far; `.min` before the first record.
+    /// The largest event time processed; `.min` before the first record.
     @usableFromInline var streamTime = Int64.min
     @usableFromInline var outputs: [ProducerRecord] = []
     @usableFromInline var skipped: [SkipCause: Int] = [:]
-    /// By the name of the topic.
+    /// The sources by topic name.
     @usableFromInline var sources: [String: SourceInput] = [:]
     @usableFromInline var outlets: [Int: AnyObject] = [:]
     @usableFromInline var states: [String: TaskState] = [:]
-    /// In the order of the steps.
+    /// Callbacks, in step order.
     @usableFromInline var beforeCommit: [() throws -> Void] = []
     @usableFromInline var whenRestored: [() throws -> Void] = []
     @usableFromInline var timers: [StepTimer] = []
@@ -41,7 +41,7 @@ public enum SkipCause: String, Sendable, CaseIterable {
     var limits = ResultLimits()
 
     @usableFromInline let globals: GlobalStates
-    /// Where states are kept besides; `nil` when all of them is in memory.
+    /// The persistent storage; `nil` if all stores are entirely in memory.
     @usableFromInline let storage: TaskStorage?
 
     @usableFromInline init(
@@ -53,7 +53,7 @@ public enum SkipCause: String, Sendable, CaseIterable {
         self.partition = partition
     }
 
-    /// Ends the references that steps have to each other through the context.
+    /// Breaks the reference cycles between the steps and the context.
     func takeApart() {
         (outlets, sources, states) = ([:], [:], [:])
         (beforeCommit, whenRestored, timers, clocks) = ([], [], [], [])
@@ -62,7 +62,7 @@ public enum SkipCause: String, Sendable, CaseIterable {
 
     // MARK: Where steps send
 
-    /// The outlet of a step that stands before.
+    /// Returns the outlet of an upstream step.
     @inlinable func outlet<Key, Value>(of node: Int, _: Key.Type, _: Value.Type) -> Outlet<
         Key, Value
     > {
@@ -72,7 +72,7 @@ public enum SkipCause: String, Sendable, CaseIterable {
         return outlet
     }
 
-    /// A new outlet for a step.
+    /// Creates the outlet of a step.
     @inlinable func makeOutlet<Key, Value>(of node: Int) -> Outlet<Key, Value> {
         let outlet = Outlet<Key, Value>(self)
         outlets[node] = outlet
@@ -81,7 +81,7 @@ public enum SkipCause: String, Sendable, CaseIterable {
 
     @usableFromInline func send(_ record: consuming ProducerRecord) { outputs.append(record) }
 
-    /// The same for what a step has made of a record, which is to blame if it cannot be sent.
+    /// Sends a step's result. Throws if it is too large, so that the input record is blamed.
     @usableFromInline func send(
         resultTo topic: consuming String, _ partition: Int32?, key: consuming [UInt8]?,
         value: consuming [UInt8]?, _ timestamp: Int64
@@ -101,7 +101,7 @@ public enum SkipCause: String, Sendable, CaseIterable {
 
     // MARK: State and time
 
-    /// The state with this name, made the first time.
+    /// Returns the store with this name, creating it on first use.
     @inlinable func state<State: KeptState>(_ name: String, _ make: () -> State) -> State {
         if let known = states[name] {
             guard let state = known.object as? State else {
@@ -128,12 +128,12 @@ public enum SkipCause: String, Sendable, CaseIterable {
         beforeCommit.append(body)
     }
 
-    /// Calls `body` with the event time when it moves on without a record.
+    /// Registers `body` to be called with the event time when it advances without a record.
     @usableFromInline func whenTimeMoves(_ body: @escaping (Int64) throws -> Void) {
         clocks.append(body)
     }
 
-    /// Calls `body` once all states and marks are back.
+    /// Registers `body` to be called once all stores and marks are restored.
     @usableFromInline func afterRestore(_ body: @escaping () throws -> Void) {
         whenRestored.append(body)
     }
@@ -149,7 +149,7 @@ public enum SkipCause: String, Sendable, CaseIterable {
     /// Milliseconds.
     @usableFromInline let interval: Int64
     @usableFromInline let body: (Int64) throws -> Void
-    /// When it is due; `nil` before time has begun.
+    /// The next due time; `nil` until the clock first advances.
     @usableFromInline var next: Int64?
 
     @usableFromInline init(
@@ -161,10 +161,10 @@ public enum SkipCause: String, Sendable, CaseIterable {
     }
 }
 
-/// Which time moves a timer.
+/// The clock that drives a timer.
 public enum TimerClock: Sendable {
-    /// Event time: it moves with records only.
+    /// Event time, which only records advance.
     case streamTime
-    /// The time of day.
+    /// Wall-clock time.
     case timeOfDay
 }

@@ -1,4 +1,4 @@
-/// A part of a topology for one partition.
+/// Identifies a task: one part of a topology on one partition.
 public struct TaskID: Hashable, Comparable, Sendable, CustomStringConvertible {
     /// `TopologyPart.number`
     public let part: Int
@@ -12,15 +12,15 @@ public struct TaskID: Hashable, Comparable, Sendable, CustomStringConvertible {
     public static func < (a: TaskID, b: TaskID) -> Bool {
         (a.part, a.partition) < (b.part, b.partition)
     }
-    /// As Kafka Streams names it: `0_3`.
+    /// The ID in Kafka Streams' notation, such as `0_3`.
     public var description: String { "\(part)_\(partition)" }
 }
 
 /// The tasks of one member.
 public struct TaskShare: Sendable, Equatable {
-    /// Those that it processes records for.
+    /// The tasks whose records the member processes.
     public var active: Set<TaskID>
-    /// Those whose states it keeps up to date, to take over at once.
+    /// The tasks whose stores the member keeps up to date for fast failover.
     public var standby: Set<TaskID>
 
     public init(active: Set<TaskID> = [], standby: Set<TaskID> = []) {

@@ -1,8 +1,8 @@
 import KafkaSecurity
 import KafkaWire
 
-/// Times that survive a restart, in the metadata of committed offsets, as Kafka Streams writes
-/// them: a byte 2, the partition's time, and times of steps by name.
+/// Times that survive a restart in the metadata of committed offsets. The format is Kafka Streams':
+/// the byte 2, the partition time, and the steps' times by name.
 struct TaskTimes: Equatable {
     var partitionTime: Int64
     var marks: [String: Int64] = [:]
@@ -12,7 +12,7 @@ struct TaskTimes: Equatable {
         self.marks = marks
     }
 
-    /// `nil` for metadata of others.
+    /// Returns `nil` for metadata in any other format.
     init?(metadata: String) {
         guard let bytes = Base64.decode(metadata), bytes.count >= 9, bytes[0] == 1 || bytes[0] == 2
         else { return nil }

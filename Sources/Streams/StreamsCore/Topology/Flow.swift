@@ -1,4 +1,4 @@
-/// What a topology is made with: streams and tables begin here.
+/// The builder of a topology, which creates its source streams and tables.
 public final class Flow {
     @usableFromInline let name: String
     @usableFromInline var steps: [TopologyStep] = []
@@ -6,7 +6,7 @@ public final class Flow {
     @usableFromInline var shared: Set<String> = []
     private var globals: [String: @Sendable () -> GlobalState] = [:]
     @usableFromInline var problems: [String] = []
-    /// Handles of what is read already, by topic.
+    /// The streams that have already been created, by topic.
     @usableFromInline var readers: [String: Any] = [:]
     /// Steps whose records were sent through a repartition topic, by the topic's name.
     @usableFromInline var repartitions: [String: (step: Int, reader: Any)] = [:]
@@ -15,7 +15,7 @@ public final class Flow {
 
     // MARK: What is read
 
-    /// The records of a topic. A topic that is read twice is fetched once.
+    /// Returns a stream of a topic's records. A topic that is read twice is fetched only once.
     @inlinable public func stream<Key, Value>(_ topic: Topic<Key, Value>) -> Stream<Key, Value> {
         if let known = readers[topic.name] {
             if let stream = known as? Stream<Key, Value> { return stream }
@@ -26,11 +26,11 @@ public final class Flow {
         return stream
     }
 
-    /// The latest value of each key of a topic.
+    /// Returns a table of the latest value of each key of a topic.
     ///
     /// - Parameters:
-    ///   - store: the name of its state.
-    ///   - history: how far back earlier values are known, as for `Stream.table`.
+    ///   - store: the name of its state store.
+    ///   - history: how long old values are retained, as for `Stream.table`.
     @inlinable public func table<Key: Hashable, Value>(
         _ topic: Topic<Key, Value>, store: String, history: Duration? = nil
     ) -> Table<Key, Value> {
@@ -39,7 +39,7 @@ public final class Flow {
 
     // MARK: What steps add
 
-    /// - Parameter other: a step whose topics have as many partitions.
+    /// - Parameter other: a step whose topics must be co-partitioned with this one.
     @inlinable func source<Key, Value>(
         _ topic: Topic<Key, Value>, own: OwnTopic?, beside other: Int? = nil
     ) -> Stream<Key, Value> {
@@ -52,7 +52,7 @@ public final class Flow {
         return Stream(flow: self, step: step, key: topic.key, value: topic.value)
     }
 
-    /// Adds a step; `install` makes it for a task.
+    /// Adds a step. `install` instantiates it in a task.
     @discardableResult
     @usableFromInline func add(
         _ kind: TopologyStep.Kind, inputs: [Int] = [], states: [String] = [],
@@ -68,7 +68,7 @@ public final class Flow {
         return number
     }
 
-    /// Declares a state.
+    /// Declares a state store.
     @usableFromInline func declare(_ state: String, _ configs: [String: String]) {
         if states[state] != nil {
             report("two steps have the name \(state): give one of them another")
@@ -78,7 +78,7 @@ public final class Flow {
             topic: InternalTopic.changelog(of: state, in: name), configs: configs)
     }
 
-    /// Declares a state that several steps may name.
+    /// Declares a state store that several steps may share.
     @usableFromInline func declareShared(_ state: String, _ configs: [String: String]) {
         if shared.insert(state).inserted { declare(state, configs) }
     }
@@ -91,8 +91,8 @@ public final class Flow {
         globals[name] = make
     }
 
-    /// The stream as it comes back from a topic in which records with equal keys are together. A
-    /// second use of the same step shares the topic.
+    /// Routes a stream through a repartition topic, so that equal keys are in one partition.
+    /// Repeated calls for the same step share the topic.
     @inlinable func repartition<Key, Value>(
         _ stream: Stream<Key, Value>, _ name: String, partitions: Int32? = nil
     ) -> Stream<Key, Value> {

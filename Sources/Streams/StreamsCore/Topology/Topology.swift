@@ -1,5 +1,5 @@
-/// What an application does with its topics: a value that is made once, and can be printed, run,
-/// tested and compared.
+/// An application's processing graph: an immutable value that can be printed, run, tested and
+/// compared.
 ///
 ///     let topology = try Topology("word-count") { flow in
 ///         flow.stream(Topic("lines", key: .utf8, value: .utf8))
@@ -9,19 +9,19 @@
 ///             .to(Topic("counts", key: .utf8, value: .int64))
 ///     }
 ///
-/// Its name is the `application.id`: the group that instances share, and what the names of its own
-/// topics begin with.
+/// Its name is the `application.id`: the ID of the group that the instances share, and the prefix
+/// of its internal topics.
 public struct Topology: Sendable {
     public let name: String
-    /// Each comes after those that it gets records from.
+    /// The steps in topological order.
     @usableFromInline let steps: [TopologyStep]
     @usableFromInline let states: [String: StateTopic]
-    /// What makes the global tables of an instance.
+    /// The factories for an instance's global tables.
     let globals: [String: @Sendable () -> GlobalState]
-    /// The parts that tasks are made of, one for each partition.
+    /// The subtopologies. Each has one task per partition.
     public let parts: [TopologyPart]
 
-    /// - Throws: `TopologyError`, which names all that is wrong.
+    /// - Throws: `TopologyError`, which lists all problems.
     public init(_ name: String, _ build: (Flow) throws -> Void) throws {
         let flow = Flow(name)
         try build(flow)
@@ -50,13 +50,13 @@ public struct Topology: Sendable {
         return found.subtracting(part.inputs).sorted()
     }
 
-    /// The topics that it writes results to, as far as they are known before there are records.
+    /// The output topics that are known statically.
     package var sinks: Set<String> {
         Set(steps.compactMap { if case .sink(let topic) = $0.kind { topic } else { nil } })
     }
 }
 
-/// What is wrong with a topology, each with the remedy.
+/// The problems of an invalid topology, each with a remedy.
 public struct TopologyError: Error, Equatable, CustomStringConvertible {
     public let problems: [String]
     public var description: String { problems.joined(separator: "\n") }
@@ -66,36 +66,36 @@ public struct TopologyError: Error, Equatable, CustomStringConvertible {
 @usableFromInline struct TopologyStep: Sendable {
     @usableFromInline enum Kind: Sendable, Equatable {
         case source(topic: String)
-        /// What it does, and its name where it has one.
+        /// The operation and its optional name.
         case step(String, name: String?)
-        /// `nil` where each record says the topic.
+        /// The topic is `nil` if it is chosen per record.
         case sink(topic: String?)
     }
 
     @usableFromInline let number: Int
     @usableFromInline let kind: Kind
-    /// Steps that it gets records from.
+    /// The upstream steps.
     @usableFromInline let inputs: [Int]
-    /// States that it writes or reads.
+    /// The stores that the step reads or writes.
     @usableFromInline let states: [String]
-    /// Steps whose topics must have equal partitions.
+    /// The steps whose topics must be co-partitioned.
     @usableFromInline let copartitioned: [Int]
     /// The repartition topic that a source reads.
     @usableFromInline let ownTopic: OwnTopic?
-    /// Makes the step for a task, and has its inputs send to it.
+    /// Instantiates the step in a task and connects it to its inputs.
     @usableFromInline let install: @Sendable (TaskContext) -> Void
 }
 
-/// The changelog of a state.
+/// The changelog topic of a store.
 @usableFromInline struct StateTopic: Sendable, Equatable {
     @usableFromInline let topic: String
-    /// Under Kafka's keys.
+    /// Kafka topic configs.
     @usableFromInline let configs: [String: String]
 
-    /// Of a state that has the latest value of each key.
+    /// The configs for a store of each key's latest value.
     @usableFromInline static let tableConfigs = ["cleanup.policy": "compact"]
 
-    /// Of a state that has the values of each key within `history` ms of event time.
+    /// Returns the configs for a versioned store that retains `history` ms of event time.
     @usableFromInline static func versionedConfigs(history: Int64) -> [String: String] {
         let (kept, isTooLong) = history.addingReportingOverflow(86_400_000)
         return [
@@ -104,9 +104,9 @@ public struct TopologyError: Error, Equatable, CustomStringConvertible {
         ]
     }
 
-    /// Of a state whose values go after `retention` ms of event time.
+    /// Returns the configs for a store whose values expire after `retention` ms of event time.
     @usableFromInline static func windowConfigs(retention: Int64) -> [String: String] {
-        // A day more: event time may run ahead of the time of day.
+        // Add a day, since event time may run ahead of wall-clock time.
         let (kept, isTooLong) = retention.addingReportingOverflow(86_400_000)
         return [
             "cleanup.policy": "compact,delete", "retention.ms": "\(isTooLong ? .max : kept)",

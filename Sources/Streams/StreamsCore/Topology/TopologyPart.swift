@@ -1,9 +1,9 @@
-/// A topic that the application has made for itself.
+/// An internal topic of the application.
 public struct OwnTopic: Sendable, Equatable {
     public let name: String
-    /// `nil` where it follows from the topics that records come from.
+    /// `nil` if the count is derived from the upstream topics.
     public let partitions: Int32?
-    /// Under Kafka's keys.
+    /// Kafka topic configs.
     public let configs: [String: String]
 
     @inlinable init(name: String, partitions: Int32?, configs: [String: String]) {
@@ -12,22 +12,22 @@ public struct OwnTopic: Sendable, Equatable {
         self.configs = configs
     }
 
-    /// Of topics that records pass through: they are deleted once they have been read.
+    /// The configs for repartition topics, whose records are deleted once they have been consumed.
     @usableFromInline static let passing = [
         "cleanup.policy": "delete", "retention.ms": "-1", "segment.bytes": "52428800",
     ]
 }
 
-/// Steps that belong together: connected directly, or by a state that they share. Only a
-/// repartition topic cuts a topology in parts. A part has a task for each partition of its topics.
+/// A subtopology: steps that are connected directly or through a shared store. Only repartition
+/// topics separate parts. A part has one task per partition of its topics.
 public struct TopologyPart: Sendable, Equatable {
-    /// The number by which tasks are named.
+    /// The part's number in task IDs.
     public let number: Int
     public let sources: [String]
     public let repartitionSources: [OwnTopic]
     public let repartitionSinks: [String]
     public let changelogs: [OwnTopic]
-    /// Topics that must have equal partitions.
+    /// Groups of topics that must be co-partitioned.
     public let copartitioned: [[String]]
     @usableFromInline let steps: [Int]
     @usableFromInline let states: [String]
@@ -82,7 +82,7 @@ public struct TopologyPart: Sendable, Equatable {
         }
     }
 
-    /// The topics that a step's records come from, within its part.
+    /// Returns the topics that feed a step within its part.
     @usableFromInline static func topics(above number: Int, _ steps: [TopologyStep]) -> [String] {
         if case .source(let topic) = steps[number].kind { return [topic] }
         return steps[number].inputs.flatMap { topics(above: $0, steps) }
@@ -92,7 +92,7 @@ public struct TopologyPart: Sendable, Equatable {
     public var inputs: [String] { (sources + repartitionSources.map(\.name)).sorted() }
 }
 
-/// Which numbers belong together.
+/// A union-find structure over step numbers.
 @usableFromInline struct Groups {
     @usableFromInline var parents: [Int]
 

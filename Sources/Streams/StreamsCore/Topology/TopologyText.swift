@@ -1,6 +1,6 @@
-/// A topology as text and as a drawing, and what another version of it would lose.
+/// Text and diagram representations of a topology, and compatibility checks between versions.
 extension Topology: CustomStringConvertible {
-    /// Its parts, each with its steps: what they are called, and where records come from.
+    /// The parts and their steps, with each step's name and inputs.
     public var description: String {
         var lines = ["Topology \(name)"]
         for part in parts {
@@ -17,7 +17,7 @@ extension Topology: CustomStringConvertible {
         return lines.joined(separator: "\n")
     }
 
-    /// The same as a Mermaid flowchart, which GitHub and many editors draw.
+    /// The topology as a Mermaid flowchart, which GitHub and many editors render.
     public var mermaid: String {
         var lines = ["flowchart TD"]
         for part in parts {
@@ -33,7 +33,7 @@ extension Topology: CustomStringConvertible {
         for step in steps {
             for input in step.inputs { lines.append("  s\(input) --> s\(step.number)") }
         }
-        // Repartition topics lead from one part to another.
+        // Repartition topics connect the parts.
         for sink in steps {
             guard case .sink(let topic?) = sink.kind else { continue }
             for source in steps where source.kind == .source(topic: topic) {
@@ -43,8 +43,8 @@ extension Topology: CustomStringConvertible {
         return lines.joined(separator: "\n")
     }
 
-    /// The states of an earlier version that this one would not find again: those whose step has
-    /// another name now, or keeps something else. Run by a test, it tells of them before a release.
+    /// Returns the stores of an earlier version that this one cannot reuse, because their step was
+    /// renamed or stores another kind of data. Call it in a test to detect this before a release.
     public func lostStates(since earlier: Topology) -> [String] {
         earlier.states.filter { name, state in
             guard self.name == earlier.name, let now = states[name] else { return true }
@@ -52,7 +52,7 @@ extension Topology: CustomStringConvertible {
         }.keys.sorted()
     }
 
-    /// Whether this version goes on with all that the earlier one has kept.
+    /// Returns whether this version can reuse all stores of the earlier one.
     public func isCompatible(with earlier: Topology) -> Bool {
         lostStates(since: earlier).isEmpty
     }
@@ -69,7 +69,7 @@ extension TopologyStep {
 }
 
 extension String {
-    /// Letters, digits and underscores only.
+    /// A Mermaid node ID with only letters, digits and underscores.
     fileprivate var identifier: String {
         "state_" + String(map { $0.isLetter || $0.isNumber ? $0 : "_" })
     }
