@@ -2,10 +2,11 @@ import Logging
 import StreamsCore
 import Synchronization
 
-/// Copies a task's storage from an instance that has it, while other tasks go on. Where that fails,
-/// the changelogs bring all.
+/// Copies a task's storage from another instance while other tasks keep running. If that fails, the
+/// task is restored from its changelogs.
 final class CheckpointFetch: @unchecked Sendable {
-    // Sendable: storage and copy are those of `work` alone until `isDone`.
+    // The class is safely `Sendable` because only `work` accesses `storage` and `copy` until
+    // `isDone`.
     let storage: any StateStorage
     private let id: TaskID
     private let copy: CheckpointCopy
@@ -13,11 +14,12 @@ final class CheckpointFetch: @unchecked Sendable {
     private let done = Atomic(false)
     private var work: Task<Void, Never>?
 
-    /// An instance that has just given the task up may be opening its copy: how often it is asked.
+    /// The maximum number of attempts. An instance that has just released the task may still be
+    /// opening its standby.
     private static let attempts = 5
     private static let backoff = Duration.milliseconds(50)
 
-    /// - Parameter sources: those who have the task, in the order in which they are asked.
+    /// - Parameter sources: the instances that have the task, in the order in which to try them.
     init(
         _ id: TaskID, _ copy: CheckpointCopy, _ storage: any StateStorage, from sources: [PeerCall],
         _ log: Logger
@@ -33,7 +35,7 @@ final class CheckpointFetch: @unchecked Sendable {
 
     var isDone: Bool { done.load(ordering: .acquiring) }
 
-    /// Ends it, and closes the storage.
+    /// Cancels the copy and closes the storage.
     func abandon() async {
         work?.cancel()
         await work?.value

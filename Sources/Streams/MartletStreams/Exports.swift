@@ -1,4 +1,4 @@
-// Who imports MartletStreams can make topologies, and has the clients' types.
+// Importing MartletStreams also exposes the topology API and the client types.
 @_exported public import ClientCore
 @_exported public import StreamsCore
 @_exported public import struct KafkaSecurity.Secret

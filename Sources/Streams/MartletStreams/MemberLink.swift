@@ -7,19 +7,19 @@ import NIOPosix
 import StreamsCore
 import Synchronization
 
-/// Runs a `StreamsMember`, and keeps what it tells until somebody asks.
+/// Runs a `StreamsMember` and buffers its outputs until the worker takes them.
 final class MemberLink: Sendable {
-    /// What a worker has to take care of.
+    /// Membership changes that the worker must handle.
     struct News {
-        /// The tasks that it should have; `nil` for no change.
+        /// The target assignment; `nil` if unchanged.
         var target: TaskShare?
-        /// The tasks are gone without its doing.
+        /// Whether the member was evicted and has lost its tasks.
         var isEvicted = false
-        /// Where members answer queries; `nil` for no change.
+        /// The members' query endpoints; `nil` if unchanged.
         var endpoints: [MemberEndpoint]?
         var failure: ClientError?
 
-        /// Whether this member or another one has a task.
+        /// Whether any member has been assigned a task.
         var showsTasks: Bool {
             target ?? TaskShare() != TaskShare()
                 || endpoints?.contains { !$0.active.isEmpty } == true
@@ -68,11 +68,11 @@ final class MemberLink: Sendable {
         ) { outputs in
             for output in outputs { box.take(output, log) }
         }
-        // It joins by itself once it has begun.
+        // The member joins the group as soon as the loop first runs it.
         loop.enter { _, _ in ((), true) }
     }
 
-    /// What has happened since the last call.
+    /// Returns the changes since the last call.
     func takeNews() -> News {
         box.state.withLock { state in
             defer { state.news = News() }
@@ -80,7 +80,7 @@ final class MemberLink: Sendable {
         }
     }
 
-    /// Says which tasks the member has now.
+    /// Reports the tasks that the member currently owns.
     func own(_ tasks: TaskShare) {
         loop.enter { member, _ in
             member.own(tasks)
@@ -116,7 +116,7 @@ final class MemberLink: Sendable {
         return try result.get()
     }
 
-    /// Leaves the group, so that others go on at once, and ends the connections.
+    /// Leaves the group, so that its tasks are reassigned immediately, and closes the connections.
     func leave() async {
         await withCheckedContinuation { continuation in
             let isOver = box.state.withLock { state in
@@ -128,7 +128,7 @@ final class MemberLink: Sendable {
                 member.leave()
                 return ((), true)
             }
-            // A coordinator that cannot be reached learns by the session's end.
+            // An unreachable coordinator removes the member when its session expires.
             loop.at(ClientLoop<StreamsMember>.now + .seconds(5)) { [box] in box.left() }
         }
         await loop.stop { member, now in member.shutDown(now: now) }

@@ -1,9 +1,9 @@
 import Synchronization
 
-/// What an application has been told, for its workers to see.
+/// Pause, stop and worker-count requests, shared with the workers.
 final class Orders: Sendable {
     private struct State {
-        /// The numbers of those that are to work; none is given twice.
+        /// The numbers of the workers that should run. Numbers are never reused.
         var workers: [Int] = []
         var nextWorker = 0
         var isPaused = false
@@ -11,7 +11,7 @@ final class Orders: Sendable {
     }
 
     private let state = Mutex(State())
-    /// The numbers of workers to start; it ends with `stop`.
+    /// The numbers of the workers to start. `stop` ends the stream.
     let starts: AsyncStream<Int>
     private let starting: AsyncStream<Int>.Continuation
 
@@ -30,7 +30,7 @@ final class Orders: Sendable {
         }
     }
 
-    /// `false` for the last one, which stays.
+    /// Removes the newest worker. Returns `false` if it is the only one, which is kept.
     func removeWorker() -> Bool {
         state.withLock { $0.workers.count > 1 && $0.workers.popLast() != nil }
     }

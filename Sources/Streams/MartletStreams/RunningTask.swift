@@ -2,26 +2,26 @@ import KafkaWire
 import StreamsCore
 import Synchronization
 
-/// A task that a worker runs, and that queries look into between two batches of records.
+/// A task that a worker runs. Queries access it between batches of records.
 final class RunningTask: @unchecked Sendable {
     private struct Standing {
         var role = TaskStatus.Role.standby
-        /// When a copy had all that its changelogs had; `nil` when it never did.
+        /// The last time at which a standby was caught up with its changelogs; `nil` if never.
         var complete: ContinuousClock.Instant?
         var processed = 0
-        /// What was skipped and has been reported.
+        /// The skip counts that have already been reported.
         var reported: [SkipCause: Int] = [:]
     }
 
     let id: TaskID
-    /// Tells this use of the task's storage from an earlier or later one.
+    /// Distinguishes this use of the task's storage from earlier and later ones.
     let incarnation = (0..<8).map { _ in UInt8.random(in: 0...255) }
     let partitions: [TopicPartition]
-    /// Those of the task's changelogs.
+    /// The task's changelog partitions.
     let changelogs: [TopicPartition]
     private let standing = Mutex(Standing())
-    /// Whoever uses the task holds it. Global tables, which tasks share, change only while none of
-    /// their worker's tasks processes, and queries do not reach them.
+    /// Guards every access to `task`. Global tables, which tasks share, change only while none of
+    /// their worker's tasks is processing, and queries do not access them.
     private let lock = Mutex(())
     private let task: StreamTask
 
@@ -36,7 +36,7 @@ final class RunningTask: @unchecked Sendable {
         try lock.withLock { _ in try body(task) }
     }
 
-    /// The same for a query, which has no answer from a state that cannot be read.
+    /// Like `use`, but for queries: throws if a store read failed.
     func ask<Result: Sendable>(_ body: (StreamTask) throws -> Result) throws -> Result {
         try use { core in
             let result = try body(core)
@@ -45,7 +45,7 @@ final class RunningTask: @unchecked Sendable {
         }
     }
 
-    /// Fires the timers of the time of day and processes what waits; how many records that were.
+    /// Fires wall-clock timers and processes the queued records. Returns the number processed.
     func process(at now: Int64, isComplete: (TopicPartition) -> Bool) throws -> Int {
         let count = try use { core in
             try core.advance(to: now)
@@ -57,10 +57,10 @@ final class RunningTask: @unchecked Sendable {
 
     func become(_ role: TaskStatus.Role) { standing.withLock { $0.role = role } }
 
-    /// The copy has all that its changelogs had at a time.
+    /// Records that the standby has all changelog records written before `time`.
     func noteComplete(at time: ContinuousClock.Instant) { standing.withLock { $0.complete = time } }
 
-    /// Whether the task is this instance's, or its copy is not older than `staleness`.
+    /// Returns whether the task is active here, or is a standby that lags by at most `staleness`.
     func isFresh(enough staleness: Duration?) -> Bool {
         standing.withLock { standing in
             if standing.role == .running || standing.role == .paused { return true }
@@ -69,7 +69,7 @@ final class RunningTask: @unchecked Sendable {
         }
     }
 
-    /// The records that were skipped since the last call.
+    /// Returns the counts of records skipped since the last call.
     func takeSkipped() -> [SkipCause: Int] {
         let skipped = use { $0.skipped }
         return standing.withLock { standing in
@@ -87,14 +87,14 @@ final class RunningTask: @unchecked Sendable {
     }
 }
 
-/// The tasks of all workers of an instance, for its queries.
+/// The tasks of all of an instance's workers, used by queries.
 final class TaskRegistry: Sendable {
     private let tasks = Mutex<[TaskID: RunningTask]>([:])
 
     func add(_ task: RunningTask) { tasks.withLock { $0[task.id] = task } }
 
     func remove(_ task: RunningTask) {
-        // Another worker may have it by now.
+        // Another worker may own the task by now.
         tasks.withLock { if $0[task.id] === task { $0[task.id] = nil } }
     }
 

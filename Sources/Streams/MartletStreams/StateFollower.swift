@@ -5,16 +5,16 @@ import Logging
 import StreamsCore
 import Synchronization
 
-/// Keeps the states of tasks that process no records in step with their changelogs: of standbys,
-/// and of tasks that are about to begin. Other tasks go on meanwhile.
+/// Applies changelog records to the stores of standby and restoring tasks. Active tasks keep
+/// running in the meantime.
 final class StateFollower {
-    /// What a task has to know before it begins.
+    /// The offsets that a task needs before it starts.
     private struct Start {
         let committed: [TopicPartition: CommittedOffset]
         let ends: [TopicPartition: Offset]
     }
 
-    /// A task that begins once its states are complete.
+    /// A task that starts once its stores are restored.
     private final class Wanted: Sendable {
         let task: RunningTask
         let start = Mutex<Result<Start, any Error>?>(nil)
@@ -27,13 +27,13 @@ final class StateFollower {
     private var owners: [TopicPartition: RunningTask] = [:]
     private var wanted: [TaskID: Wanted] = [:]
     private var restored = 0
-    /// `nil` where no query asks how old the copies are.
+    /// `nil` without a query endpoint, since only queries need the staleness of standbys.
     private let ages: CopyAges?
     private let metrics: StreamsMetrics
     private let log: Logger
     private var nextProgress = ContinuousClock.now
 
-    /// Between two lines of the log that say how far tasks are.
+    /// The interval between log lines that report restoration progress.
     static let progressInterval = Duration.seconds(5)
 
     init(
@@ -47,7 +47,7 @@ final class StateFollower {
     }
 
     var all: Set<TaskID> { Set(tasks.keys) }
-    /// Tasks that are about to begin.
+    /// The tasks that are restoring in order to become active.
     var beginning: Set<TaskID> { Set(wanted.keys) }
 
     // MARK: Tasks come and go
@@ -57,7 +57,7 @@ final class StateFollower {
         try assign()
     }
 
-    /// Has a task begin once it has all that its changelogs have now.
+    /// Schedules a task to start once it has reached the current end of its changelogs.
     func begin(_ id: TaskID) {
         guard let task = tasks[id], wanted[id] == nil else { return }
         if wanted.isEmpty { nextProgress = .now + Self.progressInterval }
@@ -68,7 +68,8 @@ final class StateFollower {
         Task {
             let start: Result<Start, any Error>
             do {
-                // Answered after the last transaction of who had the task before.
+                // The coordinator responds only after the previous owner's last transaction has
+                // ended.
                 var committed = try await member.committed(task.partitions)
                 let upstream = task.use { $0.upstreamPartitions }
                 if committed.count < task.partitions.count, !task.changelogs.isEmpty,
@@ -84,7 +85,7 @@ final class StateFollower {
         }
     }
 
-    /// Keeps tasks from beginning that the coordinator has given to others meanwhile.
+    /// Cancels the start of tasks that the coordinator has since assigned to other members.
     func keepAsStandbys(_ ids: Set<TaskID>) {
         for id in ids { wanted.removeValue(forKey: id)?.task.become(.standby) }
     }
@@ -110,12 +111,12 @@ final class StateFollower {
 
     // MARK: The changelogs
 
-    /// Takes up what the changelogs have gained.
+    /// Applies new changelog records.
     ///
-    /// - Parameter patience: how long to wait for more, and how long to read at most.
+    /// - Parameter patience: how long to wait for records, and the maximum time to read.
     func read(_ patience: Duration) async throws {
         guard !owners.isEmpty else {
-            // Tasks without states wait for their offsets only, which come soon.
+            // Stateless tasks only wait for their offsets, which arrive quickly.
             if patience > .zero { try await Task.sleep(for: min(patience, .milliseconds(2))) }
             return
         }
@@ -151,8 +152,7 @@ final class StateFollower {
         return count
     }
 
-    /// The tasks whose states are complete, with where their offsets were committed. They are
-    /// followed no longer.
+    /// Removes and returns the fully restored tasks, with their committed offsets.
     func takeComplete() throws -> [(RunningTask, [TopicPartition: CommittedOffset])] {
         var complete: [(RunningTask, [TopicPartition: CommittedOffset])] = []
         for (id, wanted) in wanted.sorted(by: { $0.key < $1.key }) {
@@ -167,13 +167,13 @@ final class StateFollower {
         return complete
     }
 
-    /// How many changes were taken up since the last call.
+    /// Returns the number of changelog records applied since the last call.
     func takeRestored() -> Int {
         defer { restored = 0 }
         return restored
     }
 
-    /// Notes in the storages of tasks that they have all that their changelogs have.
+    /// Records in each task's storage that it is up to date with its changelogs.
     func settle(_ tasks: some Collection<RunningTask>) async throws {
         let ends = try await reader.ends(of: tasks.flatMap(\.changelogs))
         for task in tasks {

@@ -3,10 +3,11 @@ import KafkaWire
 import Logging
 import MartletClient
 
-/// Reads topics that hold state: changelogs, and topics of global tables.
+/// Reads changelog topics and the topics of global tables.
 struct StateReader {
     private let consumer: Consumer
-    /// Reads nothing: on the other's connections, a question would wait for the end of a fetch.
+    /// Used only for offset requests, which would wait behind a fetch on the connections of
+    /// `consumer`.
     private let asking: Consumer
 
     init(_ settings: StreamsSettings, _ log: Logger) throws(ClientError) {
@@ -17,7 +18,7 @@ struct StateReader {
         consumer = try Consumer(reading, logger: log)
     }
 
-    /// Reads these partitions; new ones from the offset given on.
+    /// Assigns these partitions. Newly added ones start at the given offset.
     func assign(_ positions: [TopicPartition: Offset]) throws {
         let known = Set(consumer.assignment)
         try consumer.assign(Array(positions.keys))
@@ -26,9 +27,9 @@ struct StateReader {
         }
     }
 
-    /// Gives the records that have come to `take`.
+    /// Passes the next batch of records to `take`.
     ///
-    /// - Returns: how many there were; none when nothing came in time.
+    /// - Returns: the number of records; 0 on a timeout.
     func readNext(
         _ timeout: Duration, _ take: (ConsumerRecord) throws -> Void
     ) async throws -> Int {
@@ -37,10 +38,10 @@ struct StateReader {
         return batch.records.count
     }
 
-    /// Whether all has been read up to these ends.
+    /// Returns whether all partitions have been read up to these end offsets.
     func hasReached(_ ends: [TopicPartition: Offset]) throws -> Bool {
         for (partition, end) in ends where end > Offset(0) {
-            // The last offset may be a transaction's mark, which no batch shows.
+            // The last offset may be a transaction marker, which appears in no batch.
             guard let position = try consumer.position(of: partition), position >= end else {
                 return false
             }
@@ -48,8 +49,8 @@ struct StateReader {
         return true
     }
 
-    /// Those of all records: behind a transaction that a killed instance has left open, there may
-    /// be what the next one has committed.
+    /// Returns the end offsets including uncommitted records. A transaction that a killed instance
+    /// left open may be followed by records that its successor committed.
     func ends(of partitions: [TopicPartition]) async throws -> [TopicPartition: Offset] {
         partitions.isEmpty ? [:] : try await asking.endOffsets(partitions)
     }

@@ -6,25 +6,25 @@ import MartletClient
 import ProcessSignals
 public import StreamsCore
 
-/// Runs a topology on a cluster of Kafka 4.2 or later, together with all other instances that have
-/// the topology's name.
+/// Runs a topology on Kafka 4.2 or later, sharing the work with all instances that use the same
+/// topology name.
 ///
 ///     try await StreamsApplication(topology, bootstrap: "localhost:9092").runAsProgram()
 ///
-/// The broker shares the tasks out among the instances. An instance that stops leaves the group,
-/// and others go on with its tasks at once; states come back from their changelogs.
+/// The broker distributes the tasks among the instances. An instance that stops leaves the group,
+/// and the others take over its tasks immediately, restoring state from the changelogs.
 public final class StreamsApplication: Sendable {
     let topology: Topology
     let settings: StreamsSettings
     let log: Logger
     let metrics: StreamsMetrics
     let orders: Orders
-    /// The tasks that run here.
+    /// The tasks on this instance.
     let registry = TaskRegistry()
-    /// Where the others run.
+    /// The locations of the other instances' tasks.
     let peers = Peers()
 
-    /// - Parameter metrics: where metrics go; what the process has been given by default.
+    /// - Parameter metrics: the metrics backend; defaults to the one that the process bootstrapped.
     /// - Throws: `invalidSetting`.
     public init(
         _ topology: Topology, bootstrap: String, logger: Logger = Logger(label: "martlet.streams"),
@@ -46,10 +46,10 @@ public final class StreamsApplication: Sendable {
         orders = Orders(workers: settings.workers)
     }
 
-    /// Works until `stop` is called or the task is cancelled; what was begun is committed then.
+    /// Runs until `stop` is called or the task is cancelled, then commits the work in progress.
     ///
-    /// - Throws: `TaskFailure` for a record that cannot be processed; `ClientError` for what a
-    ///   retry does not change, such as a login that fails.
+    /// - Throws: `TaskFailure` for a record that cannot be processed; `ClientError` for a
+    ///   non-retriable error, such as an authentication failure.
     public func run() async throws {
         let listener = try listen()
         defer { close(listener) }
@@ -59,7 +59,8 @@ public final class StreamsApplication: Sendable {
             try await withThrowingDiscardingTaskGroup { group in
                 for await number in orders.starts {
                     group.addTask {
-                        // A task of its own: what is under way ends in order, also when cancelled.
+                        // An unstructured task lets the worker shut down cleanly even after
+                        // cancellation.
                         do { try await Task { try await self.work(number, processID) }.value } catch
                         {
                             self.stop()
@@ -73,35 +74,35 @@ public final class StreamsApplication: Sendable {
         }
     }
 
-    /// The same for a program that does nothing else: Ctrl-C and SIGTERM stop it in order.
+    /// Like `run`, for a standalone program: Ctrl-C and SIGTERM trigger a clean shutdown.
     public func runAsProgram() async throws {
         let watch = TerminationWatch { self.stop() }
         defer { watch.cancel() }
         try await run()
     }
 
-    /// Has `run` commit, leave the group and return.
+    /// Makes `run` commit, leave the group and return.
     public func stop() { orders.stop() }
 
-    /// Has the tasks of this instance commit and then process nothing, timers included, until
-    /// `resume` (KIP-834). They stay here and answer queries, and copies are kept in step.
+    /// Makes this instance's tasks commit and suspend processing and timers until `resume`
+    /// (KIP-834). They stay assigned and serve queries, and standbys keep updating.
     public func pause() { orders.isPaused = true }
 
-    /// Ends a `pause`.
+    /// Resumes processing after `pause`.
     public func resume() { orders.isPaused = false }
 
-    /// How many workers this instance is to have.
+    /// The target number of workers on this instance.
     public var workers: Int { orders.workers }
 
-    /// Has one more member join the group, which gives it its share of the tasks (KIP-663).
+    /// Adds a worker, which joins the group and receives a share of the tasks (KIP-663).
     public func addWorker() { orders.addWorker() }
 
-    /// Has the newest worker commit and leave the group.
+    /// Makes the newest worker commit and leave the group.
     ///
-    /// - Returns: `false` where it is the only one, which stays.
+    /// - Returns: `false` if it is the only worker, which is kept.
     @discardableResult public func removeWorker() -> Bool { orders.removeWorker() }
 
-    /// Asks the coordinator for standbys: its default is none.
+    /// Sets the group's standby count, since the coordinator's default is zero.
     private func setStandbys() async {
         guard let standbys = settings.standbys,
             topology.parts.contains(where: { !$0.changelogs.isEmpty })
@@ -111,7 +112,7 @@ public final class StreamsApplication: Sendable {
             let admin = try Admin(AdminSettings(network: settings.network), logger: log)
             defer { Task { await admin.close() } }
             let known = try await admin.describeConfigs([group], names: [key])[group]?.get()
-            // The operator's choice stays.
+            // Never override a value set by the operator.
             guard let entry = known?.first, entry.source != .group, entry.value != "\(standbys)"
             else { return }
             _ = try await admin.alterConfigs([group: [key: .set("\(standbys)")]])[group]?.get()
@@ -121,7 +122,7 @@ public final class StreamsApplication: Sendable {
         }
     }
 
-    /// Runs a worker, and another one after a failure that may pass.
+    /// Runs a worker, and replaces it after a transient failure.
     private func work(_ number: Int, _ processID: String) async throws {
         var mustStop: Bool { !orders.wants(worker: number) }
         while !mustStop {
@@ -131,7 +132,7 @@ public final class StreamsApplication: Sendable {
                 log.warning("worker \(number) begins anew: \(error)")
                 if !mustStop { try await Task.sleep(for: settings.network.reconnectBackoffMax) }
             } catch let error as FormatPending {
-                // It came up where no record can wait: within a step, or in a state.
+                // The error arose inside a step or a store, where the record cannot wait.
                 log.notice("worker \(number) begins anew: \(error)")
                 if !mustStop { try await Task.sleep(for: settings.network.reconnectBackoffMax) }
             }
@@ -140,7 +141,7 @@ public final class StreamsApplication: Sendable {
 }
 
 extension ClientError {
-    /// Whether a new producer and member may do better.
+    /// Whether a new producer and member may recover from the error.
     fileprivate var mayPass: Bool {
         switch self {
         case .fenced, .transactionAborted, .logTruncated: return true

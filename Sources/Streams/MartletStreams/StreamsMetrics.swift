@@ -1,8 +1,8 @@
 import CoreMetrics
 import StreamsCore
 
-/// Reports what an instance does to the process's metrics system (swift-metrics), under Kafka
-/// Streams' names where it has one, with `application-id` as a dimension.
+/// Reports an instance's metrics to swift-metrics, using Kafka Streams' names where they exist and
+/// `application-id` as a dimension.
 struct StreamsMetrics: Sendable {
     let processed: Counter
     let restored: Counter

@@ -2,19 +2,19 @@ public import ClientCore
 import Foundation
 public import StreamsCore
 
-/// How an application runs.
+/// The configuration of a Streams application.
 public struct StreamsSettings: Sendable {
-    /// What becomes of records when instances fail (`processing.guarantee`).
+    /// The processing guarantee when instances fail (`processing.guarantee`).
     public enum Guarantee: Sendable {
-        /// None is lost; results may count some twice.
+        /// No record is lost, but some may be reflected in results twice.
         case atLeastOnce
-        /// Results count each record once, for readers of committed records.
+        /// Results reflect each record exactly once, for `read_committed` consumers.
         case exactlyOnce
     }
 
     public var network: NetworkSettings
     public var guarantee = Guarantee.atLeastOnce
-    /// `commit.interval.ms`: 30 s, or 100 ms with exactly-once, until it is set.
+    /// `commit.interval.ms`. Defaults to 30 s, or 100 ms with exactly-once.
     public var commitInterval: Duration {
         get {
             givenCommitInterval ?? (guarantee == .exactlyOnce ? .milliseconds(100) : .seconds(30))
@@ -22,32 +22,35 @@ public struct StreamsSettings: Sendable {
         set { givenCommitInterval = newValue }
     }
     private var givenCommitInterval: Duration?
-    /// `num.stream.threads`: members of the group in this process, each with connections and
-    /// transactions of its own. The tasks of one share all cores already; more of them help where
-    /// reading and sending take the time.
+    /// `num.stream.threads`: the number of group members in this process, each with its own
+    /// connections and transactions. One worker's tasks already use all cores; more workers help if
+    /// fetching and producing are the bottleneck.
     public var workers = 1
-    /// After so long without a record, a task's event time moves on with the time of day, and the
-    /// last windows close. Records that come later may be late then. `nil`: only records move it.
+    /// After this long without a record, a task's event time advances with the wall clock, which
+    /// closes the last windows. Records that arrive afterwards may be late. If `nil`, only records
+    /// advance event time.
     public var idleTime: Duration?
-    /// Where states are kept that need not fit into memory, and that the next start finds again:
-    /// `DiskStates(path)`, of the library of that name. `nil`: in memory, restored from changelogs.
+    /// Persistent storage for state stores, which may then exceed memory and survive restarts:
+    /// `DiskStates(path)`, from the library of that name. If `nil`, stores are kept in memory and
+    /// restored from their changelogs.
     public var states: (any StateDirectory)?
-    /// Bytes of states that are held in memory where `states` is set, of all tasks together, about.
+    /// The approximate memory budget in bytes for the stores of all tasks, if `states` is set.
     public var stateMemory = 256 << 20
-    /// How many other instances keep a copy of each state, to take over at once
-    /// (`num.standby.replicas`). It becomes a config of the group, unless that has one already;
-    /// `nil` leaves it to the cluster.
+    /// `num.standby.replicas`: the number of other instances that keep a copy of each store for
+    /// fast failover. It is set as a group config unless the group already has one; `nil` uses the
+    /// cluster's setting.
     public var standbys: Int? = 1
-    /// `application.server`: where other instances ask this one for the states that it has. `nil`:
-    /// they cannot.
+    /// `application.server`: the endpoint on which other instances query this instance's stores.
+    /// `nil` disables it.
     public var server: QueryServer?
-    /// What becomes of records that cannot be read or processed, or whose results are too large.
+    /// How to handle records that cannot be deserialized or processed, or whose results are too
+    /// large.
     public var faults: any FaultRule = FaultDecision.stop
     /// `auto.offset.reset`, for topics that the application has never read.
     public var offsetReset = OffsetReset.earliest
-    /// Compression and the like of what the application writes.
+    /// Customizes the producer's settings, such as compression.
     public var producer: @Sendable (inout ProducerSettings) -> Void = { _ in }
-    /// Buffers and the like of what it reads.
+    /// Customizes the consumer's settings, such as buffer sizes.
     public var consumer: @Sendable (inout ConsumerSettings) -> Void = { _ in }
 
     public init(network: NetworkSettings) { self.network = network }

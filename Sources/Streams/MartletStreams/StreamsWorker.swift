@@ -6,8 +6,8 @@ import Logging
 import MartletClient
 import StreamsCore
 
-/// One member of the group at work: reads the topics of its tasks, has the tasks process them, and
-/// writes and commits what comes out. `WorkerTasks` has what happens when tasks come and go.
+/// One group member: fetches its tasks' input, runs the tasks, and produces and commits their
+/// output. Assignment changes are handled in `WorkerTasks.swift`.
 final class StreamsWorker {
     let topology: Topology
     let settings: StreamsSettings
@@ -18,23 +18,23 @@ final class StreamsWorker {
     let member: MemberLink
     let consumer: Consumer
     let follower: StateFollower
-    /// What queries see.
+    /// The tasks that are visible to queries.
     let registry: TaskRegistry
     let peers: Peers
     let globals: GlobalStates
     var tasks: [TaskID: RunningTask] = [:]
     var owners: [TopicPartition: RunningTask] = [:]
     var paused: Set<TopicPartition> = []
-    /// What the group has committed, as far as this worker knows.
+    /// The group's committed offsets, as last known to this worker.
     var committed: [TopicPartition: CommittedOffset] = [:]
-    /// When tasks had their last records, and what time those were of.
+    /// The wall-clock time and stream time at which each task last processed a record.
     var lastActive: [TaskID: (now: Int64, streamTime: Int64)] = [:]
-    /// What the coordinator wants this member to have.
+    /// The target assignment from the coordinator.
     var target = TaskShare()
     /// Tasks whose storages are being copied from other instances.
     var fetches: [TaskID: CheckpointFetch] = [:]
     let writing: ProducerSettings
-    /// Found out when the first task comes.
+    /// Determined when the first task is assigned.
     var limits: ResultLimits?
     private let producer: Producer
     let admin: Admin
@@ -48,9 +48,11 @@ final class StreamsWorker {
     private var nextPurge = ContinuousClock.now + purgeInterval
     private var nextSettling = ContinuousClock.now + purgeInterval
 
-    /// `repartition.purge.interval.ms`, and how often storages learn how far they are.
+    /// `repartition.purge.interval.ms`; also the interval at which storages record their changelog
+    /// positions.
     private static let purgeInterval = Duration.seconds(30)
-    /// Records of a partition that wait for those of another, before it is read no further.
+    /// The number of records that a partition may queue while waiting for another before it is
+    /// paused.
     private static let queueLimit = 1000
 
     init(_ application: StreamsApplication, processID: String, number: Int) throws(ClientError) {
@@ -64,7 +66,7 @@ final class StreamsWorker {
         follower = try StateFollower(settings, member, metrics, log)
         var reading = ConsumerSettings(network: settings.network)
         reading.offsetReset = settings.offsetReset
-        // A topic that is missing is reported; one made here would have any number of partitions.
+        // Report a missing topic instead of auto-creating it with an arbitrary partition count.
         reading.network.createsTopics = false
         settings.consumer(&reading)
         if settings.guarantee == .exactlyOnce { reading.isolation = .readCommitted }
@@ -83,9 +85,9 @@ final class StreamsWorker {
 
     // MARK: The loop
 
-    /// Works for as long as the application wants it to.
+    /// Runs until the application stops or removes this worker.
     ///
-    /// - Throws: `TaskFailure` for a record that nobody can process; `ClientError`.
+    /// - Throws: `TaskFailure` for a record that cannot be processed; `ClientError`.
     func run() async throws {
         do {
             while orders.wants(worker: number) {
@@ -97,13 +99,14 @@ final class StreamsWorker {
                     try await commit(isPeriodic: true)
                 }
                 if nextReport <= .now { report() }
-                // Nothing above need suspend, and there may be no other thread for other tasks.
+                // The calls above may never suspend, and other tasks may have no other thread to
+                // run on.
                 await Task.yield()
             }
             try await commit()
             try await settle(tasks.values)
         } catch {
-            // What was not committed is processed again, here or elsewhere.
+            // Uncommitted records are reprocessed, here or on another instance.
             await end(isAborting: true)
             throw error
         }
@@ -133,7 +136,7 @@ final class StreamsWorker {
         if !isResting { try await commit() }
         isResting = true
         for task in tasks.values { task.become(.paused) }
-        // A pause is no time without records.
+        // A pause does not count as idle time.
         lastActive = [:]
         try await Task.sleep(for: patience)
     }
@@ -142,7 +145,7 @@ final class StreamsWorker {
         if isResting { for task in tasks.values { task.become(.running) } }
         isResting = false
         var timeout = patience
-        // What is at hand for all partitions, so that their tasks can work side by side.
+        // Take the buffered batches of all partitions, so that their tasks can run in parallel.
         for _ in 0..<max(1, owners.count) {
             guard let batch = try await consumer.poll(timeout: timeout) else { break }
             try owners[batch.partition]?.use { try $0.add(batch) }
@@ -161,12 +164,12 @@ final class StreamsWorker {
         try pauseLongQueues()
     }
 
-    /// Has all tasks process what waits, on as many cores as are free; how many records each had.
+    /// Processes the queued records of all tasks in parallel. Returns each task's record count.
     private func process(at now: Int64) async throws -> [TaskID: Int] {
         let process = { @Sendable [consumer] (task: RunningTask) in
             try task.process(at: now) { consumer.lag(of: $0) == 0 }
         }
-        // One of them needs no other thread.
+        // One of the tasks runs on the current thread.
         let others = tasks.values.filter { $0.use(\.hasRecords) }.dropFirst()
         return try await withThrowingTaskGroup(of: (TaskID, Int).self) { group in
             for task in others { group.addTask { (task.id, try process(task)) } }
@@ -179,7 +182,7 @@ final class StreamsWorker {
         }
     }
 
-    /// Reads no further in partitions whose records wait for those of others.
+    /// Pauses partitions whose queued records are waiting for other partitions.
     private func pauseLongQueues() throws {
         let full = owners.filter { id, task in task.use { $0.waiting(id) } > Self.queueLimit }.keys
         let (new, free) = (Set(full).subtracting(paused), paused.subtracting(full))
@@ -188,7 +191,7 @@ final class StreamsWorker {
         if !free.isEmpty { try consumer.resume(Array(free)) }
     }
 
-    /// Moves the event time of a task that has had no records for `idleTime`.
+    /// Advances the event time of a task that has had no records for `idleTime`.
     private func moveTime(
         of id: TaskID, _ task: StreamTask, isIdle: Bool, _ now: Int64
     ) throws {
@@ -211,7 +214,7 @@ final class StreamsWorker {
         }
     }
 
-    /// Sends a record where that needs no waiting; whether it did.
+    /// Enqueues a record if that is possible without waiting. Returns whether it was enqueued.
     private func sendAtOnce(_ record: ProducerRecord) throws -> Bool {
         guard settings.guarantee == .atLeastOnce || transaction != nil else { return false }
         hasSent = true
@@ -225,7 +228,7 @@ final class StreamsWorker {
 
     // MARK: Commits
 
-    /// Commits what all tasks have done.
+    /// Commits the work of all tasks.
     ///
     /// - Parameter isPeriodic: whether to skip the commit if nothing but idle time has advanced.
     func commit(isPeriodic: Bool = false) async throws {
@@ -251,8 +254,8 @@ final class StreamsWorker {
         for task in tasks.values { try task.use { try $0.committed() } }
         if hasChanged, nextPurge <= .now { await purge() }
         guard nextSettling <= .now else { return }
-        // Only a commit shows that the changelogs' ends are this worker's. But states must not lag
-        // for as long as changelogs keep their deletions.
+        // Only a commit proves that this worker wrote the ends of the changelogs. Still, stores
+        // must not lag for as long as the changelogs retain tombstones.
         guard hasChanged else {
             return try tasks.values.forEach { try $0.use { try $0.writeCommitted() } }
         }
@@ -276,13 +279,13 @@ final class StreamsWorker {
         metrics.commits.increment()
     }
 
-    /// Ends a transaction whose tasks are others' by now.
+    /// Aborts the open transaction after its tasks were reassigned.
     func abort() async throws {
         if transaction != nil { try await producer.abortTransaction() }
         transaction = nil
     }
 
-    /// Deletes the records of repartition topics that have been processed: nobody else reads them.
+    /// Deletes processed records from repartition topics, which have no other consumers.
     private func purge() async {
         nextPurge = .now + Self.purgeInterval
         let own = Set(topology.parts.flatMap { $0.repartitionSources.map(\.name) })
@@ -314,7 +317,7 @@ final class StreamsWorker {
 
     // MARK: Global tables
 
-    /// Reads the topics of global tables before any task begins, and what comes later as it comes.
+    /// Loads the global tables before any task starts, and applies new records on later calls.
     private func readGlobals() async throws {
         guard !globals.topics.isEmpty else { return }
         if let globalReader {

@@ -1,28 +1,29 @@
 public import StreamsCore
 
-/// What a task of this instance does, and has done since it came here.
+/// The role of a task on this instance, and its statistics since it was assigned.
 public struct TaskStatus: Sendable, Equatable {
     public enum Role: Sendable, Equatable {
-        /// It reads its changelogs before it begins: so many offsets are left, once that is known.
+        /// The task is reading its changelogs. `remaining` is the number of offsets left, once
+        /// known.
         case restoring(remaining: Int?)
         case running
-        /// It has committed what it did, and waits for `resume`.
+        /// The task has committed its work and is waiting for `resume`.
         case paused
-        /// It keeps a copy of the states of a task that runs elsewhere.
+        /// The task keeps a copy of the stores of a task that is active elsewhere.
         case standby
     }
 
     public let id: TaskID
     public let role: Role
-    /// Records that have gone through its steps.
+    /// The number of records processed.
     public let processed: Int
-    /// Records that were left out, by cause.
+    /// The number of skipped records, by cause.
     public let skipped: [SkipCause: Int]
-    /// Bytes of `stateMemory` that it uses, about; 0 where states are not on disk.
+    /// The approximate bytes of `stateMemory` in use; 0 if the stores are not on disk.
     public let memory: Int
 }
 
 extension StreamsApplication {
-    /// The tasks that are here, in their order.
+    /// The tasks on this instance, sorted by ID.
     public var status: [TaskStatus] { registry.all.map(\.status) }
 }

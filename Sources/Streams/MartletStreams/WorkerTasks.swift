@@ -3,13 +3,14 @@ import KafkaWire
 import MartletClient
 import StreamsCore
 
-/// Tasks that come to a worker, and go.
+/// Assignment and revocation of a worker's tasks.
 extension StreamsWorker {
-    /// Does as the coordinator says: gives up tasks first, and says so; others get them after that.
+    /// Reconciles with the coordinator's assignment. Revoked tasks are released and acknowledged
+    /// first; only then can other members receive them.
     func follow(_ news: MemberLink.News) async throws {
         if let failure = news.failure { throw failure }
         if news.isEvicted {
-            // Others have the tasks: what was not committed is theirs to do.
+            // Other members own the tasks now and will reprocess the uncommitted records.
             try await abort()
             await closeAll()
             try consumer.assign([])
@@ -26,7 +27,7 @@ extension StreamsWorker {
         member.own(target)
     }
 
-    /// Ends what is not in the target.
+    /// Releases the tasks that are not in the target assignment.
     private func giveUpOthers() async throws {
         let gone = Set(tasks.keys).subtracting(target.active)
         if !gone.isEmpty {
@@ -50,7 +51,8 @@ extension StreamsWorker {
         for id in target.active.sorted() { follower.begin(id) }
     }
 
-    /// Finds out how large results may be. What topics allow counts for compressed records.
+    /// Determines the maximum size of results. Topic limits apply to compressed records, so they
+    /// are only used without compression.
     private func findLimits() async {
         var topics: [String: Int] = [:]
         defer { limits = ResultLimits(writing, topics: topics) }
@@ -64,7 +66,8 @@ extension StreamsWorker {
                 case .success(let entries):
                     topics[sink.name] = entries.first?.value.flatMap { Int($0) }
                 case .failure(let error):
-                    // It may be made by its first record, or its configs are not for this user.
+                    // The topic may be auto-created by its first record, or the user may not
+                    // describe its configs.
                     log.info(
                         "results that are too large for \(sink.name) will stop all work: \(error)")
                 }
@@ -74,8 +77,8 @@ extension StreamsWorker {
         }
     }
 
-    /// Finds out how many tasks each part has: queries choose by it. All topics are there once
-    /// anybody has a task.
+    /// Determines each part's task count, which routes queries. All topics exist once any member
+    /// has a task.
     private func countPartitions() async throws {
         var counts: [Int: Int] = [:]
         for part in topology.parts {
@@ -87,7 +90,7 @@ extension StreamsWorker {
         peers.learn(partitions: counts)
     }
 
-    /// Begins the tasks whose states are complete, and keeps the others in step.
+    /// Starts the fully restored tasks and keeps the others up to date.
     func begin() async throws {
         let isWaiting = !follower.beginning.isEmpty
         try await follower.read(isWaiting ? .milliseconds(tasks.isEmpty ? 50 : 5) : .zero)
@@ -110,7 +113,7 @@ extension StreamsWorker {
             metadata: restored > 0 ? ["restored": "\(restored) changes"] : [:])
     }
 
-    /// The task; `nil` while its storage is being copied from another instance.
+    /// Opens a task. Returns `nil` while its storage is being copied from another instance.
     private func open(_ id: TaskID) throws -> RunningTask? {
         guard let part = topology.parts.first(where: { $0.number == id.part }) else {
             throw ClientError.invalidState(
@@ -167,24 +170,24 @@ extension StreamsWorker {
         shareMemory()
     }
 
-    /// All tasks of the process have one budget.
+    /// Divides the process-wide memory budget among all tasks.
     private func shareMemory() {
         guard settings.states != nil else { return }
         let all = registry.all
         for task in all { task.use { $0.limit(memory: settings.stateMemory / max(1, all.count)) } }
     }
 
-    /// Ends the use of all tasks as they stand.
+    /// Closes all tasks without committing.
     func closeAll() async {
         for fetch in fetches.values { await fetch.abandon() }
-        // It fails for a closed consumer only, whose tasks are closed nonetheless.
+        // This fails only if the consumer is closed; its tasks are closed regardless.
         let followed = (try? follower.remove(follower.all)) ?? []
         for task in Array(tasks.values) + followed { close(task) }
         (tasks, owners, committed, paused, lastActive) = ([:], [:], [:], [], [:])
         (target, fetches) = (TaskShare(), [:])
     }
 
-    /// Has storages know how far they are, so that the next start reads only what follows.
+    /// Records the changelog positions in the storages, so that a restart reads only later records.
     func settle(_ tasks: some Collection<RunningTask>) async throws {
         guard settings.states != nil, !tasks.isEmpty else { return }
         try await follower.settle(tasks)

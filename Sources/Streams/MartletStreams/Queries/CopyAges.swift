@@ -1,10 +1,10 @@
 import KafkaWire
 import Synchronization
 
-/// Finds out how old copies of states are: asks the cluster each second how far their changelogs
-/// are, and notes when the copies have reached that.
+/// Tracks the staleness of standbys: queries the changelog end offsets every second, and records
+/// when each standby has reached them.
 final class CopyAges: Sendable {
-    /// How far changelogs were at a time.
+    /// The changelog end offsets at one instant.
     private struct Ends {
         let time: ContinuousClock.Instant
         let offsets: [TopicPartition: Offset]
@@ -23,12 +23,12 @@ final class CopyAges: Sendable {
 
     init(_ reader: StateReader) { self.reader = reader }
 
-    /// Notes the age of each task's copy; called after what came was taken up.
+    /// Updates the staleness of each standby. Call it after applying fetched records.
     func update(_ tasks: some Collection<RunningTask>) throws {
         if let ends = state.withLock({ $0.ends }) {
             for task in tasks {
                 let own = ends.offsets.filter { task.changelogs.contains($0.key) }
-                // A task that has just come was not asked for.
+                // The last request did not cover a newly added task.
                 guard own.count == task.changelogs.count, try reader.hasReached(own) else {
                     continue
                 }
@@ -44,9 +44,9 @@ final class CopyAges: Sendable {
         guard mustAsk else { return }
         let partitions = tasks.flatMap(\.changelogs)
         Task {
-            // Before the question: what is written meanwhile may be missing in the answer.
+            // Take the time before the request, since the response may miss later writes.
             let time = ContinuousClock.now
-            // Without an answer the copies grow old, which is what queries see then.
+            // If the request fails, the standbys become stale, which queries then observe.
             let offsets = try? await reader.ends(of: partitions)
             state.withLock { state in
                 if let offsets { state.ends = Ends(time: time, offsets: offsets) }

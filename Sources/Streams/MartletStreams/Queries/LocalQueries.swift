@@ -2,17 +2,17 @@ import ClientCore
 import KafkaWire
 public import StreamsCore
 
-/// What an application has counted and joined so far, for those who run it.
+/// Interactive queries on the state stores of this instance.
 ///
 ///     let words = Store("words", key: .utf8, value: .int64)
 ///     let count = try application.value(of: "swift", in: words)
 ///
-/// Each instance answers for its own tasks and for those that it is a standby of, whose copies are
-/// behind by a commit or more. With `from:` a query goes to the instance that has the key.
+/// Each instance serves its active tasks and its standbys, which lag by one commit or more. The
+/// variants with `from:` route a query to the instance that owns the key.
 extension StreamsApplication {
-    /// The value of a key in a table or an aggregate; `nil` when there is none here.
+    /// Returns the value of a key in a table or aggregate, or `nil` if this instance has none.
     ///
-    /// - Throws: `StateStorageError` for a state of other types.
+    /// - Throws: `StateStorageError` if the store has different types.
     public func value<Key, Value>(
         of key: Key, in store: Store<Key, Value>
     ) throws -> Value? {
@@ -22,10 +22,10 @@ extension StreamsApplication {
         return nil
     }
 
-    /// The value that a key of a versioned table had at a time, in ms since the epoch; `nil` when
-    /// there is none here.
+    /// Returns the value of a key in a versioned table at a time in ms since the epoch, or `nil` if
+    /// this instance has none.
     ///
-    /// - Throws: `StateStorageError` for a state of other types, or one that is not versioned.
+    /// - Throws: `StateStorageError` if the store has different types or is not versioned.
     public func value<Key, Value>(
         of key: Key, in store: Store<Key, Value>, asOf time: Int64
     ) throws -> Value? {
@@ -37,16 +37,16 @@ extension StreamsApplication {
         return nil
     }
 
-    /// Calls `body` with all keys and values that are here, in no order.
+    /// Calls `body` with every key and value on this instance, in unspecified order.
     public func forEach<Key, Value>(
         in store: Store<Key, Value>, _ body: (Key, Value) throws -> Void
     ) throws {
         for task in registry.all { try task.ask { try $0.view(of: store)?.forEach(body) } }
     }
 
-    /// The results that a key has in windows, the oldest first.
+    /// Returns a key's windowed results, oldest first.
     ///
-    /// - Throws: `StateStorageError` for a state of other types, or without windows.
+    /// - Throws: `StateStorageError` if the store has different types or is not windowed.
     public func windows<Key, Value>(
         of key: Key, in store: Store<Key, Value>
     ) throws -> [(window: Window, value: Value)] {
@@ -57,6 +57,6 @@ extension StreamsApplication {
         return []
     }
 
-    /// The tasks that are here.
+    /// The tasks on this instance.
     public var tasks: [TaskID] { registry.all.map(\.id) }
 }

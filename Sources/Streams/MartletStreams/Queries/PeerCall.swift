@@ -4,7 +4,8 @@ import KafkaSecurity
 import NIOCore
 import StreamsCore
 
-/// Requests to another instance: what is meant is in the path, question and answer are bytes.
+/// A client for another instance. The path names the target; request and response bodies are
+/// binary.
 struct PeerCall: Sendable {
     let address: BrokerAddress
     let secret: Secret?
@@ -12,7 +13,7 @@ struct PeerCall: Sendable {
     private static let timeout = TimeAmount.seconds(5)
     private static let longestAnswer = 64 << 20
 
-    /// - Parameter staleness: the greatest age of the answer; `nil` for the owner's.
+    /// - Parameter staleness: the maximum staleness of the result; `nil` requires the active task.
     func ask(
         _ query: StateQuery, in state: String, of task: TaskID, staleness: Duration?
     ) async throws(QueryError) -> StateAnswer {
@@ -24,7 +25,8 @@ struct PeerCall: Sendable {
         }
     }
 
-    /// Eight bytes of the task's incarnation, then its storage from a key on.
+    /// Returns the task's eight-byte incarnation, followed by a page of its storage that starts at
+    /// `key`.
     func checkpointPage(of task: TaskID, from key: [UInt8]) async throws(QueryError) -> [UInt8] {
         try await post(key, to: "/checkpoints/\(task)")
     }
@@ -37,7 +39,7 @@ struct PeerCall: Sendable {
         let status: UInt
         let body: [UInt8]
         do {
-            // It has no connection until there is a question, and none of its own to be closed.
+            // The shared client connects on demand and does not need to be shut down.
             let answer = try await HTTPClient.shared.execute(request, timeout: Self.timeout)
             status = answer.status.code
             body = Array(try await answer.body.collect(upTo: Self.longestAnswer).readableBytesView)

@@ -3,19 +3,19 @@ import KafkaWire
 import StreamsCore
 import Synchronization
 
-/// What the group tells of where its members are, and which of them has which key.
+/// The group's metadata for routing queries: the members' endpoints and which member owns each key.
 final class Peers: Sendable {
     private struct State {
         var endpoints: [MemberEndpoint]?
-        /// By the number of the part.
+        /// The partition count by part number.
         var partitions: [Int: Int] = [:]
-        /// This instance, which need not ask itself.
+        /// This instance's address, which is excluded from remote queries.
         var own: BrokerAddress?
     }
 
     private let state = Mutex(State())
 
-    /// Where this instance can be reached.
+    /// The address at which this instance can be reached.
     var own: BrokerAddress? {
         get { state.withLock { $0.own } }
         set { state.withLock { $0.own = newValue } }
@@ -23,7 +23,7 @@ final class Peers: Sendable {
 
     func learn(_ endpoints: [MemberEndpoint]) { state.withLock { $0.endpoints = endpoints } }
 
-    /// Whether it is known how many tasks each part has.
+    /// Whether the task count of each part is known.
     var knowsPartitions: Bool { state.withLock { !$0.partitions.isEmpty } }
 
     func learn(partitions: [Int: Int]) { state.withLock { $0.partitions = partitions } }
@@ -31,7 +31,7 @@ final class Peers: Sendable {
     /// Returns the number of tasks of a part, once it is known.
     func taskCount(of part: TopologyPart) -> Int? { state.withLock { $0.partitions[part.number] } }
 
-    /// The partition that records with a key come to.
+    /// Returns the partition of a key.
     func partition(of key: [UInt8], in part: TopologyPart) throws(QueryError) -> Int32 {
         guard let count = taskCount(of: part),
             let partition = Partitioning.murmur2.partition(of: key, count: count)
@@ -39,7 +39,8 @@ final class Peers: Sendable {
         return partition
     }
 
-    /// Other instances that have a task: its owner, then those with copies.
+    /// Returns the other instances that have a task: the active one first, then standbys if
+    /// `copies` is set.
     func addresses(of task: TaskID, _ part: TopologyPart, copies: Bool) -> [BrokerAddress] {
         let (endpoints, own) = state.withLock { ($0.endpoints ?? [], $0.own) }
         let inputs = Set(

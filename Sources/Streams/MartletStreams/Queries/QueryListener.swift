@@ -7,7 +7,7 @@ import Logging
 import NIOCore
 import StreamsCore
 
-/// What another instance asks for.
+/// The target of a request from another instance.
 enum QueryPath {
     /// `/states/NAME/TASK`
     case state(String, TaskID)
@@ -32,7 +32,7 @@ enum QueryPath {
     }
 }
 
-/// Answers other instances' questions to the states that are here.
+/// Serves other instances' queries on the local state stores.
 struct QueryResponder: HTTPResponder {
     let registry: TaskRegistry
     let secret: Secret?
@@ -101,7 +101,7 @@ struct QueryResponder: HTTPResponder {
 }
 
 extension String {
-    /// Takes as long for any two texts of these lengths.
+    /// Compares in constant time for strings of equal length.
     fileprivate func isSame(as other: String) -> Bool {
         guard utf8.count == other.utf8.count else { return false }
         return zip(utf8, other.utf8).reduce(0) { $0 | ($1.0 ^ $1.1) } == 0
@@ -109,9 +109,9 @@ extension String {
 }
 
 extension StreamsApplication {
-    /// Opens the port where other instances ask, if there is to be one.
+    /// Starts the query listener, if one is configured.
     ///
-    /// - Throws: `invalidSetting` for one that cannot be had.
+    /// - Throws: `invalidSetting` if the port cannot be bound.
     func listen() throws -> HTTPListener? {
         guard let server = settings.server else { return nil }
         let listener: HTTPListener

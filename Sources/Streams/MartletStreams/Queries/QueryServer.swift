@@ -2,49 +2,51 @@ public import ClientCore
 public import KafkaSecurity
 public import StreamsCore
 
-/// Where other instances of the application can ask this one for its states, over HTTP.
+/// The HTTP endpoint on which other instances of the application query this instance's state
+/// stores.
 public struct QueryServer: Sendable {
-    /// `application.server`: what other instances connect to; the group tells them. Port 0 takes a
-    /// free one.
+    /// `application.server`: the address that the group advertises to other instances. Port 0
+    /// selects a free port.
     public var address: BrokerAddress
-    /// The interface to listen on, where that is not the one of `address`: `0.0.0.0` behind a port
-    /// that is forwarded.
+    /// The interface to bind if it differs from `address`, such as `0.0.0.0` behind port
+    /// forwarding.
     public var interface: String?
-    /// What who asks has to know: the same for all instances. Without one, whoever reaches the port
-    /// can read the states.
+    /// The secret that callers must present; all instances share it. Without one, any client that
+    /// can reach the port can read the state stores.
     public var secret: Secret?
 
-    /// Other instances connect to this host and port.
+    /// Creates an endpoint that other instances reach at this host and port.
     public init(host: String, port: UInt16, secret: Secret? = nil) {
         address = BrokerAddress(host: host, port: port)
         self.secret = secret
     }
 }
 
-/// Who may answer a query.
+/// Specifies which instances may serve a query.
 public struct AnswerSource: Sendable, Equatable {
-    /// How old an answer may be; `nil` for none but the owner's.
+    /// The maximum staleness of a result; `nil` allows only the owner.
     let staleness: Duration?
 
-    /// The instance that processes the key's records: the answer has all that it has processed.
+    /// The instance that processes the key's records. The result reflects everything that it has
+    /// processed.
     public static let owner = AnswerSource(staleness: nil)
 
-    /// The owner, or, if that is away, a standby whose copy had all that was committed at most so
-    /// long ago. This instance's own copy is asked first.
+    /// The owner or, if it is unreachable, a standby that had all committed changes at most
+    /// `staleness` ago. A local standby is tried first.
     public static func copy(behind staleness: Duration) -> AnswerSource {
         AnswerSource(staleness: staleness)
     }
 }
 
-/// Why a query has no answer. The same may go well later, unless a state is refused.
+/// The reason why a query failed. A retry may succeed, unless the store itself was rejected.
 public enum QueryError: Error, Equatable, CustomStringConvertible {
-    /// The instance that has the key does not answer.
+    /// The instance that owns the key is unreachable.
     case away(BrokerAddress, reason: String)
-    /// The instance that should have the key does not, or not yet, or its copy is too old.
+    /// The instance that should own the key does not own it (yet), or its standby is too stale.
     case refused(BrokerAddress, reason: String)
-    /// No instance that can be asked has the key's task at the moment.
+    /// No instance with a query endpoint currently has the key's task.
     case unassigned(TaskID)
-    /// This instance has not heard from its group yet.
+    /// This instance has not received its group's metadata yet.
     case notReady
 
     public var description: String {

@@ -1,19 +1,19 @@
 import ClientCore
 public import StreamsCore
 
-/// Queries by key that go to the instance that has the key.
+/// Key queries that are routed to the instance that owns the key.
 ///
 ///     let count = try await application.value(of: "swift", in: words, from: .owner)
 ///     let soon = try await application.value(
 ///         of: "swift", in: words, from: .copy(behind: .seconds(10)))
 ///
-/// Instances that are asked need `server` in their settings. Who asks has to run, too: the group
-/// tells it where the others are.
+/// Queried instances need `server` in their settings. The calling instance must be running too,
+/// because it learns the other endpoints from the group.
 extension StreamsApplication {
-    /// The value of a key in a table or an aggregate; `nil` when it has none.
+    /// Returns the value of a key in a table or aggregate, or `nil` if it has none.
     ///
-    /// - Throws: `QueryError`, which names the instance that is away; `StateStorageError` for a
-    ///   state that there is not.
+    /// - Throws: `QueryError`, which names an unreachable instance; `StateStorageError` for an
+    ///   unknown store.
     public func value<Key, Value>(
         of key: Key, in store: Store<Key, Value>, from source: AnswerSource
     ) async throws -> Value? {
@@ -23,9 +23,9 @@ extension StreamsApplication {
         return try answer.entries.first.map { try values.value($0.value) }
     }
 
-    /// The value that a key of a versioned table had at a time, in ms since the epoch.
+    /// Returns the value of a key in a versioned table at a time in ms since the epoch.
     ///
-    /// - Throws: as for the latest value.
+    /// - Throws: the same errors as `value(of:in:from:)`.
     public func value<Key, Value>(
         of key: Key, in store: Store<Key, Value>, asOf time: Int64, from source: AnswerSource
     ) async throws -> Value? {
@@ -35,9 +35,9 @@ extension StreamsApplication {
         return try answer.entries.first.map { try values.value($0.value) }
     }
 
-    /// The results that a key has in windows, the oldest first.
+    /// Returns a key's windowed results, oldest first.
     ///
-    /// - Throws: as for values.
+    /// - Throws: the same errors as `value(of:in:from:)`.
     public func windows<Key, Value>(
         of key: Key, in store: Store<Key, Value>, from source: AnswerSource
     ) async throws -> [(window: Window, value: Value)] {
@@ -63,7 +63,8 @@ extension StreamsApplication {
                 return try await PeerCall(address: address, secret: settings.server?.secret)
                     .ask(query, in: state, of: id, staleness: source.staleness)
             } catch {
-                // The owner comes first: that it is away says more than that a copy is old.
+                // Keep the first error, the owner's: an unreachable owner is more informative than
+                // a stale standby.
                 if failure == .unassigned(id) { failure = error }
             }
         }

@@ -3,22 +3,22 @@ import KafkaText
 import SchemaLanguages
 import StreamsCore
 
-/// A place in data that `AvroCodec` has read, from which `Codable` values are decoded.
+/// Decodes `Codable` values from one node of the data that `AvroCodec` has read.
 ///
-/// The data have the writer's schema. What the format's own schema has besides, it gives by its
-/// default values, and by the aliases of fields that had other names.
+/// The data follows the writer's schema. The reader's schema contributes default values for missing
+/// fields and aliases for renamed ones.
 struct AvroDecoding: Decoder {
     private let value: JSONValue
-    /// Null and unions aside.
+    /// The writer's type, with unions resolved to a branch unless the value is null.
     private let type: AvroType
     private let schema: AvroSchema
-    /// What the format's own schema has in this place; nil where it has nothing.
+    /// The reader's type at this node; nil if it has none.
     private let wanted: AvroType?
     private let own: AvroSchema
     let codingPath: [any CodingKey]
     let userInfo: [CodingUserInfoKey: Any] = [:]
 
-    /// - Parameter value: with the branches of unions by their names.
+    /// - Parameter value: the data, with union branches tagged by name.
     static func value<Value: Decodable>(
         _ json: JSONValue, written schema: AvroSchema, read own: AvroSchema
     ) throws -> Value {
@@ -34,7 +34,7 @@ struct AvroDecoding: Decoder {
     ) {
         var (value, type) = (value, type)
         if case .union(let branches) = type {
-            // Default values have no names of branches: theirs is the first.
+            // Default values have no branch tag; they use the first branch.
             if let member = value.object?.members.first, value.object?.members.count == 1,
                 let branch = branches.first(where: { $0.name == member.name })
             {
@@ -73,7 +73,7 @@ struct AvroDecoding: Decoder {
 
     // MARK: Parts
 
-    /// A field of a record, or an entry of a map.
+    /// Returns a record field or map entry.
     private func member(_ key: any CodingKey) -> AvroDecoding? {
         let name = key.stringValue
         if let values = type.valueType {
@@ -202,7 +202,7 @@ struct AvroDecoding: Decoder {
 }
 
 extension DecodingError {
-    /// What is wrong, and where.
+    /// A description of the problem and its path.
     fileprivate var words: String {
         switch self {
         case .keyNotFound(let key, let context):

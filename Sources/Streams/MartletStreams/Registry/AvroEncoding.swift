@@ -3,14 +3,14 @@ import KafkaText
 import SchemaLanguages
 import StreamsCore
 
-/// Encodes a `Codable` value into the JSON that `AvroCodec` writes: along the schema, so that the
-/// right branch of a union and the right form of a time are meant.
+/// Encodes a `Codable` value as the JSON that `AvroCodec` writes. It follows the schema to choose
+/// union branches and time representations.
 ///
-/// Each encoder has one place of the schema; what lies below is put together by `json`.
+/// Each encoder handles one node of the schema, and `json` assembles its children.
 final class AvroEncoding: Encoder {
     private enum Part {
         case value(JSONValue)
-        /// Still being encoded, by a nested container.
+        /// A value that a nested container is still encoding.
         case encoding(AvroEncoding)
 
         func json() throws -> JSONValue {
@@ -29,7 +29,7 @@ final class AvroEncoding: Encoder {
     }
 
     private let schema: AvroSchema
-    /// What the place has; once a container is open, the branch of a union that takes it.
+    /// The type of this node. Once a container is open, the union branch that accepts it.
     private var type: AvroType
     private var isBranch = false
     private var content = Content.nothing
@@ -63,7 +63,7 @@ final class AvroEncoding: Encoder {
         do { json = try leaf.json(as: schema.scalars(of: type)) } catch let error as FormatError {
             throw FormatError("\(path.text): \(error)")
         }
-        // Text may be a string or bytes, a number of several kinds.
+        // A string may be written as `string` or `bytes`, and a number as several types.
         guard case .union(let branches) = type,
             let kind = leaf.kinds.first(where: { kind in
                 branches.contains { $0.name == kind.rawValue }
@@ -84,7 +84,7 @@ final class AvroEncoding: Encoder {
         case .elements(let parts): value = .array(try parts.map { try $0.json() })
         case .members(let members): value = .object(try record(members))
         }
-        // A union's branch is named, for several may take the value.
+        // Tag the union branch, since several branches may accept the value.
         return isBranch ? .object(JSONObject([(type.name, value)])) : value
     }
 
@@ -94,7 +94,8 @@ final class AvroEncoding: Encoder {
         if type.valueType != nil { members.sort { UTF8Key($0.name) < UTF8Key($1.name) } }
         var object = JSONObject(try members.map { ($0.name, try $0.part.json()) })
         for field in schema.fields(of: type) ?? [] where object[field.name] == nil {
-            // What is nil was not encoded; a default value would be another one.
+            // `Codable` omits nil properties. Write null explicitly, since the field's default may
+            // differ.
             if field.type.takesNull { object[field.name] = .null }
         }
         return object
@@ -165,7 +166,7 @@ final class AvroEncoding: Encoder {
         if case .elements(let elements) = content { elements.count } else { 0 }
     }
 
-    /// An encoder for what lies below a key, or in a list.
+    /// Returns an encoder for a keyed child or an array element.
     private func below(_ key: any CodingKey, isElement: Bool) -> AvroEncoding {
         let below = AvroEncoding(schema, type, codingPath + [key])
         do {
@@ -244,7 +245,7 @@ final class AvroEncoding: Encoder {
     }
 }
 
-/// A place in a value that has no key of its own.
+/// A coding key for a position that has no key of its own.
 struct PathKey: CodingKey {
     let stringValue: String
     let intValue: Int?
@@ -258,7 +259,7 @@ struct PathKey: CodingKey {
 }
 
 extension [any CodingKey] {
-    /// For messages: `customer.name`.
+    /// The path for error messages, such as `customer.name`.
     var text: String {
         isEmpty ? "the value" : map(\.stringValue).joined(separator: ".")
     }
@@ -289,7 +290,8 @@ extension AvroSchema {
         return fields
     }
 
-    /// The types that a value may have, each with the properties that say what it stands for.
+    /// Returns the types that a value may have, each with the properties that define its logical
+    /// type.
     func scalars(of type: AvroType) -> [AvroScalar] {
         switch type {
         case .union(let branches): return branches.flatMap { scalars(of: $0) }
@@ -304,7 +306,7 @@ extension AvroSchema {
     }
 }
 
-/// A type without parts, as far as values of Foundation's types need to know it.
+/// The description of a scalar Avro type that is needed to convert Foundation values.
 struct AvroScalar {
     enum Kind: Equatable {
         case primitive(AvroPrimitive)

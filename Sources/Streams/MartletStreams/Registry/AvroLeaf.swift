@@ -3,13 +3,13 @@ import KafkaText
 import SchemaLanguages
 import StreamsCore
 
-/// A value that has no parts in Avro.
+/// A value that Avro represents as a scalar.
 protocol AvroLeaf {
-    /// Which branch of a union it is, the best first.
+    /// The union branches that can hold the value, in order of preference.
     var kinds: [AvroPrimitive] { get }
-    /// - Parameter types: that the schema has in its place: one, or the branches of a union.
+    /// - Parameter types: the schema's type at this node, or the branches of its union.
     func json(as types: [AvroScalar]) throws -> JSONValue
-    /// - Throws: `FormatError` for a value of another kind.
+    /// - Throws: `FormatError` if the value has a different type.
     static func read(_ json: JSONValue, as types: [AvroScalar]) throws -> Self
 }
 
@@ -41,7 +41,7 @@ extension UInt64: AvroLeaf {}
 extension AvroLeaf where Self: BinaryFloatingPoint & LosslessStringConvertible {
     var kinds: [AvroPrimitive] { [.double, .float] }
     func json(as _: [AvroScalar]) -> JSONValue {
-        // JSON has no numbers for these; the codec knows their names.
+        // JSON numbers cannot represent these values; the codec accepts their names.
         if isNaN { return .string("NaN") }
         if isInfinite { return .string(self > 0 ? "Infinity" : "-Infinity") }
         return .number("\(self)")
@@ -91,7 +91,7 @@ extension URL: AvroLeaf {
 // MARK: Bytes
 
 extension JSONValue {
-    /// The codec has bytes as text whose characters stand for them.
+    /// The codec represents bytes as a string with one character per byte.
     fileprivate static func bytes(_ bytes: some Sequence<UInt8>) -> JSONValue {
         var text = ""
         for byte in bytes { text.unicodeScalars.append(Unicode.Scalar(byte)) }
@@ -130,10 +130,10 @@ extension [UInt8]: AvroLeaf {
 extension Date: AvroLeaf {
     var kinds: [AvroPrimitive] { [.long, .int, .double] }
 
-    /// What the schema counts times in.
+    /// The schema's unit of time.
     private enum Unit {
         case days
-        /// So many a second; whole ones only, or parts of them, too.
+        /// The number of units per second, and whether values must be integers.
         case fractions(Double, isWhole: Bool)
     }
 

@@ -6,23 +6,23 @@ public import StreamsCore
 import Synchronization
 
 extension Format where Value: Codable & SendableMetatype {
-    /// Avro as Confluent's serializers write it: a zero, the id that a registry has for the schema,
-    /// and the value, by `Codable`.
+    /// Avro in Confluent's wire format: a zero byte, the schema's registry ID, and the value,
+    /// encoded through `Codable`.
     ///
     ///     let registry = SchemaRegistry("http://localhost:8081")
     ///     let orders = Topic(
     ///         "orders", key: .utf8,
     ///         value: try await .registered(Order.self, subject: "orders-value", in: registry))
     ///
-    /// Values of other schemas are read, too: fields that they lack have the defaults of this one.
-    /// The registry is asked before the application begins, and then only for schemas that are new
-    /// to it, while their records wait.
+    /// Values written with other schemas can be read too; missing fields get this schema's
+    /// defaults. The registry is queried before the application starts, and afterwards only for
+    /// unknown schemas, whose records wait for the lookup.
     ///
     /// - Parameters:
-    ///   - subject: what the registry has the schema under: of a topic's values, its name and
-    ///     `-value`; of its keys, `-key`.
-    ///   - schema: in Avro's JSON; it is registered where it is new. The subject's latest one
-    ///     unless given.
+    ///   - subject: the registry subject: the topic name plus `-value` for values, or `-key` for
+    ///     keys.
+    ///   - schema: the Avro schema as JSON, which is registered if it is new. Defaults to the
+    ///     subject's latest schema.
     /// - Throws: `SchemaRegistryError`; `FormatError` for a schema that is not Avro.
     public static func registered(
         _: Value.Type = Value.self, subject: String, schema: String? = nil,
@@ -37,7 +37,7 @@ extension Format where Value: Codable & SendableMetatype {
                 all = [try RegisteredSchema(try await requests.latest(under: subject))]
             }
             let own = all[0]
-            // States may have values of any version.
+            // State stores may hold values of any schema version.
             for found in try await requests.all(under: subject) where found.id != own.id {
                 all.append(try RegisteredSchema(found))
             }
@@ -68,7 +68,7 @@ extension Format where Value: Codable & SendableMetatype {
     }
 }
 
-/// A schema with the id that a registry has for it.
+/// A schema with its registry ID.
 struct RegisteredSchema: Sendable {
     let id: Int32
     let schema: AvroSchema
@@ -86,14 +86,14 @@ struct RegisteredSchema: Sendable {
     }
 }
 
-/// The schemas that a format can read values of. Those that come up are asked for meanwhile.
+/// The writer schemas that a format can read. Unknown IDs are looked up in the background.
 final class KnownSchemas: Sendable {
     private enum Entry {
         case known(RegisteredSchema)
-        /// The registry has it not, or it is none of Avro.
+        /// The registry does not have the schema, or it is not Avro.
         case refused(String)
         case asking
-        /// No registry has answered; it is asked again after this time.
+        /// No registry responded. The lookup is retried after `retry`.
         case away(String, retry: ContinuousClock.Instant)
     }
 
@@ -109,7 +109,8 @@ final class KnownSchemas: Sendable {
         )
     }
 
-    /// - Throws: `FormatPending` while the registry is asked, `FormatError` for what it refused.
+    /// - Throws: `FormatPending` while the lookup is pending; `FormatError` if the registry
+    ///   rejected it.
     func schema(_ id: Int32) throws -> RegisteredSchema {
         var mustAsk = false
         let entry = entries.withLock { entries -> Entry in

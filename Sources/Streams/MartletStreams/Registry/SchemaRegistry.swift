@@ -7,31 +7,31 @@ import NIOCore
 import NIOHTTP1
 import RegistryRequests
 
-/// Where a schema registry is: Martlet's own (`martlet gateway`), Confluent's, or another that
-/// speaks its API.
+/// The connection settings for a schema registry: Martlet's (`martlet gateway`), Confluent's, or
+/// any other with the same API.
 ///
 ///     let registry = SchemaRegistry("http://localhost:8081")
 ///
-/// Connections are open only while something is asked.
+/// Connections are open only while a request is in flight.
 public struct SchemaRegistry: Sendable {
-    /// `schema.registry.url`: tried in their order.
+    /// `schema.registry.url`: the URLs, tried in order.
     public var addresses: [String]
     /// `basic.auth.user.info`
     public var login: (user: String, password: Secret)?
-    /// `bearer.auth.token`, which counts before `login`.
+    /// `bearer.auth.token`, which takes precedence over `login`.
     public var token: Secret?
-    /// Whom to trust with `https`; `nil` for whom the system trusts.
+    /// The TLS settings for `https`; `nil` uses the system's trust store.
     public var tls: TLSSettings?
 
-    /// A registry at one of these addresses, such as `http://localhost:8081`.
+    /// Creates settings for a registry at one of these URLs, such as `http://localhost:8081`.
     public init(_ addresses: String...) { self.addresses = addresses }
 
     private static let timeout = TimeAmount.seconds(60)
     private static let longestAnswer = 16 << 20
 
-    /// Calls `body` with what asks the registry.
+    /// Calls `body` with a registry client.
     ///
-    /// - Throws: `SchemaRegistryError`, `ClientError` for TLS settings that cannot be used.
+    /// - Throws: `SchemaRegistryError`; `ClientError` for invalid TLS settings.
     func ask<Result: Sendable>(
         _ body: (SchemaRequests) async throws -> Result
     ) async throws -> Result {
@@ -62,16 +62,16 @@ public struct SchemaRegistry: Sendable {
         } catch let error as DataError {
             result = .failure(SchemaRegistryError(error.description, isRetriable: false))
         } catch { result = .failure(error) }
-        // All has been answered, so nothing is cut off.
+        // All requests have completed, so the shutdown interrupts nothing.
         try? await client.shutdown()
         return try result.get()
     }
 }
 
-/// What a schema registry refused, or why none answers.
+/// A schema registry rejected a request or could not be reached.
 public struct SchemaRegistryError: Error, Equatable, CustomStringConvertible {
     public let description: String
-    /// Whether the same may go well later.
+    /// Whether a retry may succeed.
     public let isRetriable: Bool
 
     init(_ description: String, isRetriable: Bool) {
