@@ -1,23 +1,24 @@
 import Foundation
 public import StreamsCore
 
-/// Keeps the states of tasks in files: they may be larger than memory, and an instance that starts
-/// again goes on at once, with what its changelogs have gained meanwhile.
+/// Keeps state stores on disk. They may exceed memory, and a restarted instance only needs to read
+/// the changelog records written since it stopped.
 ///
 ///     try await StreamsApplication(topology, bootstrap: "localhost:9092") {
 ///         $0.states = DiskStates("/var/lib/word-count")
 ///     }.runAsProgram()
 ///
-/// Each task has a folder, `<path>/<application>/<task>`, with an LMDB database. It is a copy of
-/// the changelogs: to delete it costs the time to read them again, and nothing else.
+/// Each task has a directory, `<path>/<application>/<task>`, with an LMDB database. It is a copy of
+/// the changelogs, so deleting it only costs the time to restore it.
 public struct DiskStates: StateDirectory {
     private let path: String
     private let maximumAge: Duration
 
     /// - Parameters:
-    ///   - path: a folder that only this process uses.
-    ///   - maximumAge: of states that are taken up again. Older ones are made anew from their
-    ///     changelogs, which know for `delete.retention.ms` which keys are gone: no more than that.
+    ///   - path: a directory used only by this process.
+    ///   - maximumAge: the maximum age of a store that is reused; older stores are rebuilt from
+    ///     their changelogs. It must not exceed `delete.retention.ms`, for which changelogs keep
+    ///     tombstones.
     public init(_ path: String, maximumAge: Duration = .seconds(86_400)) {
         self.path = path
         self.maximumAge = maximumAge

@@ -1,11 +1,11 @@
 import Foundation
 import StreamsCore
 
-/// The use of a folder by one process at a time, and whether its files can be trusted.
+/// Locks a directory for one process and determines whether its files can be trusted.
 ///
-/// Writes are not synced one by one, so a power cut may leave them out of order. While the folder
-/// is in use, the file `in-use` has the boot's id on disk: whoever finds that of another boot
-/// begins with an empty folder.
+/// Individual writes are not synced, so a power failure may persist them out of order. While the
+/// directory is in use, the file `in-use` holds the boot ID. A process that finds the ID of another
+/// boot starts with an empty store.
 final class FolderUse {
     private let folder: String
     private let lock: Int32
@@ -55,7 +55,7 @@ final class FolderUse {
         }
     }
 
-    /// Has the mark on disk before anything else is written.
+    /// Syncs the marker file to disk before anything else is written.
     private func markUse() throws {
         try Self.boot.write(toFile: markPath, atomically: true, encoding: .utf8)
         for path in [markPath, folder] {
@@ -67,7 +67,7 @@ final class FolderUse {
         }
     }
 
-    /// - Parameter isSynced: whether all files are on disk as they stand.
+    /// - Parameter isSynced: whether all files have been synced to disk.
     func end(isSynced: Bool) {
         if isSynced { unlink(markPath) }
         close(lock)

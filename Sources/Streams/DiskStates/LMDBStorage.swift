@@ -2,22 +2,22 @@ import CLMDB
 import Foundation
 import StreamsCore
 
-/// The states of a task in an LMDB database.
+/// Stores a task's state in an LMDB database.
 ///
-/// Nothing is synced before `close`: after `kill -9` the system's page cache has all that was
-/// written, in order, and `FolderUse` sees to power cuts.
+/// Nothing is synced before `close`. After `kill -9`, the page cache still holds all writes in
+/// order, and `FolderUse` handles power failures.
 final class LMDBStorage: StateStorage {
     /// LMDB's limit of 511 bytes.
     static let longestKey = 511
-    /// Bytes of the file at first, and the least that it grows by.
+    /// The initial file size and the minimum growth, in bytes.
     private static let firstSize = 4 << 20
 
     private let folder: String
     private let use: FolderUse
     private var environment: OpaquePointer?
     private var database: MDB_dbi = 0
-    /// Sees what was there when it was renewed last; given up for each write, so that the space of
-    /// old pages is used again.
+    /// The read transaction, a snapshot as of its last renewal. It is reset before each write so
+    /// that old pages can be reused.
     private var reader: OpaquePointer?
     private var isReading = false
     private var size = 0
@@ -37,18 +37,19 @@ final class LMDBStorage: StateStorage {
 
     deinit { close() }
 
-    /// Takes the disk's space first: a mapped page that finds none ends the process with SIGBUS.
+    /// Grows the map. Disk space is reserved first, because writing a mapped page on a full disk
+    /// raises SIGBUS.
     private func resize(to bytes: Int) throws {
         let file = open("\(folder)/data.mdb", O_CREAT | O_RDWR | O_CLOEXEC, 0o644)
         try check(file < 0 ? errno : 0, "opened")
         defer { Foundation.close(file) }
-        // A new file stays empty, which is how LMDB knows it.
+        // A new file keeps size zero, which is how LMDB recognizes it as new.
         try check(reserve_space(file, bytes), "given \(bytes) bytes")
         try check(mdb_env_set_mapsize(environment, bytes), "made larger")
         size = bytes
     }
 
-    /// The file has no room left.
+    /// The database file is full.
     private struct Full: Error {}
 
     private func check(_ code: Int32, _ what: String) throws {
@@ -97,7 +98,7 @@ final class LMDBStorage: StateStorage {
         defer { mdb_cursor_close(cursor) }
         var value = MDB_val()
         try first.span.extracting(first: Self.longestKey).withValue { key in
-            // An empty key is none.
+            // LMDB does not accept an empty key.
             var code = mdb_cursor_get(
                 cursor, &key, &value, first.isEmpty ? MDB_FIRST : MDB_SET_RANGE)
             while code == 0 {
@@ -111,7 +112,7 @@ final class LMDBStorage: StateStorage {
     // MARK: Writes
 
     func write(_ changes: StateChanges) throws {
-        // In their order, keys are found on the page where the cursor is, which is copied once.
+        // In sorted order, keys are found on the cursor's current page, which is copied only once.
         try withWritingCursor { cursor in
             try changes.forEachInOrder { key, value in try put(key, value, cursor) }
         }
@@ -154,7 +155,7 @@ final class LMDBStorage: StateStorage {
         }
     }
 
-    /// Makes all changes of `body`, or none; again with more room where there is too little.
+    /// Runs `body` atomically. If the file is full, grows it and retries.
     private func transaction(_ body: (OpaquePointer?) throws -> Void) throws {
         endReading()
         while true {
@@ -184,14 +185,14 @@ final class LMDBStorage: StateStorage {
 }
 
 extension MDB_val {
-    /// Valid until the transaction ends, or writes.
+    /// Valid until the transaction ends or writes.
     fileprivate var bytes: UnsafeBufferPointer<UInt8> {
         UnsafeBufferPointer(start: mv_data?.assumingMemoryBound(to: UInt8.self), count: mv_size)
     }
 }
 
 extension Span<UInt8> {
-    /// Lends the bytes as LMDB wants them. It changes none of what it is given to read.
+    /// Lends the bytes as an `MDB_val`. LMDB never modifies its input.
     fileprivate func withValue<Result>(
         _ body: (inout MDB_val) throws -> Result
     ) rethrows -> Result {
