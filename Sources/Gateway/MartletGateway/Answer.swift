@@ -5,7 +5,7 @@ import KafkaText
 import NIOCore
 import RESTCore
 
-/// What a request is answered with.
+/// The response to a REST request.
 struct Answer: Sendable {
     enum Body: Sendable {
         case none
@@ -15,10 +15,10 @@ struct Answer: Sendable {
     }
     var status = 200
     var body = Body.none
-    /// Nil for that of the API's version.
+    /// Nil for the default content type of the API version.
     var contentType: String?
 
-    /// No body.
+    /// A response without a body.
     static let done = Answer(status: 204)
 
     init(status: Int = 200, body: Body = .none, contentType: String? = nil) {
@@ -51,16 +51,16 @@ struct Answer: Sendable {
 }
 
 extension Request {
-    /// Who sends it, if they say so.
+    /// Returns the request's credentials, if any.
     ///
-    /// - Throws: 401 for what are no Basic credentials.
+    /// - Throws: 401 if they are not valid Basic credentials.
     func login() throws(RESTError) -> Login? {
         try headers[.authorization].map { header throws(RESTError) in try Login(header: header) }
     }
 
-    /// The parts of the path, decoded.
+    /// Returns the percent-decoded path segments.
     ///
-    /// - Throws: 400 for one that cannot be.
+    /// - Throws: 400 if a segment cannot be decoded.
     func pathParts() throws(RESTError) -> [String] {
         var parts: [String] = []
         for part in uri.path.split(separator: "/") {

@@ -4,8 +4,7 @@ public import Logging
 import NIOCore
 import RESTCore
 
-/// A door for HTTP to a Kafka cluster. It makes no client and sets no timer before the first
-/// request.
+/// An HTTP gateway to a Kafka cluster. It creates no clients or timers before the first request.
 ///
 ///     let gateway = try Gateway(settings, log: log)
 ///     print(gateway.url)
@@ -75,10 +74,10 @@ public final class Gateway: Sendable {
         }
     }
 
-    /// Where it listens: `http://localhost:8082`.
+    /// The URL on which the gateway listens, such as `http://localhost:8082`.
     public var url: String { address.url }
 
-    /// Ends all requests and clients.
+    /// Ends all requests and closes all clients.
     public func stop() async {
         do { try listener.close() } catch { api.log.warning("the gateway's listener: \(error)") }
         await api.stop()
@@ -86,7 +85,7 @@ public final class Gateway: Sendable {
     }
 }
 
-/// Why a gateway does not start.
+/// The reason why a gateway failed to start.
 public struct GatewayFailure: Error, CustomStringConvertible {
     let reason: String
     public var description: String { reason }

@@ -7,7 +7,7 @@ import RESTCore
 import RegistryService
 import Synchronization
 
-/// What answers the paths of a part, and has clients of its own.
+/// Serves the paths of a `GatewayPart` with its own Kafka clients.
 protocol PartResponder: HTTPResponder<BasicRequestContext> {
     /// The limits on its request bodies.
     var bodyLimits: BodyLimits { get }
@@ -40,21 +40,21 @@ extension RegistryResponder: PartResponder {
     }
 }
 
-/// A part of the gateway that answers paths of its own, and is asked before the REST API. Each user
-/// has a responder of their own, made with their first request: a gateway that nobody uses has no
-/// clients, and the cluster's rules decide what a user sees.
+/// A component of the gateway that serves its own paths and takes precedence over the REST API.
+/// Each user gets a responder on their first request, so an unused gateway has no clients, and the
+/// cluster's ACLs determine what each user sees.
 final class GatewayPart: Sendable {
     let owns: @Sendable (_ path: String) -> Bool
-    /// Whether all requests are answered for the gateway itself, whatever login they have.
+    /// Whether all requests run as the gateway itself, regardless of their credentials.
     let isShared: Bool
-    /// Checks what the responder's clients would not find out by themselves.
+    /// Performs the authorization checks that the responder's clients would not trigger.
     let admit: @Sendable (UserClients, _ path: String) async throws -> Void
     private let make: @Sendable (Login?) throws -> any PartResponder
-    /// By the user's name.
+    /// The responders by user name.
     private let made = Mutex<[UTF8Key?: (login: Login?, responder: any PartResponder)]>([:])
 
     /// - Parameters:
-    ///   - owns: whether a path, `/subjects`, is the part's.
+    ///   - owns: returns whether the part serves a path, such as `/subjects`.
     init(
         owns: @escaping @Sendable (_ path: String) -> Bool, isShared: Bool,
         admit: @escaping @Sendable (UserClients, String) async throws -> Void,
@@ -66,8 +66,9 @@ final class GatewayPart: Sendable {
         self.make = make
     }
 
-    /// One for all where the gateway can act for itself. Else schemas are for those who may read
-    /// their topic; they are answered from memory, so that is asked again and again.
+    /// Creates the registry part. All users share one responder if the gateway can act as itself.
+    /// Otherwise users need read access to the schemas topic, which is rechecked regularly because
+    /// schemas are served from memory.
     static func registry(_ access: ClientAccess) -> GatewayPart {
         GatewayPart(owns: RegistryResponder.owns, isShared: access.actsForItself) { user, _ in
             try await user.check(.read(UTF8Key(RegistrySettings.usualTopic)))
@@ -99,10 +100,10 @@ final class GatewayPart: Sendable {
         }
     }
 
-    /// How long a page waits for schemas. Later ones have them; until then data are shown as bytes.
+    /// How long a console request waits for schemas to load. Until then, data is shown as bytes.
     private static let schemaPatience = Duration.seconds(5)
 
-    /// What the registry's part knows of data with schemas.
+    /// Returns a schema source backed by the registry part.
     private static func schemaSource(for login: Login?, _ api: RESTService) -> SchemaSource {
         SchemaSource(topic: RegistrySettings.usualTopic) {
             let registry: RegistryResponder
@@ -111,7 +112,7 @@ final class GatewayPart: Sendable {
                     try await api.schemas($0).registry
                 }
             } catch ClientError.broker(.topicAuthorizationFailed, _) {
-                // Who may not read schemas sees bytes.
+                // A user who may not read schemas sees raw bytes.
                 return nil
             }
             guard await registry.isReady(within: schemaPatience) else {
@@ -128,7 +129,7 @@ final class GatewayPart: Sendable {
         }
     }
 
-    /// The responder of the registry's part.
+    /// Returns the responder of the registry part.
     func registryResponder(for login: Login?) throws -> RegistryResponder {
         guard let responder = try responder(for: login) as? RegistryResponder else {
             preconditionFailure("the registry's part has another responder")
@@ -136,7 +137,7 @@ final class GatewayPart: Sendable {
         return responder
     }
 
-    /// - Parameter login: one that the cluster has accepted; nil for the gateway's own.
+    /// - Parameter login: credentials that the cluster has accepted; nil for the gateway's own.
     func responder(for login: Login?) throws -> any PartResponder {
         let login = isShared ? nil : login
         let user = login.map { UTF8Key($0.user) }
@@ -145,7 +146,7 @@ final class GatewayPart: Sendable {
             if let known, known.login == login { return known.responder }
             let responder = try make(login)
             made[user] = (login, responder)
-            // It has the user's former password.
+            // The old responder uses the user's previous password.
             if let known { Task { await known.responder.close() } }
             return responder
         }

@@ -4,8 +4,7 @@ import MartletConsole
 import NIOCore
 import RESTCore
 
-/// The first that sees a request: keeps web pages of other sites out, and finds the part that
-/// answers.
+/// The entry point for all requests. It rejects disallowed origins and dispatches the rest.
 final class GatewayResponder: HTTPResponder {
     private let rules: OriginRules
     private let parts: [GatewayPart]
@@ -34,7 +33,7 @@ final class GatewayResponder: HTTPResponder {
                 response = await api.respond(to: request)
             }
         } catch { response = Answer(error).response }
-        // A record's value is never taken for a page or a script, whatever it looks like.
+        // Browsers must never interpret a record's value as a page or script.
         response.headers[.xContentTypeOptions] = "nosniff"
         if let origin, rules.allows(origin) {
             response.headers[.accessControlAllowOrigin] = origin
@@ -99,7 +98,7 @@ final class GatewayResponder: HTTPResponder {
         return response
     }
 
-    /// What a browser asks before it lets a page of another site send a request.
+    /// Responds to a CORS preflight request.
     private func preflight(_ request: Request) throws(RESTError) -> Response {
         let path = try request.pathParts()
         let isOwned = parts.contains { $0.owns(request.uri.path) }

@@ -1,24 +1,23 @@
 @_exported public import class HTTPListening.ListenerTLS
 public import RESTCore
 
-/// What a gateway can be told.
+/// The configuration of a gateway.
 public struct GatewaySettings: Sendable {
-    /// Where it listens.
+    /// The address to listen on.
     public var address: HTTPAddress
-    /// What it needs to listen where the address has https.
+    /// The TLS configuration, required for an https address.
     public var tls: ListenerTLS?
-    /// How its clients reach the cluster, under Kafka's names: `bootstrap.servers`,
-    /// `security.protocol` and what else a client takes.
+    /// Kafka client properties, such as `bootstrap.servers` and `security.protocol`.
     public var properties: [String: String]
-    /// Origins of web pages on other sites that may use it; `*` for all.
+    /// The origins allowed to send cross-origin requests; `*` allows all.
     public var allowedOrigins: [String] = []
     /// `http://host:port` of a Connect worker, whose connectors the console shows.
     public var connect: String?
-    /// Program and version, which the OpenAPI page tells.
+    /// The program name and version shown in the OpenAPI document.
     public var version = "martlet"
-    /// How long clients, and consumer instances, are kept that nobody uses.
+    /// How long idle clients and consumer instances are kept.
     public var idleTimeout = Duration.seconds(300)
-    /// Bytes of the largest body, and, where bodies are streamed, of the largest record.
+    /// The maximum size in bytes of a body, or of one record in a streamed body.
     public var bodyLimit = 16 << 20
 
     public init(_ address: HTTPAddress, properties: [String: String]) {

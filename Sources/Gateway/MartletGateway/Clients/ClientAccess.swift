@@ -4,7 +4,7 @@ import Logging
 import MartletClient
 import RESTCore
 
-/// Settings of a client, of whichever kind.
+/// The settings of any kind of client.
 protocol ClientSettings {
     init(network: NetworkSettings)
     mutating func apply(_ properties: [String: String]) throws(ClientError)
@@ -13,15 +13,15 @@ extension AdminSettings: ClientSettings {}
 extension ProducerSettings: ClientSettings {}
 extension ConsumerSettings: ClientSettings {}
 
-/// How clients of the gateway connect: by its own settings, with the login of the user.
+/// Builds client settings from the gateway's properties and a user's credentials.
 struct ClientAccess: Sendable {
     private let properties: [String: String]
-    /// By which users log in; nil where the cluster has no logins.
+    /// The mechanism with which users authenticate; nil if the cluster does not use SASL.
     private let mechanism: SaslMechanism?
     private let hasOwnLogin: Bool
     let log: Logger
 
-    /// - Throws: `invalidSetting` for what no client could be made of.
+    /// - Throws: `invalidSetting` if the properties are not valid for a client.
     init(_ given: [String: String], log: Logger) throws(ClientError) {
         self.log = log
         var properties = given
@@ -55,7 +55,7 @@ struct ClientAccess: Sendable {
         }
     }
 
-    /// Checks that there can be clients for a request.
+    /// Checks that the presence of credentials matches the cluster's authentication settings.
     ///
     /// - Throws: 401.
     func check(_ login: Login?) throws(RESTError) {
@@ -72,23 +72,23 @@ struct ClientAccess: Sendable {
         }
     }
 
-    /// Whether users log in at the cluster.
+    /// Whether the cluster authenticates users.
     var hasLogins: Bool { mechanism != nil }
 
-    /// Whether there can be clients without a user's login.
+    /// Whether the gateway can create clients without a user's credentials.
     var actsForItself: Bool { !hasLogins || hasOwnLogin }
 
-    /// How clients connect that act for a user; nil for the gateway itself.
+    /// Returns the network settings for a user's clients, or for the gateway's if `login` is nil.
     func network(for login: Login?) throws(ClientError) -> NetworkSettings {
         let settings: AdminSettings = try settings(for: login)
         return settings.network
     }
 
-    /// Settings of a client that acts for a user.
+    /// Returns the settings of a client that acts on behalf of a user.
     ///
     /// - Parameters:
-    ///   - login: nil for the gateway's own.
-    ///   - configure: what is other than by default; the gateway's properties go before.
+    ///   - login: nil for the gateway's own credentials.
+    ///   - configure: overrides defaults. The gateway's properties take precedence.
     func settings<Settings: ClientSettings>(
         for login: Login?, _ configure: (inout Settings) -> Void = { _ in }
     ) throws(ClientError) -> Settings {

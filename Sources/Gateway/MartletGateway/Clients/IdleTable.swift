@@ -1,11 +1,11 @@
 import Synchronization
 
-/// Things that are kept for the next request, and closed once nobody has used them for a while. A
-/// task watches the time as long as there are any.
+/// A cache that keeps values between requests and closes them after an idle timeout. A background
+/// task checks for expiry while the table is not empty.
 final class IdleTable<Key: Hashable & Sendable, Value: Sendable>: Sendable {
     private struct Entry {
         let value: Value
-        /// Requests that have it.
+        /// The number of requests that are using the value.
         var uses = 0
         var idleSince = ContinuousClock.now
     }
@@ -25,8 +25,7 @@ final class IdleTable<Key: Hashable & Sendable, Value: Sendable>: Sendable {
 
     var count: Int { state.withLock { $0.entries.count } }
 
-    /// Adds a value that nobody has yet; false where there is one under the key, or the table was
-    /// closed.
+    /// Adds an unused value. Returns false if the key exists or the table is closed.
     func add(_ key: Key, _ value: Value) -> Bool {
         state.withLock { state in
             guard !state.isClosed, state.entries[key] == nil else { return false }
@@ -36,7 +35,7 @@ final class IdleTable<Key: Hashable & Sendable, Value: Sendable>: Sendable {
         }
     }
 
-    /// The value under a key, which stays until `leave`; nil without one.
+    /// Returns the value for a key, or nil. The value does not expire until `leave` is called.
     func enter(_ key: Key) -> Value? {
         state.withLock { state in
             state.entries[key]?.uses += 1
@@ -65,7 +64,7 @@ final class IdleTable<Key: Hashable & Sendable, Value: Sendable>: Sendable {
         }
     }
 
-    /// Takes a value out and closes it; false without one.
+    /// Removes and closes a value. Returns false if the key has none.
     func remove(_ key: Key) async -> Bool {
         guard let entry = state.withLock({ $0.entries.removeValue(forKey: key) }) else {
             return false
@@ -84,7 +83,7 @@ final class IdleTable<Key: Hashable & Sendable, Value: Sendable>: Sendable {
         if let value { Task { await close(value) } }
     }
 
-    /// Closes all values; there will be no others.
+    /// Closes all values and rejects further additions.
     func closeAll() async {
         let (entries, watcher) = state.withLock { state in
             defer {
@@ -118,8 +117,8 @@ final class IdleTable<Key: Hashable & Sendable, Value: Sendable>: Sendable {
         }
     }
 
-    /// Closes what has been idle for too long; gives the time until there may be more, nil when
-    /// nothing is left.
+    /// Closes expired values. Returns the time until the next can expire, or nil if the table is
+    /// empty.
     private func sweep() async -> Duration? {
         let now = ContinuousClock.now
         let timeout = timeout

@@ -4,20 +4,22 @@ import KafkaSecurity
 import KafkaText
 import MartletClient
 
-/// What a user has to be allowed where no request of theirs to Kafka would show it in time.
+/// A permission that the gateway checks explicitly, because none of the user's Kafka requests would
+/// check it in time.
 enum Permission: Hashable {
     case read(UTF8Key)
     case alterCluster
 }
 
 extension UserClients {
-    /// How long a yes counts.
+    /// How long a granted permission is cached.
     private static let validity = Duration.seconds(5)
 
-    /// Asks the cluster whether the user may. Brokers before 2.3 do not tell what a user may read,
-    /// those before 2.8 nothing of the cluster: there the first read fails, and nobody alters.
+    /// Checks with the cluster that the user has a permission. Brokers before 2.3 do not report
+    /// topic permissions, so the first read fails instead. Brokers before 2.8 do not report cluster
+    /// permissions, so `alterCluster` is always denied.
     ///
-    /// - Throws: `ClientError` for a login that fails, and for a no.
+    /// - Throws: `ClientError` if authentication fails or the permission is denied.
     func check(_ permission: Permission) async throws(ClientError) {
         let now = ContinuousClock.now
         if let end = granted.withLock({ $0[permission] }), now < end { return }
@@ -41,7 +43,7 @@ extension UserClients {
             return
         }
         guard let answer = found.topics.first else { return }
-        // Of a topic that is not there yet nothing is told.
+        // The broker reports no operations for a topic that does not exist yet.
         let isAllowed =
             answer.errorCode == 0
             ? answer.topicAuthorizedOperations.allow(.read)
@@ -63,7 +65,8 @@ extension UserClients {
 }
 
 extension Int32 {
-    /// Whether these authorized operations (KIP-430) have one; all, where the broker did not tell.
+    /// Returns whether these authorized operations (KIP-430) include `operation`; true if the
+    /// broker did not report them.
     fileprivate func allow(_ operation: ACLOperation) -> Bool {
         self == .min || self & 1 << operation.rawValue != 0
     }

@@ -4,15 +4,15 @@ import RESTCore
 import SharedFetching
 import Synchronization
 
-/// The clients that act for one user, each made when it is first needed.
+/// The clients that act on behalf of one user, each created on first use.
 final class UserClients: Sendable {
     let access: ClientAccess
-    /// Nil for the gateway's own.
+    /// Nil for the gateway's own credentials.
     let login: Login?
     let authentication: Authentication
     let fetch: SharedFetch
     private let made = Mutex<(admin: Admin?, producer: Producer?)>((nil, nil))
-    /// What the user was allowed, and until when that counts.
+    /// The user's cached permissions and their expiry times.
     let granted = Mutex<[Permission: ContinuousClock.Instant]>([:])
 
     init(_ access: ClientAccess, _ login: Login?, _ authentication: Authentication) {
@@ -28,7 +28,7 @@ final class UserClients: Sendable {
         try made.withLock { made throws(ClientError) in
             if let admin = made.admin { return admin }
             let settings: AdminSettings = try access.settings(for: login) {
-                // Somebody waits for each call.
+                // An HTTP client is waiting for each call, so fail fast.
                 $0.endsUnreachable = true
                 $0.apiTimeout = .seconds(30)
             }
@@ -42,7 +42,7 @@ final class UserClients: Sendable {
         try made.withLock { made throws(ClientError) in
             if let producer = made.producer, producer.failure == nil { return producer }
             let settings: ProducerSettings = try access.settings(for: login) {
-                // The records of a request are there all at once.
+                // All records of a request are available at once, so lingering is pointless.
                 $0.linger = .zero
                 $0.maxBlock = .seconds(5)
                 $0.deliveryTimeout = .seconds(30)
@@ -53,7 +53,7 @@ final class UserClients: Sendable {
         }
     }
 
-    /// Ends the connections; what is being sent still is.
+    /// Closes the connections. Pending records are still sent.
     func close() async {
         let (admin, producer) = made.withLock { made in
             defer { made = (nil, nil) }

@@ -1,21 +1,21 @@
 import Synchronization
 
-/// Answers that come in any order, and are taken in that of their questions.
+/// Collects responses that complete in any order and delivers them in request order.
 final class AnswerQueue<Answer: Sendable>: Sendable {
     private struct State {
-        /// Nil while the answer is out. Those before `taken` are gone.
+        /// Nil while a response is pending. Entries before `taken` have been delivered.
         var answers: [Answer?] = []
-        /// The number of the first of these.
+        /// The sequence number of the first entry of `answers`.
         var first = 0
         var taken = 0
-        /// How many from `taken` on are there without a gap.
+        /// The number of consecutive completed responses starting at `taken`.
         var ready = 0
         var isClosed = false
         var reader: (wanted: Int, continuation: CheckedContinuation<Void, Never>)?
         var writer: CheckedContinuation<Void, Never>?
 
         var open: Int { answers.count - taken }
-        /// Lets go of what was taken, now and then: each time would move the others each time.
+        /// Drops delivered entries in batches, to avoid shifting the array on every read.
         mutating func trim() {
             guard taken > 1000 else { return }
             answers.removeFirst(taken)
@@ -25,7 +25,7 @@ final class AnswerQueue<Answer: Sendable>: Sendable {
         mutating func count() {
             while taken + ready < answers.count, answers[taken + ready] != nil { ready += 1 }
         }
-        /// The reader, if there is what it waits for.
+        /// Returns the reader's continuation if it can resume.
         mutating func wake() -> CheckedContinuation<Void, Never>? {
             guard let reader, ready >= reader.wanted || (isClosed && ready == open) else {
                 return nil
@@ -35,12 +35,12 @@ final class AnswerQueue<Answer: Sendable>: Sendable {
         }
     }
     private let state = Mutex(State())
-    /// The most questions that may be open.
+    /// The maximum number of outstanding requests.
     private let limit: Int
 
     init(limit: Int) { self.limit = limit }
 
-    /// Adds a question; waits while too many are open. Gives its number.
+    /// Registers a request and returns its sequence number. Waits while too many are outstanding.
     func ask() async -> Int {
         while true {
             let number = state.withLock { state -> Int? in
@@ -61,7 +61,7 @@ final class AnswerQueue<Answer: Sendable>: Sendable {
         }
     }
 
-    /// Gives the answer to a question.
+    /// Stores the response to a request.
     func answer(_ number: Int, _ answer: Answer) {
         let reader = state.withLock { state in
             state.answers[number - state.first] = answer
@@ -71,7 +71,7 @@ final class AnswerQueue<Answer: Sendable>: Sendable {
         reader?.resume()
     }
 
-    /// There will be no more questions.
+    /// Signals that no more requests will be registered.
     func close() {
         let (reader, writer) = state.withLock { state in
             state.isClosed = true
@@ -82,7 +82,7 @@ final class AnswerQueue<Answer: Sendable>: Sendable {
         writer?.resume()
     }
 
-    /// The next answers, all that are there; waits for `wanted` of them. None at the end.
+    /// Waits for `wanted` responses, then returns all that are ready. Returns none at the end.
     func next(_ wanted: Int = 1) async -> [Answer] {
         await withCheckedContinuation { continuation in
             let reader = state.withLock { state in

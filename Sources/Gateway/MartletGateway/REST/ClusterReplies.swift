@@ -5,7 +5,7 @@ import KafkaWire
 import MartletClient
 import RESTCore
 
-/// The cluster, its brokers and access rules.
+/// Endpoints for the cluster, its brokers and ACLs.
 extension RESTService {
     func cluster(_ operation: ClusterOperation, _ call: Call) async throws -> Answer {
         let resources = try await resources(call)
@@ -76,7 +76,7 @@ extension RESTService {
 }
 
 extension ClusterDescription {
-    /// The broker in the path.
+    /// Returns the broker named in the path.
     ///
     /// - Throws: 404.
     func node(_ call: RESTService.Call) throws(RESTError) -> Node {

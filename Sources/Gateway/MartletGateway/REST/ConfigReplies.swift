@@ -4,7 +4,7 @@ import KafkaWire
 import MartletClient
 import RESTCore
 
-/// Configs of topics, brokers and the cluster.
+/// Endpoints for topic, broker and cluster configs.
 extension RESTService {
     func config(
         _ operation: ConfigOperation, _ scope: ConfigScope, _ call: Call

@@ -6,7 +6,7 @@ import MartletClient
 import RESTCore
 import SharedFetching
 
-/// What a consumer instance is called.
+/// Identifies a consumer instance.
 struct ConsumerName: Hashable, Sendable {
     let group: UTF8Key
     let instance: UTF8Key
@@ -17,15 +17,15 @@ struct ConsumerName: Hashable, Sendable {
     }
 }
 
-/// A consumer that is used by one request after the other.
+/// A consumer that persists across requests.
 ///
-/// It commits by itself, if that is wanted, what a read gave: within `auto.commit.interval.ms` of
-/// the next one, when partitions go to other members, and at its end. Whoever reads and then fails
-/// before the next read gets the records again.
+/// With auto-commit, the records of a read are committed within `auto.commit.interval.ms` of the
+/// next read, when partitions are revoked, and on close. A client that fails before its next read
+/// receives the records again.
 actor ConsumerInstance {
     struct Options: Sendable {
         var format = EmbeddedFormat.binary
-        /// For formats that need them.
+        /// Set only for formats that use schemas.
         var schemas: SchemaRecords?
         var timeout = Duration.seconds(1)
         var minBytes = 1
@@ -36,7 +36,7 @@ actor ConsumerInstance {
     nonisolated let group: JointCommits.Group
     private let settings: ConsumerSettings
     private let log: Logger
-    /// From the first subscription or assignment on.
+    /// Created by the first subscription or assignment.
     private var reader: SharingConsumer?
     private var consumer: Consumer? { reader?.consumer }
     private let fetch: SharedFetch
@@ -44,15 +44,15 @@ actor ConsumerInstance {
     private let commits: JointCommits
     private(set) var topics: [String] = []
     private var pattern: SubscriptionPattern?
-    /// Records that were fetched and did not fit into the last reply.
+    /// Fetched records that did not fit into the last response.
     private var rest: ConsumerBatch?
-    /// Where each partition goes on after what replies have had, as far as that is not committed.
+    /// The uncommitted position of each partition after the records returned so far.
     private var read: [TopicPartition: CommittedOffset] = [:]
-    /// The same as it was when the last read began: whoever asks for more is done with that.
+    /// The value of `read` when the last read began. Requesting more records acknowledges those.
     private var handled: [TopicPartition: CommittedOffset] = [:]
-    /// Commits what a member has handled, in a while.
+    /// The delayed auto-commit of a group member.
     private var committer: Task<Void, Never>?
-    /// It is no member, and takes part in the next joint commit.
+    /// Whether this manually assigned instance is registered for the next joint commit.
     private var awaitsJointCommit = false
     private var isReading = false
     private var isClosed = false
@@ -88,9 +88,9 @@ actor ConsumerInstance {
         return new
     }
 
-    /// The consumer, once it reads anything.
+    /// Returns the consumer.
     ///
-    /// - Throws: 409, 40903.
+    /// - Throws: 409, 40903 if it has no subscription or assignment.
     private func reading() throws(RESTError) -> SharingConsumer {
         guard let reader else {
             throw RESTError(
@@ -114,7 +114,7 @@ actor ConsumerInstance {
         (topics, self.pattern) = ([text], pattern)
     }
 
-    /// Leaves the group; a later subscription joins it anew.
+    /// Leaves the group. A later subscription rejoins it.
     func unsubscribe() async {
         let old = reader
         committer?.cancel()
@@ -183,19 +183,19 @@ actor ConsumerInstance {
 
     // MARK: Offsets
 
-    /// Commits these offsets, or those of all that was read.
+    /// Commits these offsets or, if nil, the positions after all records returned so far.
     func commit(_ offsets: [TopicPartition: CommittedOffset]?) async throws {
         let consumer = try reading().consumer
         let offsets = offsets ?? read
         guard !offsets.isEmpty else { return }
-        // An automatic commit must not follow this one with what is older.
+        // A later auto-commit must not overwrite this commit with older offsets.
         for id in offsets.keys { handled[id] = nil }
         await commits.settle(group)
         try await consumer.commit(offsets)
         noteCommitted(offsets)
     }
 
-    /// What the joint commit that begins is to have of this instance.
+    /// Returns this instance's offsets for the joint commit that is starting.
     func takePartInCommit() -> [TopicPartition: CommittedOffset] {
         awaitsJointCommit = false
         guard topics.isEmpty else { return [:] }
@@ -214,8 +214,9 @@ actor ConsumerInstance {
         return try await consumer.committed(partitions ?? consumer.assignment)
     }
 
-    /// Each member and group has a time of its own, for one record may wake thousands. All are late
-    /// in the interval: each commit holds up other clients of the node.
+    /// Schedules an auto-commit. The delay is jittered per member and group, because one record may
+    /// wake thousands. It is late in the interval, because each commit delays the node's other
+    /// clients.
     private func commitSoon() async {
         handled = read
         guard options.commitsAutomatically, !read.isEmpty else { return }
@@ -227,7 +228,7 @@ actor ConsumerInstance {
         }
         guard committer == nil else { return }
         committer = Task {
-            // It fails for an instance that has ended, and has committed at its end.
+            // The sleep is cancelled when the instance closes, which commits on its own.
             try? await Task.sleep(for: delay)
             committer = nil
             if !Task.isCancelled { await commitAutomatically(handled) }
@@ -240,17 +241,18 @@ actor ConsumerInstance {
             return
         }
         do { try await commit(offsets) } catch {
-            // Another member gets the records again.
+            // Another member will receive the records again.
             log.info("a consumer instance of \(group.id) did not commit: \(error)")
         }
     }
 
     // MARK: Reading
 
-    /// Reads records, as a list in JSON. Waits for some, and returns once no more are at hand.
+    /// Returns records as a JSON array. Waits for the first ones, then returns once no more are
+    /// buffered.
     ///
     /// - Parameter memory: grows with the response, which ends early if the budget is exhausted.
-    /// - Throws: 409, 40903 while another request reads.
+    /// - Throws: 409, 40903 while another request is reading.
     func records(
         timeout: Duration?, maxBytes: Int, reserving memory: MemoryBudget.Reservation
     ) async throws -> [UInt8] {
@@ -291,7 +293,7 @@ actor ConsumerInstance {
         return records.bytes
     }
 
-    /// Adds what fits, at least one record; tells how many there were, and what ended them.
+    /// Adds the records that fit, at least one. Returns their number and any error that stopped it.
     private func add(
         _ batch: ConsumerBatch, to records: inout ConsumedRecords, upTo maxBytes: Int
     ) async -> (given: Int, failure: RESTError?) {
@@ -325,7 +327,7 @@ actor ConsumerInstance {
         }
     }
 
-    /// Leaves the group and ends the connections.
+    /// Leaves the group and closes the connections.
     func close() async {
         isClosed = true
         stopObserving?()

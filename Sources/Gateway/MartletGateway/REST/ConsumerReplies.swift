@@ -4,13 +4,13 @@ import Foundation
 import KafkaWire
 import RESTCore
 
-/// Consumer instances of v2.
+/// The v2 endpoints for consumer instances.
 extension RESTService {
-    /// The most instances at a time.
+    /// The maximum number of instances.
     private static let instanceLimit = 10_000
     /// The maximum size in bytes of an instance's name, which is kept as long as the instance.
     static let maxNameBytes = 4096
-    /// Bytes of a reply with records, where the request does not say.
+    /// The default maximum size in bytes of a response with records.
     private static let replySize: Int64 = 4 << 20
 
     func consumer(_ operation: ConsumerOperation, _ call: Call) async throws -> Answer {
@@ -21,7 +21,7 @@ extension RESTService {
             throw RESTError.noConsumer(id, in: group)
         }
         defer { instances.leave(name) }
-        // Somebody else's is none of the user's business.
+        // Do not reveal another user's instance.
         guard instance.group.login == call.clients.login else {
             throw RESTError.noConsumer(id, in: group)
         }
@@ -175,7 +175,8 @@ extension RESTService {
         }
         var offsets: [TopicPartition: CommittedOffset] = [:]
         for entry in body.objects("offsets") {
-            // The usual proxy takes the last record that was handled, Kafka the next one.
+            // The REST Proxy API takes the offset of the last processed record; Kafka takes the
+            // next one.
             let next = (entry.integer("offset") ?? 0).addingReportingOverflow(1)
             guard !next.overflow else { throw RESTError(400, "offset is larger than any can be") }
             offsets[entry.partition] = CommittedOffset(

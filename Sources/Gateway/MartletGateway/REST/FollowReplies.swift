@@ -7,11 +7,11 @@ import NIOCore
 import RESTCore
 import SharedFetching
 
-/// Topics as server-sent events.
+/// The endpoint that streams a topic as server-sent events.
 extension RESTService {
-    /// How long nothing is sent before a comment tells that the connection is alive.
+    /// The idle time after which a keep-alive comment is sent.
     private static let silence = Duration.seconds(15)
-    /// Bytes that are sent at a time. No more is read while the browser does not take them.
+    /// The size in bytes of one write. Reading pauses until the browser accepts it.
     private static let pieceSize = 64 << 10
 
     func follow(_ call: Call) async throws -> Answer {
@@ -40,7 +40,7 @@ extension RESTService {
             $0.bufferBytes = 256 << 10
             $0.fetchMaxBytes = 256 << 10
             $0.partitionMaxBytes = 64 << 10
-            // A record that is gone by now is followed by those that are there.
+            // If the requested offset has been deleted, resume at the earliest remaining record.
             $0.offsetReset = .earliest
         }
         let (log, fetch) = (log, call.clients.fetch)
@@ -97,7 +97,7 @@ extension RESTService {
         }
     }
 
-    /// Where to begin in each partition.
+    /// Returns the start offset of each partition.
     private func positions(
         _ start: FollowStart, _ partitions: [TopicPartition], _ admin: Admin
     ) async throws -> [TopicPartition: Offset] {
@@ -124,7 +124,7 @@ extension RESTService {
             }
         }
         guard !late.isEmpty else { return positions }
-        // Nothing is as young as the time that was asked for.
+        // These partitions have no record at or after the requested time.
         for (id, found) in try await admin.listOffsets(late) {
             positions[id] = try found.get().offset ?? Offset(0)
         }

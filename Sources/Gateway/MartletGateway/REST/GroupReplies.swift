@@ -5,7 +5,7 @@ import KafkaWire
 import MartletClient
 import RESTCore
 
-/// Consumer groups of v3.
+/// The v3 endpoints for consumer groups.
 extension RESTService {
     func group(_ operation: GroupOperation, _ call: Call) async throws -> Answer {
         let resources = try await resources(call)
@@ -81,7 +81,7 @@ extension RESTService {
         let specs = committed.mapValues { _ in OffsetSpec.latest }
         let ends = specs.isEmpty ? [:] : try await admin.listOffsets(specs)
         let lags = committed.sorted { $0.key < $1.key }.compactMap { id, offset -> GroupLag? in
-            // A topic that was deleted has no end that anybody could be behind.
+            // A deleted topic has no end offset, and therefore no lag.
             guard case .success(let end)? = ends[id], let end = end.offset else { return nil }
             return GroupLag(
                 id.topic, id.partition, currentOffset: offset.offset.rawValue,
@@ -120,7 +120,7 @@ extension RESTService.Call {
 }
 
 extension GroupListing {
-    /// Connect's workers and the like have groups too.
+    /// Whether this is a consumer group. Connect workers and other clients also form groups.
     fileprivate var isOfConsumers: Bool {
         (protocolType.isEmpty || protocolType == "consumer")
             && !["share", "streams"].contains(type.lowercased())

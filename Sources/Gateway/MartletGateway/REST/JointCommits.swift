@@ -5,20 +5,21 @@ import Logging
 import MartletClient
 import RESTCore
 
-/// The automatic commits of instances that were assigned their partitions. They are no members, so
-/// one request can speak for all that a user has in a group (ADR 22).
+/// Batches the auto-commits of manually assigned instances. They are not group members, so one
+/// request can commit for all of a user's instances in a group (ADR 22).
 actor JointCommits {
-    /// A group, as one user reads for it.
+    /// A group as used by one user.
     struct Group: Hashable, Sendable {
         let id: UTF8Key
         let login: Login?
     }
 
-    /// The offsets of a request are one batch of the coordinator's log, which has a limit.
+    /// The maximum number of partitions per request. Its offsets form one batch in the
+    /// coordinator's log, whose size is limited.
     private static let mostPartitions = 1000
     private let users: Users
     private let log: Logger
-    /// Who takes part in the next commit of a group.
+    /// The instances that take part in each group's next commit.
     private var waiting: [Group: [ConsumerInstance]] = [:]
     private var underWay: [Group: Task<Void, Never>] = [:]
 
@@ -27,12 +28,12 @@ actor JointCommits {
         self.log = log
     }
 
-    /// Has the instance take part in the next commit of its group; the first to come says when.
+    /// Adds an instance to its group's next commit. The first instance added determines the delay.
     func add(_ instance: ConsumerInstance, after delay: Duration) {
         let group = instance.group
         if waiting[group] == nil {
             Task {
-                // Nobody cancels it.
+                // This task is never cancelled.
                 try? await Task.sleep(for: delay)
                 await settle(group)
                 begin(group)
@@ -41,7 +42,7 @@ actor JointCommits {
         waiting[group, default: []].append(instance)
     }
 
-    /// Returns once no offsets that instances of the group have given so far are on their way.
+    /// Waits for the group's in-flight commit, if any.
     func settle(_ group: Group) async { await underWay[group]?.value }
 
     private func begin(_ group: Group) {
@@ -58,7 +59,8 @@ actor JointCommits {
         }
     }
 
-    /// The partitions that are committed. The others are tried again after their next read.
+    /// Commits offsets and returns the partitions that succeeded. The others are retried after
+    /// their next read.
     private func commit(
         _ offsets: [TopicPartition: CommittedOffset], for group: Group
     ) async -> Set<TopicPartition> {

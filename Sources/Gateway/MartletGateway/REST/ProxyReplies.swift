@@ -4,7 +4,7 @@ import KafkaWire
 import MartletClient
 import RESTCore
 
-/// Topics and brokers of v2.
+/// The v2 endpoints for topics and brokers.
 extension RESTService {
     func proxy(_ operation: ProxyOperation, _ call: Call) async throws -> Answer {
         let admin = try call.admin()
@@ -62,7 +62,7 @@ extension RESTService {
 }
 
 extension ClientError {
-    /// Whether the topic is not there, or could not be by its name.
+    /// Whether the topic does not exist or its name is invalid.
     var meansNoTopic: Bool {
         kafkaError == .unknownTopicOrPartition || kafkaError == .invalidTopicException
     }

@@ -7,7 +7,7 @@ import RESTCore
 import RegistryService
 import Synchronization
 
-/// Answers the REST API, by clients that act for whoever asks.
+/// Serves the REST API with clients that act on behalf of the caller.
 final class RESTService: Sendable {
     let settings: GatewaySettings
     let access: ClientAccess
@@ -18,7 +18,7 @@ final class RESTService: Sendable {
     let commits: JointCommits
     let instances: IdleTable<ConsumerName, ConsumerInstance>
     private let registry: GatewayPart
-    /// Once it was asked for.
+    /// Cached after the first lookup.
     private let clusterID = Mutex<String?>(nil)
 
     init(
@@ -33,7 +33,7 @@ final class RESTService: Sendable {
         instances = IdleTable(timeout: settings.idleTimeout) { await $0.close() }
     }
 
-    /// What writes and reads records with schemas.
+    /// Returns the encoder and decoder for records with schemas.
     func schemas(_ user: UserClients) async throws -> SchemaRecords {
         if !registry.isShared { try await registry.admit(user, "") }
         return SchemaRecords(registry: try registry.registryResponder(for: user.login))
@@ -44,12 +44,12 @@ final class RESTService: Sendable {
         await users.closeAll()
     }
 
-    /// A request on its way.
+    /// A request in flight.
     struct Call: Sendable {
         var request: RESTRequest
         let http: Request
         let clients: UserClients
-        /// Where the sender reaches the gateway.
+        /// The gateway's base URL as the client sees it.
         let base: String
         let memory: MemoryBudget.Reservation
 
@@ -146,7 +146,7 @@ final class RESTService: Sendable {
 
     // MARK: The cluster
 
-    /// Makes the replies of v3; 404 for a cluster that is not the gateway's.
+    /// Returns the builder of v3 responses. Throws 404 if the path names a different cluster.
     func resources(_ call: Call) async throws -> Resources {
         let known = clusterID.withLock { $0 }
         let id: String

@@ -4,9 +4,9 @@ import MartletClient
 import NIOCore
 import RESTCore
 
-/// Writes records.
+/// The endpoints that produce records.
 extension RESTService {
-    /// The most records of one request that are on their way at a time.
+    /// The maximum number of records in flight for one request.
     private static let openRecords = 10_000
 
     private var recordLimits: BodyLimits {
@@ -22,7 +22,7 @@ extension RESTService {
         }
     }
 
-    /// Sends a record; its end is told by `done`, which may be called at once.
+    /// Sends a record and reports the result to `done`, which may be called immediately.
     private static func send(
         _ record: ProducerRecord, _ producer: Producer,
         _ done: @escaping @Sendable (Result<RecordMetadata, ClientError>) -> Void
@@ -32,9 +32,9 @@ extension RESTService {
         }
     }
 
-    /// Waits until the topic is known, which may create it.
+    /// Waits for the topic's metadata, which may auto-create the topic.
     ///
-    /// - Throws: 404 for one that is not there and is not made by its first use.
+    /// - Throws: 404 if the topic does not exist and is not auto-created.
     private func partitionCount(
         _ topic: String, _ producer: Producer, _ call: Call
     ) async throws -> Int {
@@ -43,7 +43,7 @@ extension RESTService {
                 if error.meansNoTopic { throw RESTError.noTopic(topic) }
                 throw error
             }
-            // Says it better where the topic is the reason.
+            // This throws a more specific error if the topic is missing.
             _ = try await known(topic, try call.admin())
             throw error
         }
@@ -76,7 +76,7 @@ extension RESTService {
         return Answer(status: Self.status(of: places), body: .bytes(reply))
     }
 
-    /// 200, unless Kafka does not let the user write.
+    /// Returns 200 unless Kafka denied the write.
     private static func status(of results: [Result<RecordMetadata, ClientError>]) -> Int {
         for case .failure(let error) in results {
             let status = RESTError(error).status
@@ -91,7 +91,7 @@ extension RESTService {
     private struct Reply: Sendable {
         var bytes: [UInt8] = []
         let isSuccess: Bool
-        /// Of a streamed record: released once the response has been written.
+        /// The memory of a streamed record, released once the response has been written.
         var memory: MemoryBudget.Reservation?
 
         init(_ document: RecordDocument, _ place: RecordMetadata, cluster: String, id: String?) {
@@ -107,7 +107,7 @@ extension RESTService {
 
     /// Encodes and sends a record, and passes its response to `done`.
     ///
-    /// - Parameter id: of an entry of a batch.
+    /// - Parameter id: the ID of a batch entry.
     private func send(
         _ document: RecordDocument, id: String?, _ call: Call, _ producer: Producer,
         _ done: @escaping @Sendable (Reply) -> Void
@@ -154,7 +154,7 @@ extension RESTService {
         return Answer(status: 207, body: .bytes(bytes))
     }
 
-    /// Reads records while the body comes, and answers each once it is written.
+    /// Reads records as the body arrives, and responds to each once it is written.
     private func stream(_ call: Call) async throws -> Answer {
         guard (call.http.headers[.contentType] ?? "application/json").hasPrefix("application/json")
         else {

@@ -5,7 +5,7 @@ import RegistryService
 import SchemaLanguages
 import SchemaRegistry
 
-/// Records whose keys and values have schemas, by the gateway's registry.
+/// Encodes and decodes keys and values with the schemas in the gateway's registry.
 struct SchemaRecords: Sendable {
     /// The maximum number of JSON values in a key or value that has a schema.
     static let maxValues = 1_000_000
@@ -15,7 +15,8 @@ struct SchemaRecords: Sendable {
 
     let registry: RegistryResponder
 
-    /// What a request names, registered where it is new.
+    /// Returns the codec for the schema that a request specifies, registering the schema if it is
+    /// new.
     private func codec(
         _ choice: SchemaChoice, _ language: SchemaLanguage?, _ subject: String
     ) async throws(RESTError) -> SchemaCodec {
@@ -38,7 +39,7 @@ struct SchemaRecords: Sendable {
         } catch { throw RESTError(error) }
     }
 
-    /// The records of a body of v2, and the ids of the schemas that they have.
+    /// Encodes the records of a v2 body. Returns them with their schema IDs.
     func encode(
         _ body: ProduceBody, _ format: EmbeddedFormat, _ topic: String,
         _ memory: MemoryBudget.Reservation
@@ -79,7 +80,7 @@ struct SchemaRecords: Sendable {
         return (records, ids[0], ids[1])
     }
 
-    /// A record of v3 as it is sent.
+    /// Encodes the key and value of a v3 record.
     func encode(_ document: RecordDocument) async throws(RESTError) -> RecordDocument {
         var document = document
         let topic = document.record.topic
@@ -128,7 +129,7 @@ struct SchemaRecords: Sendable {
         }
     }
 
-    /// The JSON of a key or value that was read; nil for null.
+    /// Decodes a consumed key or value to JSON. Returns nil for null.
     func decode(_ data: [UInt8]?) async throws(RESTError) -> [UInt8]? {
         guard let data else { return nil }
         guard let id = SchemaCodec.id(of: data) else {

@@ -4,11 +4,11 @@ import KafkaWire
 import MartletClient
 import RESTCore
 
-/// Topics, partitions and replicas of v3.
+/// The v3 endpoints for topics, partitions and replicas.
 extension RESTService {
-    /// All topics that the user may see, in order.
+    /// Returns all topics that the user may see, sorted by name.
     func topics(_ admin: Admin) async throws -> [TopicDescription] {
-        // Those that were deleted while they were described are no error.
+        // Skip topics that were deleted during the request.
         try await admin.describeTopics().values.compactMap { result in
             if case .success(let topic) = result { topic } else { nil }
         }.sorted { $0.name < $1.name }
@@ -121,7 +121,7 @@ extension RESTService {
         }
     }
 
-    /// The first offset of a partition, and the one after its last.
+    /// Returns the start and end offsets of a partition.
     func ends(
         of topic: String, _ partition: Int32, _ admin: Admin
     ) async throws -> (Int64, Int64) {
