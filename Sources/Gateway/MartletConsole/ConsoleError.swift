@@ -1,12 +1,12 @@
 import ConnectCore
 import MartletClient
 
-/// Why a request is refused, and what to do about it.
+/// The reason why a request was rejected, and a suggested remedy.
 struct ConsoleError: Error {
     let status: Int
-    /// What is wrong: one sentence, with the name and the value.
+    /// One sentence that describes the problem, including the offending name and value.
     let message: String
-    /// What mends it, where there is something.
+    /// How to fix the problem, if known.
     let remedy: String?
 
     init(_ status: Int, _ message: String, remedy: String? = nil) {

@@ -5,10 +5,10 @@ import Logging
 import MartletClient
 import NIOCore
 
-/// The web console: its page, and the API that the page asks, under `/console`.
+/// The web console: its page and its backend API, under `/console`.
 ///
-/// Whoever listens sends it the requests whose paths it `owns`. What is asked and done here is done
-/// as the user of the settings, and the cluster decides what that user may.
+/// The server forwards the requests whose paths it `owns`. All operations run as the user in the
+/// settings, and the cluster authorizes them.
 package final class ConsoleResponder: HTTPResponder {
     /// The maximum size of a request body in bytes.
     package static let maxBodyBytes = ConsoleCall.bodyLimit
@@ -24,14 +24,14 @@ package final class ConsoleResponder: HTTPResponder {
     private let log: Logger
 
     /// - Parameters:
-    ///   - settings: how the cluster is reached, and as whom.
-    ///   - connect: `http://host:port` of a Connect worker; without one there are no connectors.
-    ///   - schemas: what reads data that have schemas; without it they are shown as bytes.
-    ///   - hosts: names under which the page may be opened, beside `localhost` and addresses; nil
-    ///     for any. A listener that only this machine reaches wants them: another site can have
-    ///     its own name lead here (DNS rebinding), and its page be taken for the console's.
+    ///   - settings: the cluster's address and the user's credentials.
+    ///   - connect: `http://host:port` of a Connect worker; nil disables connectors.
+    ///   - schemas: decodes data that has a schema; if nil, such data is shown as bytes.
+    ///   - hosts: the allowed host names besides `localhost` and IP addresses; nil allows any. Set
+    ///     this for a loopback listener: another site could resolve its own name to it (DNS
+    ///     rebinding), and its page would pass as the console's.
     ///   - isAuthenticated: returns false once Kafka rejects the credentials of `settings`.
-    /// - Throws: `invalidSetting`. A cluster that cannot be reached is told on the page.
+    /// - Throws: `invalidSetting`. An unreachable cluster is reported on the page instead.
     package init(
         _ settings: NetworkSettings, connect: String? = nil, schemas: SchemaSource? = nil,
         hosts: Set<String>? = nil, isAuthenticated: @escaping @Sendable () async -> Bool = { true },
@@ -51,12 +51,13 @@ package final class ConsoleResponder: HTTPResponder {
         self.api = router.buildResponder()
     }
 
-    /// Whether a path is the console's: all under `/console`, and `/`, which leads there.
+    /// Returns whether the console serves a path: everything under `/console`, and `/`, which
+    /// redirects there.
     package static func owns(_ path: String) -> Bool {
         path == "/" || path == "/console" || path.hasPrefix("/console/")
     }
 
-    /// Whether a path reaches the Connect worker, which knows no users.
+    /// Returns whether a path is forwarded to the Connect worker, which does not identify users.
     package static func isForConnectors(_ path: String) -> Bool {
         path.split(separator: "/").dropFirst(2).first?.hasPrefix("connector") == true
             && path.hasPrefix("/console/api/")
@@ -84,7 +85,7 @@ package final class ConsoleResponder: HTTPResponder {
         return Array(event.readableBytesView)
     }
 
-    /// Ends the connections to the cluster.
+    /// Closes the connections to the cluster.
     package func close() async {
         await rebalance.stop()
         await clients.close()
@@ -131,7 +132,7 @@ package final class ConsoleResponder: HTTPResponder {
 }
 
 extension Response {
-    /// A value as JSON.
+    /// Creates a JSON response.
     init(_ value: ConnectValue, status: Int = 200) {
         self.init(
             status: .init(code: status),

@@ -2,9 +2,9 @@ import CConsolePage
 import Hummingbird
 import NIOCore
 
-/// The files of the page, which are part of the binary.
+/// The console's static files, which are embedded in the binary.
 struct PageFiles: Sendable {
-    /// By the end of a name.
+    /// Content types by file extension.
     private static let types: [Substring: String] = [
         "css": "text/css; charset=utf-8", "js": "text/javascript; charset=utf-8",
         "svg": "image/svg+xml",
@@ -14,7 +14,7 @@ struct PageFiles: Sendable {
         console_page_file(name).map(String.init(cString:))
     }
 
-    /// The page itself, with the token that changes need.
+    /// The index page, including the token that mutating requests must send.
     private let index: String
 
     init(token: String) {
@@ -23,9 +23,9 @@ struct PageFiles: Sendable {
         index = parts[0] + token + parts[1]
     }
 
-    /// A file, or the page: each of its addresses under `/console` leads to it.
+    /// Returns a static file, or the index page for any other path under `/console`.
     ///
-    /// - Throws: `ConsoleError` 404 for a file that there is not.
+    /// - Throws: `ConsoleError` 404 for an unknown file.
     func response(_ path: String) throws(ConsoleError) -> Response {
         let prefix = "/console/files/"
         guard path.hasPrefix(prefix) else {

@@ -3,14 +3,15 @@ import Hummingbird
 /// The name of a header, whose type Hummingbird does not export by name.
 typealias HeaderName = HTTPFields.Element.Name
 
-/// Keeps pages of other sites from acting for the user, and the console's own page from running or
-/// loading anything that is not its own.
+/// Prevents cross-site request forgery, and keeps the console's page from running or loading
+/// foreign content.
 struct RequestGuard: Sendable {
     private static let tokenHeader = field("X-Martlet-Token")
     private static let originHeader = field("Origin")
     private static let siteHeader = field("Sec-Fetch-Site")
 
-    /// On every response. Trusted types leave scripts no way to turn text into markup.
+    /// Headers set on every response. Trusted Types prevent scripts from turning strings into
+    /// markup.
     static let headers: [(HeaderName, String)] = [
         (
             .contentSecurityPolicy,
@@ -24,9 +25,9 @@ struct RequestGuard: Sendable {
         (field("Cross-Origin-Opener-Policy"), "same-origin"),
     ]
 
-    /// What only the console's own page can know; another one for each start.
+    /// The CSRF token, known only to the console's page and regenerated at each start.
     let token: String
-    /// Names under which the page may be opened, beside `localhost` and addresses; nil for any.
+    /// The allowed host names besides `localhost` and IP addresses; nil allows any.
     private let hosts: Set<String>?
 
     init(hosts: Set<String>? = nil) {
@@ -38,8 +39,8 @@ struct RequestGuard: Sendable {
         }.joined()
     }
 
-    /// - Parameter authority: what the browser calls the console: `host:port`.
-    /// - Throws: `ConsoleError` 403 for a name that is not the console's.
+    /// - Parameter authority: the `host:port` that the browser requested.
+    /// - Throws: `ConsoleError` 403 if the host name is not allowed.
     func checkHost(_ authority: String?) throws(ConsoleError) {
         guard let hosts, let authority, !authority.hasPrefix("[") else { return }
         let name = authority.prefix { $0 != ":" }.lowercased()
@@ -51,8 +52,8 @@ struct RequestGuard: Sendable {
         }
     }
 
-    /// - Throws: `ConsoleError` 403 for a request of another site's page, and for a change whose
-    ///   origin or token is not that of the console's page.
+    /// - Throws: `ConsoleError` 403 for a cross-site request, or for a mutating request with the
+    ///   wrong origin or token.
     func check(_ request: Request) throws(ConsoleError) {
         let site = request.headers[Self.siteHeader]
         guard site == nil || site == "same-origin" || site == "none" else {

@@ -2,7 +2,7 @@ import ConnectCore
 import Hummingbird
 import MartletClient
 
-/// Who may do what, and who can log in.
+/// Routes for ACLs and SCRAM users.
 extension ConsoleAPI {
     func addAccessRoutes(to api: RouterGroup<BasicRequestContext>) {
         api.json(.get, "acls") { try await rules($0) }
@@ -99,7 +99,7 @@ extension ScramMechanism {
 }
 
 extension AccessRule {
-    /// Kafka's words for what rules are made of, as `martlet acls` takes and shows them.
+    /// Kafka's names for the fields of an ACL, as `martlet acls` accepts and prints them.
     private static let resources: [(String, Resource)] = [
         ("topic", .topic), ("group", .group), ("cluster", .cluster),
         ("transactional-id", .transactionalID), ("delegation-token", .delegationToken),
@@ -118,7 +118,7 @@ extension AccessRule {
         ("TwoPhaseCommit", .twoPhaseCommit),
     ]
 
-    /// A whole rule, no filter.
+    /// Parses a complete ACL, as opposed to a filter.
     fileprivate init(_ body: BodyFields) throws(ConsoleError) {
         self.init(
             try Self.read(body, "resource", Self.resources), try body.text("name"),

@@ -2,7 +2,7 @@ import ConnectCore
 import Hummingbird
 import MartletClient
 
-/// Brokers with their disks, and replicas on their way between them.
+/// Routes for brokers, their log directories and partition reassignments.
 extension ConsoleAPI {
     func addBrokerRoutes(to api: RouterGroup<BasicRequestContext>) {
         api.json(.get, "brokers") { _ in try await brokers() }
@@ -71,7 +71,8 @@ extension ConsoleAPI {
         ])
     }
 
-    /// Moves under way, with the bytes that the new replicas have, of those that the leader has.
+    /// Lists the reassignments in progress, with the bytes copied to the new replicas and the total
+    /// to copy.
     private func reassignments(_ call: ConsoleCall) async throws -> ConnectValue {
         let page = try ListPage(call.query, sort: "partition")
         let moves = try await admin.listPartitionReassignments()
@@ -81,7 +82,7 @@ extension ConsoleAPI {
         var sizes: [TopicPartition: [BrokerID: Int64]] = [:]
         if !ids.isEmpty {
             for (broker, result) in try await admin.describeLogDirs(of: Array(brokers), ids) {
-                // A broker that is away has nothing to tell of its progress.
+                // An offline broker cannot report its progress.
                 guard case .success(let disks) = result else { continue }
                 for (id, replica) in disks.values.flatMap(\.replicas) {
                     sizes[id, default: [:]][broker] = replica.size
@@ -108,7 +109,7 @@ extension ConsoleAPI {
 
     // MARK: Changing
 
-    /// Moves a partition to other brokers; without `replicas`, ends a move under way.
+    /// Reassigns a partition. Without `replicas`, cancels the reassignment in progress.
     private func reassign(_ body: BodyFields) async throws -> ConnectValue {
         let id = TopicPartition(
             topic: try body.text("topic"), partition: try body.number("partition"))
@@ -119,7 +120,7 @@ extension ConsoleAPI {
         }
     }
 
-    /// Has the first replica of each partition lead again.
+    /// Triggers a preferred leader election for each partition.
     private func elect(_ body: BodyFields) async throws -> ConnectValue {
         var chosen: [TopicPartition]?
         if let topic = try body.optionalText("topic") {
@@ -132,7 +133,7 @@ extension ConsoleAPI {
         return try await changed {
             for result in try await admin.electLeaders(.preferred, partitions).values {
                 do throws(ClientError) { try result.get() } catch {
-                    // Its leader is the right one already.
+                    // The preferred replica is already the leader.
                     guard error.kafkaError == .electionNotNeeded else { throw error }
                 }
             }

@@ -3,7 +3,7 @@ import Hummingbird
 import KafkaConfig
 import MartletClient
 
-/// Configs of topics, brokers and groups, with what each key means.
+/// Routes for topic, broker and group configs, including the documentation of each key.
 extension ConsoleAPI {
     func addConfigRoutes(to api: RouterGroup<BasicRequestContext>) {
         api.json(.get, "configs/:kind/:name") { try await configs($0) }
@@ -17,7 +17,7 @@ extension ConsoleAPI {
         let name = call.name("name")
         switch call.name("kind") {
         case "topics": return .topic(name)
-        // The default of all brokers has no name, and a path needs one.
+        // The cluster-wide default has an empty name, which a path cannot contain.
         case "brokers": return ConfigResource(.broker, name == "default" ? "" : name)
         case "groups": return .group(name)
         default:
@@ -43,7 +43,7 @@ extension ConsoleAPI {
             row = known
         } else {
             row["name"] = .string(entry.name)
-            // What brokers say of keys that this binary does not know.
+            // Use the broker's documentation for keys that this binary does not know.
             row["documentation"] = .text(entry.documentation)
         }
         row["value"] = .text(entry.value)
@@ -55,8 +55,9 @@ extension ConsoleAPI {
         return .map(row)
     }
 
-    /// What the value would be without its own; a key of brokers that says it in another unit, such
-    /// as `log.retention.hours`, is named. Nil where only the default is left.
+    /// Returns the value that would apply without the resource's override, or nil if only the
+    /// default remains. Names the broker key if it differs, since it may use another unit, like
+    /// `log.retention.hours`.
     private static func inherited(
         _ entry: ConfigEntry, of kind: ConfigResource.Kind
     ) -> String? {
@@ -86,7 +87,8 @@ extension ConsoleAPI {
         ])
     }
 
-    /// Whether the value was set for the resource itself, so that it can be taken away.
+    /// Returns whether the value is an override on the resource itself, and can therefore be
+    /// deleted.
     private static func isOwn(
         _ source: ConfigEntry.Source, of kind: ConfigResource.Kind
     ) -> Bool {

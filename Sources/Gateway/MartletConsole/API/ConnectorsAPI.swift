@@ -2,7 +2,7 @@ import ConnectCore
 import Foundation
 import Hummingbird
 
-/// Connectors and their tasks, where a Connect worker is known.
+/// Routes for connectors and their tasks. They require a configured Connect worker.
 extension ConsoleAPI {
     func addConnectorRoutes(to api: RouterGroup<BasicRequestContext>) {
         api.json(.get, "connectors") { try await connectors($0) }

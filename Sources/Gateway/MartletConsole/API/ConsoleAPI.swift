@@ -2,14 +2,14 @@ import ConnectCore
 import Hummingbird
 import MartletClient
 
-/// The API of the page, under `/console/api`.
+/// The console's backend API, under `/console/api`.
 struct ConsoleAPI: Sendable {
     let clients: ClusterClients
     let looks: ClusterLooks
     let rebalance: RebalanceRun
-    /// Nil where the console knows no Connect worker.
+    /// Nil if no Connect worker is configured.
     let connect: ConnectClient?
-    /// Nil where the console knows no registry.
+    /// Nil if no schema registry is configured.
     let schemas: SchemaSource?
 
     var admin: Admin { clients.admin }
@@ -37,7 +37,7 @@ struct ConsoleAPI: Sendable {
         addConnectorRoutes(to: api)
     }
 
-    /// What the head of the page shows, and what its commands need.
+    /// Returns the cluster summary for the page header and the commands that the page displays.
     private func cluster() async throws -> ConnectValue {
         let look = try await looks.current()
         let settings = clients.settings
@@ -57,9 +57,9 @@ struct ConsoleAPI: Sendable {
 }
 
 extension Dictionary {
-    /// The result for one key of a call about it alone.
+    /// Returns the result for `key` from a request about that key alone.
     ///
-    /// - Throws: what kept the cluster from it.
+    /// - Throws: the cluster's error for that key.
     func result<Found>(_ key: Key) throws(ClientError) -> Found
     where Value == Result<Found, ClientError> {
         guard let result = self[key] else {

@@ -3,14 +3,14 @@ import ConnectWorker
 import Foundation
 import Hummingbird
 
-/// What a request of the page asks for.
+/// A parsed console API request.
 struct ConsoleCall: Sendable {
-    /// Bytes of the largest body.
+    /// The maximum body size in bytes.
     static let bodyLimit = 8 << 20
 
-    /// By name, as the query has them.
+    /// The query parameters by name.
     let query: [String: String]
-    /// Fields of the body; none where it has none.
+    /// The fields of the body; empty if there is no body.
     let body: BodyFields
     private let parameters: Parameters
 
@@ -22,7 +22,7 @@ struct ConsoleCall: Sendable {
         body = request.method == .get ? BodyFields([:]) : try await Self.body(request)
     }
 
-    /// A part of the path, such as a topic's name.
+    /// Returns a decoded path parameter, such as a topic name.
     func name(_ parameter: String) -> String {
         let text = parameters.get(parameter) ?? ""
         return text.removingPercentEncoding ?? text
@@ -44,13 +44,13 @@ struct ConsoleCall: Sendable {
     }
 }
 
-/// The fields of a JSON object, each read as what it has to be.
+/// The fields of a JSON object, with accessors that validate their types.
 struct BodyFields: Sendable {
     private let map: ConnectMap
 
     init(_ map: ConnectMap) { self.map = map }
 
-    /// A text that has to be there; it may be empty.
+    /// Returns a required string, which may be empty.
     func text(_ name: String) throws(ConsoleError) -> String {
         guard let text = try optionalText(name) else { throw missing(name, "a text") }
         return text
@@ -81,7 +81,7 @@ struct BodyFields: Sendable {
         return number
     }
 
-    /// False where it is left out.
+    /// Returns a Boolean; false if the field is absent.
     func flag(_ name: String) throws(ConsoleError) -> Bool {
         guard let value = map[name], !value.isNull else { return false }
         guard let flag = value.boolean else { throw missing(name, "true or false") }
@@ -94,17 +94,17 @@ struct BodyFields: Sendable {
         return BodyFields(map)
     }
 
-    /// Objects; none where it is left out.
+    /// Returns an array of objects; empty if the field is absent.
     func rows(_ name: String) throws(ConsoleError) -> [BodyFields] {
         try list(name, "a list of objects") { $0.map.map(BodyFields.init) }
     }
 
-    /// Texts; none where it is left out.
+    /// Returns an array of strings; empty if the field is absent.
     func texts(_ name: String) throws(ConsoleError) -> [String] {
         try list(name, "a list of texts") { $0.string }
     }
 
-    /// Whole numbers; none where it is left out.
+    /// Returns an array of integers; empty if the field is absent.
     func numbers(_ name: String) throws(ConsoleError) -> [Int32] {
         try list(name, "a list of whole numbers") { $0.integer.flatMap(Int32.init(exactly:)) }
     }
@@ -118,7 +118,7 @@ struct BodyFields: Sendable {
         return elements
     }
 
-    /// Texts by name; none where it is left out.
+    /// Returns an object of strings; empty if the field is absent.
     func properties(_ name: String) throws(ConsoleError) -> [String: String] {
         guard let value = map[name], !value.isNull else { return [:] }
         var properties: [String: String] = [:]
@@ -137,7 +137,7 @@ struct BodyFields: Sendable {
 }
 
 extension RouterGroup<BasicRequestContext> {
-    /// Answers requests with JSON.
+    /// Adds a route that responds with JSON.
     func json(
         _ method: HTTPRequest.Method, _ path: RouterPath,
         _ answer: @escaping @Sendable (ConsoleCall) async throws -> ConnectValue
@@ -145,7 +145,8 @@ extension RouterGroup<BasicRequestContext> {
         on(path, method: method) { request, context in
             let call = try await ConsoleCall(request, context)
             do { return Response(try await answer(call)) } catch {
-                // To read what a cluster does not have is no failure: the page says so.
+                // Reading a feature that the cluster lacks is not an error: the page displays a
+                // notice.
                 let refusal = ConsoleError(error)
                 guard method == .get, refusal.status == 501 else { throw refusal }
                 return Response(
@@ -154,7 +155,7 @@ extension RouterGroup<BasicRequestContext> {
         }
     }
 
-    /// Answers requests with events that go on until the browser leaves.
+    /// Adds a route that streams events until the browser disconnects.
     func events(
         _ path: RouterPath,
         _ begin: @escaping @Sendable (ConsoleCall) async throws -> EventSource

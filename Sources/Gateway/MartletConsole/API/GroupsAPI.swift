@@ -3,9 +3,9 @@ import Hummingbird
 import KafkaText
 import MartletClient
 
-/// Groups of all types: members, lag, offsets.
+/// Routes for the members, lag and offsets of all group types.
 extension ConsoleAPI {
-    /// Groups whose lags are asked for at once, to sort by them.
+    /// The maximum number of groups whose lag is queried at once for sorting.
     private static let mostSummaries = 2_000
 
     func addGroupRoutes(to api: RouterGroup<BasicRequestContext>) {
@@ -140,7 +140,7 @@ extension ConsoleAPI {
         ])
     }
 
-    /// Sets offsets as a plan had them, so that what was shown is what is done.
+    /// Commits the offsets of a previewed plan, so that the result matches the preview.
     private func setOffsets(_ call: ConsoleCall) async throws -> ConnectValue {
         let listing = try await listing(call.name("group"))
         var offsets: [TopicPartition: Offset] = [:]

@@ -1,12 +1,12 @@
 import ConnectCore
 
-/// Which part of a long list is asked for: the server searches, sorts and cuts, so that the page
-/// holds no more than what it shows.
+/// The requested page of a long list. The server filters, sorts and paginates, so the browser holds
+/// only the rows that it displays.
 struct ListPage: Sendable {
-    /// Rows in one answer.
+    /// The maximum number of rows in a response.
     static let most = 500
 
-    /// Lower case; empty for all.
+    /// The search string in lower case; empty matches all rows.
     let search: String
     private let finder: ByteSearch
     let sort: String
@@ -14,7 +14,7 @@ struct ListPage: Sendable {
     private let from: Int
     private let count: Int
 
-    /// - Throws: `ConsoleError` 400 for numbers that are none.
+    /// - Throws: `ConsoleError` 400 for an invalid number.
     init(_ query: [String: String], sort: String) throws(ConsoleError) {
         search = (query["search"] ?? "").lowercased()
         finder = ByteSearch(for: search.utf8)
@@ -32,10 +32,9 @@ struct ListPage: Sendable {
             }
     }
 
-    /// The rows that are asked for, in order.
+    /// Sorts the rows and returns the requested page.
     ///
-    /// - Parameter orders: an order for each name of `sort`; rows that are equal in it stay as they
-    ///   come.
+    /// - Parameter orders: a comparator for each value of `sort`. The sort is stable.
     func cut<Row>(
         _ rows: [Row], _ orders: [String: (Row, Row) -> Bool]
     ) throws(ConsoleError) -> ArraySlice<Row> {
@@ -47,7 +46,7 @@ struct ListPage: Sendable {
         return sorted.dropFirst(from).prefix(count)
     }
 
-    /// The answer: how many rows there are in all, and those of this part.
+    /// Returns the response body: the total row count and the rows of this page.
     func answer<Row>(
         _ rows: some Sequence<Row>, of total: Int, _ show: (Row) -> ConnectValue
     ) -> ConnectMap {
@@ -56,7 +55,7 @@ struct ListPage: Sendable {
 }
 
 extension [String: String] {
-    /// A whole number of the query; nil where it is left out.
+    /// Returns an integer query parameter, or nil if it is absent.
     func number<Number: FixedWidthInteger>(
         _ name: String, in range: ClosedRange<Number>
     ) throws(ConsoleError) -> Number? {

@@ -3,7 +3,7 @@ import Hummingbird
 import MartletClient
 import Rebalancing
 
-/// Plans that even the load of brokers, and their way to the end.
+/// Routes that plan, run and monitor a rebalance of the brokers' load.
 extension ConsoleAPI {
     func addRebalanceRoutes(to api: RouterGroup<BasicRequestContext>) {
         api.json(.post, "rebalance/plan") { try await plan($0.body) }
@@ -12,7 +12,7 @@ extension ConsoleAPI {
         api.json(.delete, "rebalance") { _ in try await changed { await rebalance.stop() } }
     }
 
-    /// What would move; changes nothing.
+    /// Returns the planned moves without applying them.
     private func plan(_ body: BodyFields) async throws -> ConnectValue {
         let goals = RebalanceGoals(
             drained: Set(try body.numbers("drain")), filled: Set(try body.numbers("fill")))
@@ -25,7 +25,7 @@ extension ConsoleAPI {
         }
         let layout = try await layout()
         if let flaw = layout.flaw(of: goals) { throw ConsoleError(400, flaw) }
-        // Of a large cluster it takes seconds, which the connections' thread does not have.
+        // Planning takes seconds on a large cluster, and must not block the connections' thread.
         let plan = await Task.detached { RebalancePlanner.plan(layout, goals) }.value
         let (before, after) = (layout.holdings, layout.applying(plan).holdings)
         let brokers = layout.brokers.map { broker -> ConnectValue in
@@ -65,7 +65,7 @@ extension ConsoleAPI {
         ])
     }
 
-    /// Carries out the moves that a preview has shown.
+    /// Starts the moves of a previewed plan.
     private func start(_ body: BodyFields) async throws -> ConnectValue {
         let moves = try body.rows("moves").map { move in
             (

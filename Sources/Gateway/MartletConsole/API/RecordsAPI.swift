@@ -3,18 +3,18 @@ import Hummingbird
 import KafkaWire
 import MartletClient
 
-/// Records: searched, followed, produced.
+/// Routes that search, follow and produce records.
 extension ConsoleAPI {
-    /// Bytes of a record that is shown by itself.
+    /// The maximum number of bytes shown in the view of a single record.
     private static let wholeBytes = 4 << 20
     /// The size in bytes of the fetch buffer of one search or lookup.
     static let readerBytes = 32 << 20
-    /// How far before the end of each partition following begins, so that nothing is missed between
-    /// a search and it.
+    /// The number of offsets before the end of each partition at which following starts, so that no
+    /// record is missed between a search and following.
     private static let overlap: Int64 = 5
 
     func addRecordRoutes(to api: RouterGroup<BasicRequestContext>) {
-        // A search changes nothing; it has a body since a topic may have any number of partitions.
+        // A search is read-only. It uses a body because a topic may have any number of partitions.
         api.json(.post, "topics/:topic/search") { try await search($0) }
         api.json(.post, "topics/:topic/records") { try await produce($0) }
         api.json(.get, "topics/:topic/records/:partition/:offset") { try await record($0) }
@@ -63,7 +63,7 @@ extension ConsoleAPI {
         ])
     }
 
-    /// The offsets that a search goes through, by partition.
+    /// Returns the offset range to search in each partition.
     private func ranges(
         _ topic: String, _ start: SearchStart
     ) async throws -> [Int32: Range<Int64>] {
@@ -74,7 +74,7 @@ extension ConsoleAPI {
         let starts = try await firsts
         var from = starts
         if case .time(let time) = start.place {
-            // Where no record is so young, the search begins at the end.
+            // If no record is that recent, the search starts at the end of the partition.
             from = ends.merging(try await offsets(partitions, .timestamp(time))) { $1 }
         }
         for id in partitions {
@@ -93,7 +93,7 @@ extension ConsoleAPI {
         return ranges
     }
 
-    /// The partitions of a topic that can be read, or the one that is asked for.
+    /// Returns the topic's partitions that have a leader, restricted to `chosen` if it is given.
     private func partitions(
         of topic: String, _ chosen: Int32?
     ) async throws -> [TopicPartition] {
@@ -110,7 +110,7 @@ extension ConsoleAPI {
         return partitions.map { TopicPartition(topic: topic, partition: $0.partition) }
     }
 
-    /// - Returns: no offset for partitions where there is none.
+    /// Lists offsets, omitting partitions that have none for `spec`.
     func offsets(
         _ partitions: [TopicPartition], _ spec: OffsetSpec
     ) async throws -> [TopicPartition: Int64] {
@@ -122,7 +122,7 @@ extension ConsoleAPI {
         return offsets
     }
 
-    /// One record with all its bytes.
+    /// Returns a single record in full.
     private func record(_ call: ConsoleCall) async throws -> ConnectValue {
         let topic = call.name("topic")
         guard let partition = Int32(call.name("partition")), let offset = Int64(call.name("offset"))
@@ -189,10 +189,10 @@ extension ConsoleAPI {
     }
 }
 
-/// Where a search begins.
+/// The start position of a search.
 private struct SearchStart {
     enum Place {
-        /// The newest first.
+        /// Searches backward from the newest record.
         case newest
         case oldest
         case offset(Int64)
@@ -200,7 +200,7 @@ private struct SearchStart {
         case time(Int64)
     }
     let place: Place
-    /// Nil for all.
+    /// Nil for all partitions.
     let partition: Int32?
 
     var isBackward: Bool { if case .newest = place { true } else { false } }

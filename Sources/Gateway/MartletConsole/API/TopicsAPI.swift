@@ -2,7 +2,7 @@ import ConnectCore
 import Hummingbird
 import MartletClient
 
-/// Topics and their partitions.
+/// Routes for topics and their partitions.
 extension ConsoleAPI {
     func addTopicRoutes(to api: RouterGroup<BasicRequestContext>) {
         api.json(.get, "topics") { try await topics($0) }
@@ -22,7 +22,7 @@ extension ConsoleAPI {
         api.json(.post, "topics/:topic/truncate") { try await deleteRecords($0) }
     }
 
-    /// Does what changes the cluster, and has the next look see it.
+    /// Runs a change to the cluster, then invalidates the cached snapshot.
     func changed(_ change: () async throws -> Void) async throws -> ConnectValue {
         try await change()
         await looks.forget()
@@ -63,7 +63,7 @@ extension ConsoleAPI {
 
     private func known(_ name: String) async throws -> ClusterLook.Topic {
         if let topic = try await looks.current().topic(name) { return topic }
-        // It may be younger than the last look.
+        // The topic may have been created after the last snapshot.
         await looks.forget()
         guard let topic = try await looks.current().topic(name) else {
             throw ConsoleError(
@@ -120,7 +120,7 @@ extension ConsoleAPI {
         }
     }
 
-    /// Deletes the records of partitions before an offset, or all that there are.
+    /// Deletes the records before an offset, or all records if no offset is given.
     private func deleteRecords(_ call: ConsoleCall) async throws -> ConnectValue {
         let topic = try await known(call.name("topic"))
         var before: [TopicPartition: Offset?] = [:]

@@ -3,15 +3,14 @@ import MartletClient
 import SharedFetching
 import Synchronization
 
-/// The clients with which one user's requests reach the cluster. All clients of the console are
-/// made here.
+/// The Kafka clients that serve one user's requests. All of the console's clients are created here.
 final class ClusterClients: Sendable {
-    /// How long a request of the page waits for the cluster.
+    /// The timeout of a console request to the cluster.
     static let patience = Duration.seconds(20)
 
     let settings: NetworkSettings
     let admin: Admin
-    /// For those who follow topics.
+    /// The fetch shared by all followers of topics.
     let fetch: SharedFetch
     private let log: Logger
     private let producer = Mutex<Producer?>(nil)
@@ -20,7 +19,7 @@ final class ClusterClients: Sendable {
     init(_ settings: NetworkSettings, log: Logger) throws(ClientError) {
         var settings = settings
         settings.clientID = "martlet-console"
-        // To look at a topic must not make it.
+        // Viewing a topic must not create it.
         settings.createsTopics = false
         settings.requestTimeout = min(settings.requestTimeout, Self.patience)
         self.settings = settings
@@ -35,9 +34,9 @@ final class ClusterClients: Sendable {
     /// Whether the clients connect with TLS or SASL.
     var isSecured: Bool { settings.tls != nil || settings.sasl != nil }
 
-    /// A consumer without a group; whoever asks for it closes it.
+    /// Creates a consumer without a group. The caller must close it.
     ///
-    /// - Parameter bufferBytes: the most that it holds before it is read.
+    /// - Parameter bufferBytes: the maximum number of fetched bytes to buffer.
     func consumer(
         bufferBytes: Int, isolation: IsolationLevel = .readUncommitted
     ) throws(ClientError) -> Consumer {
@@ -49,7 +48,7 @@ final class ClusterClients: Sendable {
         return try Consumer(settings, logger: log)
     }
 
-    /// Sends a record by the producer that all share.
+    /// Sends a record through the shared producer.
     func send(_ record: ProducerRecord) async throws(ClientError) -> RecordMetadata {
         try await sharedProducer().send(record)
     }

@@ -1,18 +1,18 @@
 import MartletClient
 
-/// What the cluster has at one moment: topics, partitions, offsets, sizes.
+/// A snapshot of the cluster's topics, partitions, offsets and sizes.
 struct ClusterLook: Sendable {
     struct Partition: Sendable {
         let number: Int32
         let leader: BrokerID?
         let replicas: [BrokerID]
         let inSync: [BrokerID]
-        /// Nil where the leader did not say.
+        /// Nil if the leader did not report it.
         var start: Int64?
         var end: Int64?
-        /// Records a second since an earlier look; nil without one.
+        /// Records per second since an earlier snapshot; nil if there is none.
         var rate: Double?
-        /// Of the leader's log; nil where brokers did not say.
+        /// The size of the leader's log; nil if the broker did not report it.
         var bytes: Int64?
 
         var isUnderReplicated: Bool { inSync.count < replicas.count }
@@ -45,7 +45,7 @@ struct ClusterLook: Sendable {
             withoutLeader = partitions.count { $0.leader == nil }
         }
 
-        /// Nil where nothing is known of any partition.
+        /// Sums a value over the partitions. Returns nil if it is unknown for all of them.
         private static func sum(
             _ partitions: [Partition], _ value: (Partition) -> Int64?
         ) -> Int64? {
@@ -55,11 +55,11 @@ struct ClusterLook: Sendable {
     }
 
     let cluster: ClusterDescription
-    /// By name.
+    /// Sorted by name.
     let topics: [Topic]
-    /// The directories of each broker, by path, without their replicas.
+    /// The log directories of each broker by path, without their replicas.
     let disks: [BrokerID: Result<[String: LogDirDescription], ClientError>]
-    /// Bytes of all replicas on each broker.
+    /// The total size of the replicas on each broker.
     let bytes: [BrokerID: Int64]
 
     func topic(_ name: String) -> Topic? {
@@ -72,17 +72,17 @@ struct ClusterLook: Sendable {
     }
 }
 
-/// The ends of all partitions at one moment, from which rates are counted.
+/// The end offsets of all partitions at one instant, used to compute rates.
 struct EndsMark: Sendable {
     let time: ContinuousClock.Instant
     let ends: [TopicPartition: Int64]
 }
 
 extension ClusterLook {
-    /// Looks at the whole cluster: a handful of requests to each broker, however many topics there
-    /// are. What the user may not see, or a broker does not tell, is left out.
+    /// Takes a snapshot with a few requests per broker, regardless of the number of topics. Omits
+    /// data that the user may not see or that a broker does not report.
     ///
-    /// - Throws: when no broker answers.
+    /// - Throws: if no broker responds.
     static func take(
         _ admin: Admin, since mark: EndsMark?
     ) async throws(ClientError) -> (look: ClusterLook, ends: EndsMark) {
@@ -139,7 +139,7 @@ extension EndsMark {
     }
 }
 
-/// Bytes by partition and broker.
+/// Log sizes in bytes, by partition and broker.
 private struct Sizes {
     var logs: [TopicPartition: [BrokerID: Int64]] = [:]
     var brokers: [BrokerID: Int64] = [:]

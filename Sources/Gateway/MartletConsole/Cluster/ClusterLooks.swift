@@ -1,17 +1,17 @@
 import MartletClient
 
-/// Shares looks at the cluster among all requests of the page.
+/// Caches cluster snapshots for all console requests.
 ///
-/// One look is under way at a time. The larger the cluster, the longer a look counts, so that
-/// looking never takes more than a tenth of the brokers' time.
+/// Only one snapshot is taken at a time. A larger cluster's snapshot is cached for longer, so that
+/// snapshots never take more than a tenth of the brokers' time.
 actor ClusterLooks {
     private static let least = Duration.seconds(1)
-    /// Older looks are not shown while a new one is under way.
+    /// The maximum age of a snapshot that is served while a refresh is in progress.
     private static let mostAge = Duration.seconds(60)
-    /// The same on a cluster with authentication, where a look shows what the user's ACLs allowed
-    /// when it began.
+    /// The maximum age on a cluster with authentication, where a snapshot reflects the user's ACLs
+    /// at the time it started.
     private static let maxAuthorizedAge = Duration.seconds(5)
-    /// Rates are counted over at least this time.
+    /// The minimum interval over which rates are computed.
     private static let rateSpan = Duration.seconds(4)
 
     private let admin: Admin
@@ -19,7 +19,7 @@ actor ClusterLooks {
     private var latest: (look: ClusterLook, time: ContinuousClock.Instant, took: Duration)?
     private var running: (task: Task<ClusterLook, any Error>, number: Int)?
     private var number = 0
-    /// The latest ends, and those before by at least `rateSpan`.
+    /// The latest end offsets, and earlier ones that precede them by at least `rateSpan`.
     private var marks: (older: EndsMark?, newer: EndsMark?)
 
     /// - Parameter isSecured: whether the clients authenticate, so that ACLs may hide topics.
@@ -28,9 +28,9 @@ actor ClusterLooks {
         self.isSecured = isSecured
     }
 
-    /// A look that is as fresh as the cluster's size allows.
+    /// Returns a snapshot that is as recent as the cluster's size allows.
     ///
-    /// - Throws: `ClientError` when no broker answers.
+    /// - Throws: `ClientError` if no broker responds.
     func current() async throws -> ClusterLook {
         guard let latest else { return try await next().value }
         let age = ContinuousClock.now - latest.time
@@ -40,7 +40,7 @@ actor ClusterLooks {
         return age < Self.mostAge ? latest.look : try await task.value
     }
 
-    /// Has the next request wait for a new look: something was changed.
+    /// Invalidates the snapshot after a change, so that the next request waits for a new one.
     func forget() {
         latest = nil
         running = nil

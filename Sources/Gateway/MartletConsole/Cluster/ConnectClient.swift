@@ -5,15 +5,15 @@ import MartletClient
 import NIOCore
 import NIOHTTP1
 
-/// Asks the REST API of a Connect worker, over a connection for each request.
+/// A client for a Connect worker's REST API. It opens one connection per request.
 struct ConnectClient: Sendable {
     private static let patience = TimeAmount.seconds(20)
-    /// Bytes of an answer; longer ones are refused.
+    /// The maximum response size in bytes; larger responses are rejected.
     private static let mostBytes = 32 << 20
 
     private let worker: BrokerAddress
 
-    /// The worker's address, for commands.
+    /// The worker's URL, for the commands that the page displays.
     var url: String { "http://\(worker)" }
 
     /// - Parameter url: `http://host:port`.
@@ -28,9 +28,9 @@ struct ConnectClient: Sendable {
         worker = try BrokerAddress.list(String(address), of: "connect")[0]
     }
 
-    /// Sends a request; null is the answer where there is no body.
+    /// Sends a request and returns the response body, or null if it is empty.
     ///
-    /// - Throws: `ConsoleError` with the worker's own words, 503 when it does not answer.
+    /// - Throws: `ConsoleError` with the worker's message; 503 if the worker does not respond.
     func call(
         _ method: HTTPMethod, _ path: String, _ body: ConnectValue? = nil
     ) async throws -> ConnectValue {
@@ -40,7 +40,7 @@ struct ConnectClient: Sendable {
                 503, "the Connect worker at \(worker) does not answer: \(error)",
                 remedy: "See whether it runs, and whether its listener can be reached from here.")
         }
-        // Not 401, which the page would take for a failure of its own user's credentials.
+        // Avoid 401, which the page would treat as a rejection of its own user's credentials.
         guard status != 401 else {
             throw ConsoleError(
                 503, "the Connect worker at \(worker) requires a user and password",
@@ -66,7 +66,7 @@ struct ConnectClient: Sendable {
         request.body = body.map { .bytes(ByteBuffer(bytes: PlainJSON.bytes($0))) }
         var configuration = HTTPClient.Configuration(
             redirectConfiguration: .disallow, timeout: .init(read: Self.patience))
-        // Somebody waits at the page: a worker that is down is said to be so at once.
+        // A user is waiting, so report an unreachable worker immediately.
         configuration.connectionPool.retryConnectionEstablishment = false
         return try await HTTPClient.withHTTPClient(configuration: configuration) { client in
             let answer = try await client.execute(request, timeout: Self.patience)

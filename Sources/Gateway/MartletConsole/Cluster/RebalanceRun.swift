@@ -1,17 +1,17 @@
 import MartletClient
 
-/// Carries a plan out, some partitions at a time, while the page looks on or does not.
+/// Runs a rebalance plan a few partitions at a time, whether or not the page stays open.
 actor RebalanceRun {
-    /// How far the last plan is.
+    /// The progress of the latest plan.
     struct Progress: Sendable {
         let total: Int
         var done = 0
         var isRunning = true
-        /// What ended it early.
+        /// The reason why the run ended early.
         var failure: String?
     }
 
-    /// Partitions that change at the same time, as with `martlet rebalance`.
+    /// The number of partitions that move concurrently, as in `martlet rebalance`.
     private static let concurrency = 50
     private static let interval = Duration.milliseconds(500)
 
@@ -28,9 +28,9 @@ actor RebalanceRun {
         self.isAuthenticated = isAuthenticated
     }
 
-    /// Starts the first moves; the others follow as those end.
+    /// Starts the first moves; the remaining ones start as those complete.
     ///
-    /// - Throws: `ConsoleError` 409 while another plan runs; what the cluster says of the first
+    /// - Throws: `ConsoleError` 409 if another plan is running; the cluster's error for the first
     ///   moves.
     func start(_ moves: [(TopicPartition, [BrokerID])]) async throws {
         guard progress?.isRunning != true else {
@@ -50,7 +50,7 @@ actor RebalanceRun {
         }
     }
 
-    /// Starts no more moves; those under way go on.
+    /// Stops starting moves. Moves in progress continue.
     func stop() async {
         work?.cancel()
         await work?.value
@@ -61,7 +61,7 @@ actor RebalanceRun {
         let targets = Dictionary(moves.map { ($0, Optional($1)) }) { $1 }
         for case .failure(let error) in try await admin.alterPartitionReassignments(targets).values
         {
-            // A topic that was deleted meanwhile needs no place.
+            // A topic that has since been deleted needs no reassignment.
             guard error.kafkaError == .unknownTopicOrPartition else { throw error }
         }
     }
@@ -83,11 +83,11 @@ actor RebalanceRun {
                 try await begin(next)
                 begun += next.count
             } catch let error as ClientError where error.isRetriable {
-                // Brokers may be away for a while.
+                // Brokers may be temporarily offline.
                 continue
             }
         }
-        // A partition whose first replica cannot lead now gets it with the controller's next round.
+        // A preferred replica that cannot lead yet is elected in the controller's next round.
         _ = try await admin.electLeaders(.preferred, moves.map(\.0))
     }
 }

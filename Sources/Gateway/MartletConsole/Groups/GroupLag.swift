@@ -3,14 +3,14 @@ import KafkaText
 import KafkaWire
 import MartletClient
 
-/// How far groups are behind.
+/// Computes the lag of groups.
 struct GroupLag: Sendable {
-    /// What a list shows of a group.
+    /// The figures that the group list shows for one group.
     struct Summary: Sendable {
         var members: Int?
-        /// Records; nil where it is not known.
+        /// The lag in records; nil if unknown.
         var lag: Int64?
-        /// Why it is not known.
+        /// The reason why the lag is unknown.
         var problem: String?
     }
     /// A partition that a group reads.
@@ -19,10 +19,10 @@ struct GroupLag: Sendable {
         let committed: Int64?
         let start: Int64?
         let end: Int64?
-        /// The member that reads it.
+        /// The member to which the partition is assigned.
         let member: String?
 
-        /// Records that are still to be read; nil where nothing is committed.
+        /// The number of unread records; nil if no offset is committed.
         var lag: Int64? {
             guard let committed, let end else { return nil }
             return max(0, end - max(committed, start ?? 0))
@@ -32,7 +32,7 @@ struct GroupLag: Sendable {
     let clients: ClusterClients
     private var admin: Admin { clients.admin }
 
-    /// Summaries of groups, each asked about at the same time.
+    /// Returns the summaries of the groups, which are queried concurrently.
     func summaries(_ groups: [GroupListing]) async -> UTF8Dictionary<Summary> {
         let found = await withTaskGroup(
             of: (String, Summary, [TopicPartition: Int64]).self
@@ -62,7 +62,8 @@ struct GroupLag: Sendable {
         return summaries
     }
 
-    /// All partitions that the group has committed or is assigned, by name.
+    /// Returns all partitions for which the group has a committed offset or an assignment, sorted
+    /// by name.
     func rows(_ listing: GroupListing, _ view: GroupView) async throws(ClientError) -> [Row] {
         let committed = try await admin.committed(listing)
         var readers: [TopicPartition: String] = [:]
@@ -84,7 +85,7 @@ struct GroupLag: Sendable {
         await offsets(ids, .latest)
     }
 
-    /// Offsets of those partitions that still are, and whose leaders answer.
+    /// Returns the offsets of the partitions that still exist and whose leaders respond.
     private func offsets(
         _ ids: Set<TopicPartition>, _ spec: OffsetSpec
     ) async -> [TopicPartition: Int64] {
@@ -94,8 +95,8 @@ struct GroupLag: Sendable {
         return found.compactMapValues { try? $0.get().offset?.rawValue }
     }
 
-    /// How long the oldest unread record of each partition has waited, in milliseconds: the first
-    /// record after the committed offset is read for its timestamp.
+    /// Returns the age in milliseconds of each partition's oldest unread record, by fetching that
+    /// record and reading its timestamp.
     func ages(_ rows: some Sequence<Row>) async throws(ClientError) -> [TopicPartition: Int64] {
         var ranges: [TopicPartition: Range<Int64>] = [:]
         for row in rows {
@@ -115,7 +116,7 @@ struct GroupLag: Sendable {
             }
         } catch {
             await consumer.close()
-            // Those that answered in time are shown.
+            // On a timeout, return the partitions that responded in time.
             guard case .timedOut = error else { throw error }
             return ages
         }

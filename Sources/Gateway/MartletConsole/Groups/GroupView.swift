@@ -1,7 +1,7 @@
 import ConnectCore
 import MartletClient
 
-/// What groups of all types have in common.
+/// The description that all group types have in common.
 struct GroupView: Sendable {
     struct Member: Sendable {
         let id: String
@@ -10,7 +10,7 @@ struct GroupView: Sendable {
         let host: String
         let epoch: Int32?
         let assignment: [TopicPartition]
-        /// Of a streams group: `0_3` and the like.
+        /// The task IDs, such as `0_3`. Streams groups only.
         var tasks: [String] = []
     }
     let id: String
@@ -18,13 +18,13 @@ struct GroupView: Sendable {
     let state: String
     let assignor: String
     let epoch: Int32?
-    /// Of a consumer or a classic group.
+    /// Consumer and classic groups only.
     let coordinator: BrokerID?
     let members: [Member]
-    /// Of a streams group.
+    /// Streams groups only.
     var topology: [StreamsGroupDescription.Subtopology] = []
 
-    /// - Throws: `ClientError` where the group cannot be described.
+    /// - Throws: `ClientError` if the group cannot be described.
     static func find(
         _ listing: GroupListing, _ admin: Admin
     ) async throws(ClientError) -> GroupView {
@@ -113,7 +113,7 @@ struct GroupView: Sendable {
 }
 
 extension Admin {
-    /// The next offset that a group reads in each partition where it has one.
+    /// Returns the next offset that a group will read, for each partition that has one.
     func committed(_ group: GroupListing) async throws(ClientError) -> [TopicPartition: Int64] {
         guard group.type.lowercased() == "share" else {
             return try await listGroupOffsets(group.id).mapValues(\.offset.rawValue)

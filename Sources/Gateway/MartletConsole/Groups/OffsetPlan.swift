@@ -2,15 +2,15 @@ import ConnectCore
 import KafkaWire
 import MartletClient
 
-/// Where a group is to go on reading.
+/// A plan to reset a group's offsets.
 struct OffsetPlan: Sendable {
     enum Target: Sendable {
         case earliest
         case latest
-        /// The first record as young as this, in milliseconds since the epoch.
+        /// The first record at or after this timestamp, in milliseconds since the epoch.
         case time(Int64)
         case offset(Int64)
-        /// So many records on, or back.
+        /// Moves forward by this many records, or backward if negative.
         case shift(Int64)
     }
     struct Row: Sendable {
@@ -19,13 +19,13 @@ struct OffsetPlan: Sendable {
         let new: Int64
         let end: Int64
     }
-    /// Partitions in one plan.
+    /// The maximum number of partitions in a plan.
     static let most = 20_000
 
     let target: Target
-    /// Nil for all that the group has committed.
+    /// Nil for all topics with committed offsets.
     let topic: String?
-    /// Of the topic; nil for all.
+    /// A partition of `topic`; nil for all.
     let partition: Int32?
 
     init(_ body: BodyFields) throws(ConsoleError) {
@@ -43,7 +43,7 @@ struct OffsetPlan: Sendable {
         }
     }
 
-    /// What would change; nothing does yet. New offsets are never outside of what there is.
+    /// Returns the changes without applying them. New offsets are clamped to the log's range.
     func rows(_ group: GroupListing, _ api: ConsoleAPI) async throws -> [Row] {
         let committed = try await api.admin.committed(group)
         var ids = Array(committed.keys)
@@ -76,7 +76,7 @@ struct OffsetPlan: Sendable {
                 case .offset(let offset): offset
                 case .shift(let count): committed[id].map { $0.saturatingSum(count) }
                 }
-            // There is nothing to shift.
+            // There is no committed offset to shift.
             guard let wanted else { return nil }
             return Row(
                 id: id, committed: committed[id], new: min(max(wanted, start), end), end: end)

@@ -3,10 +3,10 @@ import ConnectWorker
 import Hummingbird
 import NIOCore
 
-/// Server-sent events: what goes on until the browser leaves.
+/// A stream of server-sent events that lasts until the browser disconnects.
 struct EventSource: Sendable {
-    /// Makes events until its task is cancelled; nil where there is nothing to tell, which shows
-    /// the browser that the connection stands.
+    /// Produces events until its task is cancelled. Sending nil emits a keep-alive, which shows the
+    /// browser that the connection is open.
     typealias Body = @Sendable (_ send: (ConnectValue?) async throws -> Void) async throws -> Void
     let body: Body
 

@@ -1,14 +1,14 @@
 import MartletClient
 
-/// Reads ranges of offsets of many partitions at the same time.
+/// Reads offset ranges from many partitions concurrently.
 struct RangeReader {
     let consumer: Consumer
 
     /// Reads the records whose offsets are in the ranges.
     ///
-    /// - Parameter take: gets each record, those of a partition in the order of offsets; `false`
-    ///   ends that partition.
-    /// - Throws: `timedOut` when it is not done by `deadline`; what else stops reading.
+    /// - Parameter take: receives each record, in offset order per partition. Returning `false`
+    ///   stops reading that partition.
+    /// - Throws: `timedOut` if reading is not finished by `deadline`; any other consumer error.
     func read(
         _ ranges: [TopicPartition: Range<Int64>], until deadline: ContinuousClock.Instant,
         _ take: (ConsumerRecord) -> Bool
@@ -33,13 +33,13 @@ struct RangeReader {
                 }
                 if !isWanted { open[batch.partition] = nil }
             } else {
-                // The end may be a mark of a transaction, which no batch shows.
+                // A range may end with a transaction marker, which appears in no batch.
                 for (id, range) in open {
                     let position = try consumer.position(of: id)?.rawValue ?? range.lowerBound
                     if position >= range.upperBound { open[id] = nil }
                 }
             }
-            // What was fetched of partitions that are done makes room for the others.
+            // Drop the fetched data of finished partitions to free the buffer for the others.
             if open.count < before { try consumer.assign(Array(open.keys)) }
         }
     }

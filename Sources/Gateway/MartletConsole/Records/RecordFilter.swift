@@ -2,7 +2,7 @@ import ConnectCore
 import KafkaText
 import MartletClient
 
-/// Which records are looked for: terms between blanks, all of which a record has to meet.
+/// A record filter: whitespace-separated terms, all of which must match.
 ///
 ///     dodo                    dodo in key, value or headers
 ///     key=42                  the key is 42
@@ -11,9 +11,9 @@ import MartletClient
 ///     .order.id=7             the value is JSON, or has a schema, and its field order.id is 7
 ///     "two words"             quotes keep blanks together
 ///
-/// `:` looks for a part in any case of ASCII letters, `=` for the whole as it is.
+/// `:` matches a substring, ignoring ASCII case; `=` requires an exact match.
 struct RecordFilter: Sendable {
-    /// Terms of one filter.
+    /// The maximum number of terms in a filter.
     static let mostTerms = 20
     /// The maximum size of a filter in bytes.
     static let maxBytes = 64 << 10
@@ -22,16 +22,16 @@ struct RecordFilter: Sendable {
         case anywhere
         case key
         case value
-        /// Of this name, or of any.
+        /// The header with this name; nil for any header.
         case header(String?)
-        /// Of a value that is JSON.
+        /// A field of a JSON value, given by its path.
         case field([String])
     }
     struct Term: Sendable, Equatable {
         let part: Part
         /// Lower case unless `isWhole`.
         let text: [UInt8]
-        /// Nil for a term that has to equal the whole.
+        /// Nil for a term that requires an exact match.
         private let search: ByteSearch?
 
         init(part: Part, text: [UInt8], isWhole: Bool) {
@@ -44,7 +44,7 @@ struct RecordFilter: Sendable {
 
     var isEmpty: Bool { terms.isEmpty }
 
-    /// - Throws: `ConsoleError` 400 with the term that says nothing.
+    /// - Throws: `ConsoleError` 400 that names an empty term.
     init(_ text: String) throws(ConsoleError) {
         guard text.utf8.count <= Self.maxBytes else {
             throw ConsoleError(
@@ -60,7 +60,7 @@ struct RecordFilter: Sendable {
         self.terms = terms
     }
 
-    /// Splits at blanks outside of quotes; `\"` is a quote that is meant.
+    /// Splits at whitespace outside quotes. `\"` is a literal quote.
     private static func words(_ text: String) -> [(text: String, quoteAt: Int?)] {
         var words: [(text: String, quoteAt: Int?)] = []
         var word = ""
@@ -90,7 +90,7 @@ struct RecordFilter: Sendable {
     private static func term(
         _ word: (text: String, quoteAt: Int?)
     ) throws(ConsoleError) -> Term {
-        // What stands in quotes names no part.
+        // Quoted characters are never parsed as the name of a part.
         let head = word.text.prefix(word.quoteAt ?? .max)
         guard let sign = head.firstIndex(where: { $0 == ":" || $0 == "=" }),
             let part = part(word.text[..<sign])
@@ -105,7 +105,7 @@ struct RecordFilter: Sendable {
         return Term(part: part, text: isWhole ? Array(text.utf8) : lowered(text), isWhole: isWhole)
     }
 
-    /// Nil for a word that only has a colon or an equals sign in it.
+    /// Returns nil if `name` is not a part; the colon or equals sign is then ordinary text.
     private static func part(_ name: Substring) -> Part? {
         switch name {
         case "key": return .key
@@ -122,7 +122,7 @@ struct RecordFilter: Sendable {
 
     // MARK: Matching
 
-    /// - Parameter schemas: with it, keys and values that have schemas are looked through as JSON.
+    /// - Parameter schemas: if given, keys and values with a schema are searched as JSON.
     func matches(_ record: ConsumerRecord, _ schemas: SchemaReader? = nil) -> Bool {
         guard !terms.isEmpty else { return true }
         lazy var key = schemas.flatMap { schemas in record.key.flatMap { schemas($0)?.json } }
@@ -210,7 +210,7 @@ extension RecordFilter.Term {
 }
 
 extension ConnectValue {
-    /// Nil for what has parts.
+    /// The string form of a scalar; nil for a composite value.
     fileprivate var plainText: String? {
         switch self {
         case .null: "null"

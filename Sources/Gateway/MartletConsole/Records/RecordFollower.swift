@@ -3,22 +3,22 @@ import MartletClient
 import SharedFetching
 import Synchronization
 
-/// Gives the records of a topic as they are written.
+/// Streams a topic's records as they are produced.
 struct RecordFollower: Sendable {
-    /// Followers at the same time, each with a consumer of its own.
+    /// The maximum number of concurrent followers, each of which has its own consumer.
     static let most = 300
-    /// How many there are.
+    /// The current number of followers.
     static let count = Atomic(0)
 
-    /// Records in one event: where more are written, the newest are shown and the others counted.
+    /// The maximum number of records per event. The newest are sent; the rest are only counted.
     private static let shown = 50
-    /// Between two events, so that a browser keeps up with any topic.
+    /// The minimum interval between events, so that a browser keeps up with any topic.
     private static let pace = Duration.milliseconds(250)
     private static let heartbeat = Duration.seconds(10)
     private static let bufferBytes = 1 << 20
 
     let clients: ClusterClients
-    /// Where each partition begins.
+    /// The start offset of each partition.
     let starts: [TopicPartition: Int64]
     let filter: RecordFilter
     let schemas: SchemaReader?
@@ -48,7 +48,7 @@ struct RecordFollower: Sendable {
         var waiting: [ShownRecord] = []
         var skipped = 0
         var lastSent = ContinuousClock.now
-        // The browser learns that it is connected.
+        // Notify the browser that it is connected.
         try await send(nil)
         while !Task.isCancelled {
             let pause = waiting.isEmpty ? Self.heartbeat : Self.pace

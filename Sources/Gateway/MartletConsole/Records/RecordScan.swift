@@ -1,22 +1,22 @@
 import MartletClient
 
-/// Looks through partitions for records, the newest or the oldest first, a stretch at a time.
+/// Searches partitions for records, newest or oldest first, one chunk at a time.
 ///
-/// Each partition has a range of offsets that is still to be looked through. A stretch is a part of
-/// each range, at its end when the newest come first. What was found there is merged by time, and
-/// the ranges shrink to what was not given: so a later scan goes on without a gap or a repetition.
+/// Each partition has a range of offsets left to search. A chunk is a part of every range, taken
+/// from the end when searching backward. Its matches are merged by timestamp, and the ranges shrink
+/// to the records not yet returned, so a later scan resumes without gaps or duplicates.
 struct RecordScan {
-    /// Records of all partitions together in a stretch, which bounds what is held at a time.
+    /// The number of records in a chunk across all partitions, which bounds memory use.
     private static let firstStretch = 5_000
     private static let mostStretch = 100_000
-    /// The same where nothing is filtered out.
+    /// The chunk size without a filter.
     private static let plainStretch = 20_000
-    /// Bytes of keys, values and headers that a list shows.
+    /// The maximum number of bytes of a key, value or header that a list shows.
     static let shownBytes = 4096
-    /// After this no further stretch is begun.
+    /// No new chunk is started after this time.
     private static let patience = Duration.seconds(1)
 
-    /// A record that meets the filter.
+    /// A record that matches the filter.
     private struct Match {
         let partition: Int32
         let offset: Int64
@@ -25,16 +25,16 @@ struct RecordScan {
         var shown: ShownRecord?
     }
 
-    /// The bytes of matching records that are kept while a stretch is read.
+    /// The maximum number of bytes of matching records kept while a chunk is read.
     private static let maxKeptBytes = 8 << 20
 
     let topic: String
     let filter: RecordFilter
     let schemas: SchemaReader?
     let isBackward: Bool
-    /// Still to be looked through, by partition.
+    /// The offsets left to search, by partition.
     private(set) var rest: [Int32: Range<Int64>]
-    /// Records that were looked at.
+    /// The number of records examined.
     private(set) var count = 0
 
     init(
@@ -48,7 +48,8 @@ struct RecordScan {
         rest = ranges.filter { !$0.value.isEmpty }
     }
 
-    /// Looks until there are `limit` records, nothing is left, or a second is over.
+    /// Searches until `limit` records are found, the ranges are exhausted, or one second has
+    /// passed.
     mutating func next(
         _ limit: Int, _ reader: RangeReader
     ) async throws(ClientError) -> [ShownRecord] {
@@ -57,7 +58,7 @@ struct RecordScan {
         var stretch = Self.firstStretch
         repeat {
             let wanted = limit - given.count
-            // The newest of all may be in one partition.
+            // The newest records may all be in one partition.
             let width =
                 filter.isEmpty
                 ? min(wanted, Self.plainStretch / max(1, rest.count))
@@ -127,7 +128,8 @@ struct RecordScan {
         return shown.compactMap(\.self)
     }
 
-    /// Takes the first records by time out of the partitions, those of one in their order.
+    /// Removes and returns the first `limit` matches by timestamp, preserving each partition's
+    /// order.
     private func merge(
         _ found: inout [Int32: [Match]], _ limit: Int
     ) -> [Match] {
@@ -147,7 +149,7 @@ struct RecordScan {
         return given
     }
 
-    /// - Parameter left: what was found in the part and not given.
+    /// - Parameter left: the matches in `part` that were not returned.
     private mutating func shrink(
         _ number: Int32, _ part: Range<Int64>, _ left: [Match]
     ) {

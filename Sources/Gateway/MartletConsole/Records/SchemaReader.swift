@@ -1,7 +1,7 @@
-/// Reads data that were written with a schema; nil for others.
+/// Decodes data that was written with a schema. Returns nil for other data.
 package typealias SchemaReader = @Sendable (_ data: [UInt8]) -> SchemaText?
 
-/// What data with a schema say.
+/// Data decoded to JSON, with the ID of its schema.
 package struct SchemaText: Sendable {
     let schemaID: Int32
     let json: [UInt8]
@@ -12,12 +12,12 @@ package struct SchemaText: Sendable {
     }
 }
 
-/// The registry that knows the schemas of a cluster's data.
+/// The schema registry for a cluster's data.
 package struct SchemaSource: Sendable {
-    /// Where it keeps them. Without this topic no data have schemas, and the registry, which would
-    /// make it, is not asked.
+    /// The registry's storage topic. If it does not exist, no data has a schema, and the registry
+    /// is not queried, since it would create the topic.
     let topic: String
-    /// Nil while the registry cannot say.
+    /// Returns nil while the registry is unavailable.
     let reader: @Sendable () async throws -> SchemaReader?
 
     package init(
@@ -29,7 +29,7 @@ package struct SchemaSource: Sendable {
 }
 
 extension ConsoleAPI {
-    /// Nil where no data have schemas.
+    /// Returns the schema decoder, or nil if no data has a schema.
     func schemaReader() async throws -> SchemaReader? {
         guard let schemas, try await looks.current().topic(schemas.topic) != nil else { return nil }
         return try await schemas.reader()

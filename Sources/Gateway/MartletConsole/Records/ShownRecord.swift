@@ -2,8 +2,8 @@ import ConnectCore
 import Foundation
 import MartletClient
 
-/// A record as the page gets it: text where it is text, base64 where it is not, and what data with
-/// a schema say.
+/// A record as sent to the page: as text if possible, otherwise as base64, plus the decoded JSON of
+/// data with a schema.
 struct ShownRecord: Sendable {
     /// The estimated memory in bytes of a header, not counting its key and value.
     private static let headerOverhead = 128
@@ -65,7 +65,7 @@ struct ShownRecord: Sendable {
         return .map(content)
     }
 
-    /// The beginning of a text, in which no letter is cut in two.
+    /// Truncates UTF-8 to `limit` bytes without splitting a character.
     private static func cut(_ text: [UInt8], _ limit: Int) -> ArraySlice<UInt8> {
         var shown = text.prefix(limit)
         guard shown.count < text.count else { return shown }
@@ -74,14 +74,14 @@ struct ShownRecord: Sendable {
         return shown
     }
 
-    /// Whether a byte is in no text: controls other than tab, line feed and carriage return.
+    /// Returns whether a byte is a control character other than tab, line feed or carriage return.
     private static func isControl(_ byte: UInt8) -> Bool {
         byte < 32 && byte != 9 && byte != 10 && byte != 13 || byte == 127
     }
 }
 
 extension BodyFields {
-    /// Bytes that the page sends: `null`, `{"text": …}` or `{"base64": …}`.
+    /// Decodes bytes sent by the page as `null`, `{"text": …}` or `{"base64": …}`.
     func bytes(_ name: String) throws(ConsoleError) -> [UInt8]? {
         guard let fields = try object(name) else { return nil }
         if let text = try fields.optionalText("text") { return Array(text.utf8) }
