@@ -1,7 +1,7 @@
 import ConnectCore
 import KafkaSecurity
 
-/// v3: the cluster, its brokers and configs, and access rules.
+/// The v3 routes for the cluster, brokers, configs and ACLs.
 extension Route {
     private static let root = "/v3/clusters/{cluster_id}"
     private static let data = Example.resources

@@ -1,6 +1,6 @@
 import ConnectCore
 
-/// Consumer instances of v2.
+/// The v2 routes for consumer instances.
 extension Route {
     private static let v2 = "application/vnd.kafka.v2+json"
     private static let group = "/consumers/{group}"

@@ -1,8 +1,8 @@
-/// How keys and values stand in the bodies of v2.
+/// The encoding of keys and values in v2 bodies.
 public enum EmbeddedFormat: String, Sendable, CaseIterable {
     /// As JSON.
     case json
-    /// As text in base64.
+    /// As a base64 string.
     case binary
     case avro
     case jsonSchema = "jsonschema"
@@ -11,12 +11,13 @@ public enum EmbeddedFormat: String, Sendable, CaseIterable {
     /// `application/vnd.kafka.json.v2+json`
     public var contentType: String { "application/vnd.kafka.\(rawValue).v2+json" }
 
-    /// Whether it takes a schema registry.
+    /// Whether the format requires a schema registry.
     public var needsRegistry: Bool { self != .json && self != .binary }
 
-    /// The format that a header names.
+    /// Parses the format from a header.
     ///
-    /// - Parameter header: `Content-Type` or `Accept`, with parameters and alternatives or not.
+    /// - Parameter header: the value of `Content-Type` or `Accept`, which may include parameters
+    ///   and alternatives.
     public init?(header: String) {
         func named(_ part: Substring) -> Self? {
             Self.byContentType[part.prefix { $0 != ";" }.filter { $0 != " " }.lowercased()]
@@ -31,9 +32,9 @@ public enum EmbeddedFormat: String, Sendable, CaseIterable {
     private static let byContentType = Dictionary(
         uniqueKeysWithValues: allCases.map { ($0.contentType, $0) })
 
-    /// The format of what is produced.
+    /// Returns the format of a produce request.
     ///
-    /// - Throws: 415 for a header that names none, or one that there is not.
+    /// - Throws: 415 if the header is missing or names no known format.
     public static func produced(_ header: String?) throws(RESTError) -> EmbeddedFormat {
         guard let format = header.flatMap({ EmbeddedFormat(header: $0) }) else {
             throw RESTError(

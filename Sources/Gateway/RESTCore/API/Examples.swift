@@ -1,7 +1,7 @@
 import ConnectCore
 import KafkaSecurity
 
-/// What the examples of the routes are made of, by the very code that makes the replies.
+/// The data for the routes' examples, built by the same code as real responses.
 enum Example {
     static let resources = Resources(
         base: "http://localhost:8082", cluster: "5L6g3nShT-eMCtK--X86sw")

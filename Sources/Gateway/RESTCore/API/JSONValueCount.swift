@@ -1,6 +1,6 @@
 import KafkaText
 
-/// Bounds the tree that a JSON text would be parsed into, before any of it is allocated.
+/// Bounds the size of a JSON document's parse tree before any of it is allocated.
 package enum JSONValueCount {
     /// Returns the number of values in `text`, nested ones included; member names do not count.
     ///

@@ -1,10 +1,10 @@
 public import ConnectCore
 
-/// The description of the API in OpenAPI 3.0, made of its routes.
+/// The OpenAPI 3.0 description of the API, generated from its routes.
 public enum OpenAPI {
     /// - Parameters:
-    ///   - base: where clients reach the gateway.
-    ///   - version: of the program.
+    ///   - base: the gateway's base URL.
+    ///   - version: the program's version.
     public static func page(base: String, version: String) -> ConnectValue {
         var paths = ConnectMap()
         for route in Route.all {
@@ -38,7 +38,7 @@ public enum OpenAPI {
             route.pathParameters.map { parameter($0, "path") }
             + route.query.map { parameter($0, "query") }
         if !parameters.isEmpty { operation["parameters"] = .array(parameters) }
-        // OpenAPI has no bodies of GET.
+        // OpenAPI does not allow a body for GET.
         if let body = route.body, route.method != "GET" {
             let media: ConnectValue = .map(["schema": body.shape.schema, "example": body.example])
             operation["requestBody"] = .map([
@@ -75,7 +75,7 @@ public enum OpenAPI {
         ])
     }
 
-    /// `get_v3_clusters_cluster_id`
+    /// Returns an operation ID such as `get_v3_clusters_cluster_id`.
     private static func id(of route: Route) -> String {
         let words = "\(route.method.lowercased())\(route.path)".split {
             !$0.isLetter && !$0.isNumber

@@ -1,4 +1,4 @@
-/// What a request asks for. Names and numbers are parameters of the request.
+/// The operation that a request invokes. Names and IDs are parameters of the request.
 public enum Operation: Sendable, Hashable {
     case cluster(ClusterOperation)
     case config(ConfigOperation, ConfigScope)
@@ -12,53 +12,53 @@ public enum Operation: Sendable, Hashable {
     case page
 }
 
-/// Cluster and brokers, v3.
+/// The v3 operations on the cluster and its brokers.
 public enum ClusterOperation: Sendable, Hashable {
     case list, describe, brokers, broker, replicasOfBroker
 }
 
-/// Configs of v3, of whatever scope.
+/// The v3 operations on configs of any scope.
 public enum ConfigOperation: Sendable, Hashable {
     case list, describe, set, reset, alter
-    /// Of all topics or brokers.
+    /// Lists the configs of all topics or all brokers.
     case listAll
 }
 
-/// Access rules of v3.
+/// The v3 operations on ACLs.
 public enum ACLOperations: Sendable, Hashable {
     case find, create, createBatch, delete
 }
 
-/// Topics, partitions and replicas of v3.
+/// The v3 operations on topics, partitions and replicas.
 public enum TopicOperation: Sendable, Hashable {
     case list, create, describe, update, delete
     case partitions, partition, offset, replicas, replica
     case reassignments, reassignment
 }
 
-/// Consumer groups of v3.
+/// The v3 operations on consumer groups.
 public enum GroupOperation: Sendable, Hashable {
     case list, describe, consumers, consumer, assignments, assignment, lagSummary, lags, lag
 }
 
-/// What reads or writes records without a consumer instance.
+/// The operations that read or write records without a consumer instance.
 public enum RecordOperation: Sendable, Hashable {
-    /// v3: documents one after the other, an answer for each.
+    /// v3: produces a stream of documents, with one response for each.
     case stream
-    /// v3: a list.
+    /// v3: produces an array of records.
     case batch
-    /// v2: to a topic, or one of its partitions.
+    /// v2: produces to a topic or one of its partitions.
     case produce
     /// Follows a topic as server-sent events.
     case follow
 }
 
-/// Topics and brokers of v2.
+/// The v2 operations on topics and brokers.
 public enum ProxyOperation: Sendable, Hashable {
     case root, brokers, topics, topic, partitions, partition, offsets
 }
 
-/// Consumer instances of v2.
+/// The v2 operations on consumer instances.
 public enum ConsumerOperation: Sendable, Hashable {
     case create, delete
     case subscribe, subscription, unsubscribe

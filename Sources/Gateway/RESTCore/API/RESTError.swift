@@ -2,13 +2,13 @@ public import ClientCore
 public import ConnectCore
 import KafkaProtocol
 
-/// Why a request is refused, with the numbers that clients of the usual REST proxy know.
+/// An error response, with the codes that REST Proxy clients expect.
 public struct RESTError: Error, Sendable, Equatable {
-    /// HTTP's status.
+    /// The HTTP status.
     public var status: Int
     /// `error_code` in the body: the status, or one of its documented refinements.
     public var code: Int
-    /// What is wrong, and what to mend.
+    /// A description of the problem and how to fix it.
     public var message: String
 
     public init(_ status: Int, _ code: Int, _ message: String) {
@@ -20,7 +20,7 @@ public struct RESTError: Error, Sendable, Equatable {
     /// An error whose code is the status.
     public init(_ status: Int, _ message: String) { self.init(status, status, message) }
 
-    /// The body of the reply.
+    /// The response body.
     public var body: ConnectValue {
         .map(["error_code": .int64(Int64(code)), "message": .string(message)])
     }
@@ -77,7 +77,7 @@ extension RESTError {
 // MARK: What Kafka says
 
 extension RESTError {
-    /// What a failure of Kafka's, or on the way there, is told as.
+    /// Converts a Kafka client error to its REST equivalent.
     public init(_ error: ClientError) {
         switch error {
         case .broker(let code, let message):

@@ -1,17 +1,18 @@
 import ConnectCore
 
-/// A request whose parameters and body are as its route wants them.
+/// A request whose parameters and body are validated against its route.
 public struct RESTRequest: Sendable {
     public let route: Route
     private let names: [String: String]
     private let query: [String: String]
-    /// The members of the body; none without one.
+    /// The members of the body; empty if there is no body.
     public private(set) var body = Fields(nil)
 
     /// - Parameters:
-    ///   - path: its parts, decoded.
-    ///   - query: decoded; of several with one name the last counts.
-    /// - Throws: as `Route.find`; 400 for a parameter that is none.
+    ///   - path: the decoded path segments.
+    ///   - query: the decoded query parameters. If a name is repeated, the last value wins.
+    /// - Throws: the errors of `Route.find`; 404 for an invalid path parameter; 400 for an invalid
+    ///   query parameter.
     public init(
         _ method: String, _ path: [String], _ query: [(name: String, value: String)]
     ) throws(RESTError) {
@@ -29,21 +30,21 @@ public struct RESTRequest: Sendable {
         }
     }
 
-    /// A name of the path.
+    /// Returns a path parameter.
     public func name(_ parameter: String) -> String { names[parameter] ?? "" }
 
-    /// A number of the path, which has been checked.
+    /// Returns a numeric path parameter, which has already been validated.
     public func id(_ parameter: String) -> Int32 { Int32(name(parameter)) ?? 0 }
 
     /// Whether the path has the parameter.
     public func has(_ parameter: String) -> Bool { names[parameter] != nil }
 
-    /// A parameter of the query.
+    /// Returns a query parameter.
     public func option(_ name: String) -> String? { query[name] }
 
-    /// Takes the body.
+    /// Parses and validates the body.
     ///
-    /// - Throws: 400 for one that is no JSON or of another kind, 422 where something is missing.
+    /// - Throws: 400 for invalid JSON or a wrong type; 422 if something is missing.
     public mutating func read(_ bytes: [UInt8]) throws(RESTError) {
         guard let body = route.body else { return }
         let value: ConnectValue

@@ -1,6 +1,6 @@
 import ConnectCore
 
-/// Records of v3, and topics, records and consumer instances of v2.
+/// The v3 routes for records, and the v2 routes for topics and records.
 extension Route {
     private static let header = Shape.object([
         .init("name", .text, isRequired: true), .init("value", .nullable(.text), "In base64"),

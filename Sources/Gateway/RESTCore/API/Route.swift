@@ -1,8 +1,7 @@
 import ConnectCore
 
-/// One row of the API: what is asked for by method and path, what the request has to look like, and
-/// an example of the reply. Requests are taken apart by the rows, and the OpenAPI page is made of
-/// them.
+/// One endpoint of the API: its method, path and operation, the shape of its request, and an
+/// example response. Routes drive both request parsing and the OpenAPI document.
 public struct Route: Sendable {
     /// A parameter in the path or the query.
     struct Parameter: Sendable {
@@ -17,13 +16,13 @@ public struct Route: Sendable {
         }
     }
 
-    /// What the body has to be.
+    /// The expected request body.
     public struct Body: Sendable {
         let shape: Shape
         let example: ConnectValue
         var contentTypes = ["application/json"]
         var isRequired = true
-        /// Whether it is read while it comes, by a reader of its own.
+        /// Whether a dedicated reader parses the body as it arrives.
         public var isStreamed = false
 
         init(_ shape: Shape, _ example: ConnectValue) {
@@ -32,7 +31,7 @@ public struct Route: Sendable {
         }
     }
 
-    /// What comes back when all goes well.
+    /// The response on success.
     struct Reply: Sendable {
         let status: Int
         /// Nil for no body.
@@ -48,7 +47,7 @@ public struct Route: Sendable {
     }
 
     public let method: String
-    /// `/v3/clusters/{cluster_id}`
+    /// The path template, such as `/v3/clusters/{cluster_id}`.
     public let path: String
     public let operation: Operation
     let summary: String
@@ -57,7 +56,7 @@ public struct Route: Sendable {
     let reply: Reply
     /// The parameters of the path.
     let pathParameters: [Parameter]
-    /// Nil where a parameter stands.
+    /// The literal path segments, with nil for each parameter.
     private let parts: [String?]
 
     init(
@@ -77,7 +76,7 @@ public struct Route: Sendable {
             .map { Self.parameter(String($0.dropFirst().dropLast())) }
     }
 
-    /// Whether it belongs to v2, whose replies have a media type of their own.
+    /// Whether the route belongs to v2, whose responses have their own media type.
     public var isProxy: Bool {
         switch operation {
         case .proxy, .consumer, .records(.produce): true
@@ -85,7 +84,7 @@ public struct Route: Sendable {
         }
     }
 
-    /// All of them. Where two match a path, the first counts.
+    /// All routes. If two match a path, the first wins.
     public static let all: [Route] =
         [page] + clusters + configs + acls + topics + partitions + groups + records + proxy
         + consumers
@@ -96,10 +95,10 @@ public struct Route: Sendable {
 
     // MARK: Matching
 
-    /// What a request asks for, with the names in its path.
+    /// Returns the route of a request and its path parameters.
     ///
-    /// - Parameter path: its parts, decoded.
-    /// - Throws: 404 for another path, 405 for another method.
+    /// - Parameter path: the decoded path segments.
+    /// - Throws: 404 for an unknown path; 405 for an unsupported method.
     public static func find(
         _ method: String, _ path: [String]
     ) throws(RESTError) -> (route: Route, names: [String: String]) {
@@ -114,7 +113,7 @@ public struct Route: Sendable {
             405, "HTTP 405 Method Not Allowed: there is \(methods.joined(separator: ", "))")
     }
 
-    /// The methods that a path has; none for one that there is not.
+    /// Returns the methods that a path supports; empty for an unknown path.
     public static func methods(of path: [String]) -> [String] {
         all.filter { $0.fits(path) }.map(\.method)
     }

@@ -1,22 +1,22 @@
 import ConnectCore
 
-/// What a parameter, or a part of a body, has to look like. Requests are checked by it, and the
-/// OpenAPI page describes them by it.
+/// The expected type of a parameter or part of a body. It drives both request validation and the
+/// OpenAPI document.
 public indirect enum Shape: Sendable {
-    /// Text; numbers and truth values stand for theirs, as with the usual proxy.
+    /// A string. As in the REST Proxy, numbers and Booleans are converted to strings.
     case text
-    /// One of these texts, in upper or lower case.
+    /// One of these strings, in upper or lower case.
     case choice([String])
-    /// A whole number, or its digits.
+    /// An integer, or a string that contains one.
     case integer(ClosedRange<Int64>)
-    /// `true` or `false`, or the text of it.
+    /// `true` or `false`, as a Boolean or a string.
     case flag
-    /// Whatever JSON there is.
+    /// Any JSON value.
     case anything
     case nullable(Shape)
     case list(Shape)
     case object([Member])
-    /// An object with names that the sender chooses.
+    /// An object with client-chosen member names.
     case dictionary(Shape)
 
     /// A member of an object.
@@ -34,19 +34,19 @@ public indirect enum Shape: Sendable {
         }
     }
 
-    /// Ids of partitions and nodes.
+    /// A partition or node ID.
     static let id = Shape.integer(0...Int64(Int32.max))
-    /// Offsets and times.
+    /// An offset or timestamp.
     static let position = Shape.integer(0...Int64.max)
 }
 
 // MARK: Checking
 
 extension Shape {
-    /// Checks a value of a body.
+    /// Validates a value in a body.
     ///
-    /// - Parameter place: where it is: `configs[0].name`; empty for the whole body.
-    /// - Throws: 422 where something is missing, 400 where it is of another kind.
+    /// - Parameter place: its path, such as `configs[0].name`; empty for the whole body.
+    /// - Throws: 422 if something is missing; 400 for a wrong type.
     func check(_ value: ConnectValue, at place: String) throws(RESTError) {
         switch self {
         case .anything: return
@@ -85,7 +85,7 @@ extension Shape {
                 throw RESTError(
                     422, "Unrecognized field \(Self.join(place, name)): there are \(known)")
             }
-            // Null is as good as nothing, where nothing would do.
+            // For an optional member, null is equivalent to absent.
             if entry.value.isNull, !member.isRequired { continue }
             try member.shape.check(entry.value, at: Self.join(place, name))
         }
@@ -114,7 +114,7 @@ extension Shape {
 }
 
 extension Shape: CustomStringConvertible {
-    /// `a whole number`
+    /// A phrase for error messages, such as `a whole number`.
     public var description: String {
         switch self {
         case .text: "text"
@@ -133,7 +133,7 @@ extension Shape: CustomStringConvertible {
 }
 
 extension ConnectValue {
-    /// Text, and that of numbers and truth values.
+    /// The value of a string, or the string form of a number or Boolean.
     var scalarText: String? {
         switch self {
         case .string(let text): text
@@ -154,7 +154,7 @@ extension ConnectValue {
         }
     }
 
-    /// The beginning of its JSON, for messages.
+    /// The start of the value's JSON, for error messages.
     var excerpt: String {
         let text = String(decoding: PlainJSON.bytes(self), as: UTF8.self)
         return text.count > 60 ? "\(text.prefix(60))…" : text
@@ -164,7 +164,7 @@ extension ConnectValue {
 // MARK: Describing
 
 extension Shape {
-    /// The schema of OpenAPI 3.0.
+    /// The equivalent OpenAPI 3.0 schema.
     var schema: ConnectValue {
         switch self {
         case .text: return .map(["type": "string"])

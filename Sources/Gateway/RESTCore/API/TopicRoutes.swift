@@ -1,6 +1,6 @@
 import ConnectCore
 
-/// v3: topics, partitions and groups.
+/// The v3 routes for topics, partitions and groups.
 extension Route {
     private static let root = "/v3/clusters/{cluster_id}/topics"
     private static let data = Example.resources

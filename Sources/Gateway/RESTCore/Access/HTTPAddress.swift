@@ -1,12 +1,12 @@
-/// Where a gateway listens.
+/// The address on which a gateway listens.
 public struct HTTPAddress: Sendable, Equatable {
     /// `0.0.0.0` for all interfaces.
     public let host: String
-    /// 0 for a free one.
+    /// 0 selects a free port.
     public var port: Int
     public let isEncrypted: Bool
 
-    /// What a gateway listens on that is told nothing.
+    /// The default address.
     public static let standard = HTTPAddress(host: "localhost", port: 8082)
 
     public init(host: String, port: Int, isEncrypted: Bool = false) {
@@ -15,9 +15,9 @@ public struct HTTPAddress: Sendable, Equatable {
         self.isEncrypted = isEncrypted
     }
 
-    /// Reads `http://HOST:PORT` or `https://HOST:PORT`; without a host it is for all interfaces.
+    /// Parses `http://HOST:PORT` or `https://HOST:PORT`. An empty host means all interfaces.
     ///
-    /// - Throws: a `RESTError` with what to write.
+    /// - Throws: a `RESTError` that describes the expected format.
     public init(_ text: String) throws(RESTError) {
         let lowercase = text.lowercased()
         let isEncrypted = lowercase.hasPrefix("https://")
@@ -32,7 +32,7 @@ public struct HTTPAddress: Sendable, Equatable {
         self.init(host: host.isEmpty ? "0.0.0.0" : host, port: port, isEncrypted: isEncrypted)
     }
 
-    /// Whether only programs on the same machine can reach it.
+    /// Whether this is a loopback address.
     public var isLocal: Bool {
         host.lowercased() == "localhost" || host == "::1" || host.hasPrefix("127.")
     }

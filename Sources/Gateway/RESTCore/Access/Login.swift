@@ -1,15 +1,15 @@
 public import KafkaSecurity
 import KafkaText
 
-/// Who a request is made for: HTTP's Basic credentials, which become the login at the cluster.
+/// A request's HTTP Basic credentials, with which the gateway authenticates to the cluster.
 ///
 /// User names and passwords are compared by their UTF-8 bytes, as Kafka compares them.
 public struct Login: Sendable, Hashable {
     public let user: String
     public let password: Secret
 
-    /// - Parameter header: `Authorization`.
-    /// - Throws: 401 for what are no Basic credentials.
+    /// - Parameter header: the value of `Authorization`.
+    /// - Throws: 401 if it does not contain valid Basic credentials.
     public init(header: String) throws(RESTError) {
         let parts = header.split(separator: " ", maxSplits: 1)
         guard parts.count == 2, parts[0].lowercased() == "basic",

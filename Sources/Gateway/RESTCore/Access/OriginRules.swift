@@ -1,10 +1,10 @@
-/// Which web pages may use the gateway from a browser. A page sends what its visitor may do: the
-/// visitor's address, and credentials that the browser has kept.
+/// Determines which web pages may use the gateway from a browser. A page's requests carry its
+/// visitor's privileges: the visitor's network address and the browser's saved credentials.
 public struct OriginRules: Sendable {
     /// Origins as browsers send them, `https://console.example.com`, or `*` for all.
     let allowed: [String]
-    /// Whether the gateway is for its own machine only. Then `Host` has to name that, so that no
-    /// page can pass for the gateway's own by a name that leads to this machine.
+    /// Whether the gateway listens on loopback only. `Host` must then be a loopback name, so that
+    /// no page can pass as same-origin through a name that resolves to this machine.
     let isLocal: Bool
 
     public init(allowed: [String], isLocal: Bool) {
@@ -12,14 +12,14 @@ public struct OriginRules: Sendable {
         self.isLocal = isLocal
     }
 
-    /// Whether a page of that origin may read replies.
+    /// Returns whether a page from this origin may read responses.
     public func allows(_ origin: String) -> Bool {
         allowed.contains("*") || allowed.contains { $0.lowercased() == origin.lowercased() }
     }
 
     /// - Parameters:
-    ///   - host: the header, with the port where there is one.
-    ///   - origin: the header; nil for what is no browser, and for a page's reads of its own site.
+    ///   - host: the `Host` header, including any port.
+    ///   - origin: the `Origin` header; nil for non-browser clients and same-origin reads.
     /// - Throws: 403.
     public func check(_ method: String, host: String?, origin: String?) throws(RESTError) {
         if isLocal, let host, !Self.isLocal(host), !allowed.contains("*"),
@@ -39,7 +39,7 @@ public struct OriginRules: Sendable {
                 + "allow it")
     }
 
-    /// `https://a.example:8443` as `a.example:8443`
+    /// Returns an origin's authority: `a.example:8443` for `https://a.example:8443`.
     private static func authority(_ origin: String) -> String? {
         guard let range = origin.firstRange(of: "://") else { return nil }
         return origin[range.upperBound...].lowercased()

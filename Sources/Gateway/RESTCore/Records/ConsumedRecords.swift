@@ -1,20 +1,20 @@
 import ConnectCore
 import KafkaSecurity
 
-/// Writes records that were read as a list in JSON, up to a limit of bytes.
+/// Writes consumed records as a JSON array.
 public struct ConsumedRecords: Sendable {
-    /// The list; whole once `end` was called.
+    /// The array, which is complete once `end` has been called.
     public private(set) var bytes = [UInt8(ascii: "[")]
     let format: EmbeddedFormat
 
     public init(_ format: EmbeddedFormat) { self.format = format }
 
-    /// Whether it has none.
+    /// Whether no record has been added.
     public var isEmpty: Bool { bytes.count == 1 }
 
     /// Adds a record.
     ///
-    /// - Throws: 422, 42203 for data that is no JSON, where that is asked for.
+    /// - Throws: 422, 42203 if the format requires JSON and the data is not valid JSON.
     public mutating func add(
         topic: String, partition: Int32, offset: Int64, key: [UInt8]?, value: [UInt8]?
     ) throws(RESTError) {
@@ -52,6 +52,6 @@ public struct ConsumedRecords: Sendable {
         bytes += json
     }
 
-    /// Closes the list.
+    /// Closes the array.
     public mutating func end() { bytes.append(UInt8(ascii: "]")) }
 }

@@ -2,7 +2,7 @@ import ConnectCore
 import KafkaText
 import KafkaSecurity
 
-/// How a key or value stands in a body: `type` in v3.
+/// The encoding of a key or value in a body: `type` in v3.
 public enum DataFormat: String, Sendable, CaseIterable {
     case json = "JSON"
     case binary = "BINARY"
@@ -11,12 +11,12 @@ public enum DataFormat: String, Sendable, CaseIterable {
     case jsonSchema = "JSONSCHEMA"
     case protobuf = "PROTOBUF"
 
-    /// Whether data have a schema, and are JSON in a body.
+    /// Whether the data has a schema and is given as JSON in the body.
     public var hasSchema: Bool { self == .avro || self == .jsonSchema || self == .protobuf }
 
-    /// The bytes of what comes next; nil for null.
+    /// Reads the next value as bytes. Returns nil for null.
     ///
-    /// - Parameter place: for messages.
+    /// - Parameter place: its path, for error messages.
     func read(_ reader: inout JSONReader, _ place: String) throws(RESTError) -> [UInt8]? {
         do throws(DataError) {
             if reader.null() { return nil }
@@ -38,10 +38,10 @@ public enum DataFormat: String, Sendable, CaseIterable {
     }
 }
 
-/// JSON inside of a body, which goes into a record as it was written: numbers keep their digits and
-/// objects their order. Only blanks are left out.
+/// JSON embedded in a body, which is copied to a record verbatim except for whitespace. Numbers
+/// keep their digits and objects their order.
 enum EmbeddedJSON {
-    /// Takes the next value out of a text.
+    /// Consumes the next value and returns it without whitespace.
     static func take(_ reader: inout JSONReader) throws(DataError) -> [UInt8] {
         _ = reader.peek()
         let start = reader.position
@@ -51,7 +51,7 @@ enum EmbeddedJSON {
         return try compact(text)
     }
 
-    /// The text without blanks; nil for one that is no JSON.
+    /// Returns the JSON without whitespace, or nil if it is invalid.
     static func valid(_ text: [UInt8]) -> [UInt8]? {
         var reader = JSONReader(text.span)
         do throws(DataError) {
@@ -61,7 +61,7 @@ enum EmbeddedJSON {
         } catch { return nil }
     }
 
-    /// - Throws: for a number that begins with a zero too many, which the reader lets pass.
+    /// - Throws: for a number with a leading zero, which the reader accepts.
     private static func compact(_ text: Span<UInt8>) throws(DataError) -> [UInt8] {
         var result: [UInt8] = []
         result.reserveCapacity(text.count)

@@ -1,9 +1,9 @@
-/// Finds where JSON documents end that come one after the other, in pieces of any size. It looks at
-/// brackets and quotes only: what is between them is for the reader of the document.
+/// Splits a stream of concatenated JSON documents that arrives in pieces of any size. It tracks
+/// only brackets and quotes; the document's parser validates the rest.
 public struct DocumentSplitter: Sendable {
-    /// Bytes of the largest document.
+    /// The maximum size of a document in bytes.
     public let limit: Int
-    /// The document that has begun.
+    /// The incomplete document.
     private var document: [UInt8] = []
     private var depth = 0
     private var isInString = false
@@ -14,9 +14,9 @@ public struct DocumentSplitter: Sendable {
     /// The size in bytes of the incomplete document that is buffered.
     package var bufferedBytes: Int { document.count }
 
-    /// Takes the next piece; gives the documents that end in it.
+    /// Consumes the next piece and returns the documents that it completes.
     ///
-    /// - Throws: 413 for a document over the limit, 400 for one that is no object.
+    /// - Throws: 413 for a document over the limit; 400 for one that is not an object.
     public mutating func take(_ piece: some Sequence<UInt8>) throws(RESTError) -> [[UInt8]] {
         var documents: [[UInt8]] = []
         for byte in piece {
@@ -62,7 +62,7 @@ public struct DocumentSplitter: Sendable {
             400, "The body has '\(found)' where a record begins: send {\"value\":{…}} one by one")
     }
 
-    /// Checks that the last document is whole.
+    /// Checks that the last document is complete.
     ///
     /// - Throws: 400.
     public func end() throws(RESTError) {

@@ -1,9 +1,10 @@
 import ConnectCore
 import KafkaText
 
-/// Moments as ISO 8601 has them, in UTC: `2021-02-05T19:14:42.5Z`.
+/// Parses and formats ISO 8601 timestamps in UTC, such as `2021-02-05T19:14:42.5Z`.
 public enum InstantText {
-    /// Milliseconds since 1970-01-01 UTC; nil for a text that is no moment with `Z` at its end.
+    /// Returns milliseconds since the epoch, or nil unless `text` is a valid timestamp ending in
+    /// `Z`.
     public static func milliseconds(_ text: String) -> Int64? {
         var rest = Array(text.utf8)[...]
         func number(_ digits: Int, before separator: Character) -> Int? {
@@ -38,7 +39,7 @@ public enum InstantText {
             for _ in 3..<max(digits, 3) { fraction /= 10 }
         }
         let days = CalendarDate.days(year, month, day)
-        // A day past the month's end would be one of the next.
+        // A day past the end of the month would roll over into the next month.
         guard rest.isEmpty, seconds < 60, CalendarDate.days(year, month, 1) + 31 > days,
             CalendarDate(milliseconds: Int64(days) * 86_400_000).month == month
         else { return nil }
@@ -46,7 +47,7 @@ public enum InstantText {
             + Int64(((hour * 60 + minute) * 60 + seconds) * 1000 + fraction)
     }
 
-    /// Appends the text of a moment; a fraction only where there is one.
+    /// Appends a timestamp, omitting the fraction if it is zero.
     static func append(_ milliseconds: Int64, to bytes: inout [UInt8]) {
         let date = CalendarDate(milliseconds: milliseconds)
         func append(_ value: Int, _ digits: Int, _ separator: Character) {

@@ -2,20 +2,20 @@ public import ClientCore
 import ConnectCore
 import KafkaText
 
-/// Reads the records of a request of v2: `{"records":[{"key":…,"value":…,"partition":…}]}`.
+/// The parsed body of a v2 produce request: `{"records":[{"key":…,"value":…,"partition":…}]}`.
 public struct ProduceBody: Sendable {
     /// The maximum number of records in one request.
     package static let maxRecords = 250_000
 
-    /// Keys and values are JSON as it was written, where the format has schemas.
+    /// If the format uses schemas, keys and values are still the request's JSON.
     public private(set) var records: [ProducerRecord] = []
     public private(set) var keySchema: SchemaChoice?
     public private(set) var valueSchema: SchemaChoice?
 
     /// - Parameters:
-    ///   - partition: of the path; records name none of their own then.
-    /// - Throws: 400 for invalid JSON, 422 for an invalid record, 413 for more than
-    ///   `maxRecords` records.
+    ///   - partition: the partition in the path, if any. Records must then not specify one.
+    /// - Throws: 400 for invalid JSON, 422 for an invalid record, 413 for more than `maxRecords`
+    ///   records.
     public init(
         _ bytes: [UInt8], _ format: EmbeddedFormat, to topic: String, partition: Int32?
     ) throws(RESTError) {
@@ -71,7 +71,7 @@ public struct ProduceBody: Sendable {
     }
 }
 
-/// What bodies with records are read by. Mistakes in the JSON itself are 400.
+/// Helpers for parsing bodies with records. JSON syntax errors are reported as 400.
 extension JSONReader {
     /// Reads an object; `take` has to consume the value of each member.
     mutating func members(
@@ -88,7 +88,7 @@ extension JSONReader {
         } catch { throw Self.noJSON(error) }
     }
 
-    /// Reads a list; `take` has to consume each element.
+    /// Reads an array. `take` must consume each element.
     mutating func elements(
         _ take: (inout JSONReader, Int) throws(RESTError) -> Void
     ) throws(RESTError) {
@@ -137,7 +137,7 @@ extension JSONReader {
         return try value()
     }
 
-    /// A value that is a small part of the body.
+    /// Reads a small value and validates it against `shape`.
     mutating func plain(_ shape: Shape, _ place: String) throws(RESTError) -> ConnectValue {
         let found: ConnectValue
         do throws(DataError) { found = try scalar() } catch { throw Self.noJSON(error) }
@@ -145,7 +145,7 @@ extension JSONReader {
         return found
     }
 
-    /// A partition's number; nil for null.
+    /// Reads a partition number. Returns nil for null.
     mutating func partition(_ place: String) throws(RESTError) -> Int32? {
         try plain(.nullable(.id), place).wholeNumber.flatMap { Int32(exactly: $0) }
     }

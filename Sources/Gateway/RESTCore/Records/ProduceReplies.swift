@@ -1,9 +1,9 @@
 public import ClientCore
 import ConnectCore
 
-/// What became of records that were sent.
+/// Encodes the responses to produce requests.
 public enum ProduceReply {
-    /// The body of v2: where each record is, or why it is nowhere, in the order of the request.
+    /// Returns the v2 body: each record's partition and offset or its error, in request order.
     public static func offsets(
         _ results: [Result<RecordMetadata, ClientError>], keySchema: Int32? = nil,
         valueSchema: Int32? = nil
@@ -33,9 +33,9 @@ public enum ProduceReply {
         return bytes
     }
 
-    /// Appends the answer of v3 to one record.
+    /// Appends the v3 response to one record.
     ///
-    /// - Parameter id: of an entry of a batch, which has it in the place of `error_code`.
+    /// - Parameter id: the ID of a batch entry, which is written instead of `error_code`.
     public static func append(
         _ document: RecordDocument, at place: RecordMetadata, cluster: String, id: String? = nil,
         to bytes: inout [UInt8]
@@ -81,7 +81,7 @@ public enum ProduceReply {
         bytes.append(UInt8(ascii: "}"))
     }
 
-    /// Appends the answer of v3 to a record that was not written.
+    /// Appends the v3 response to a record that was not written.
     public static func append(
         _ error: RESTError, id: String? = nil, to bytes: inout [UInt8]
     ) {

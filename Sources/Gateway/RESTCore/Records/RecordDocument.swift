@@ -4,30 +4,29 @@ import KafkaText
 import KafkaRecords
 import KafkaSecurity
 
-/// A record as v3 takes it:
+/// A record in the v3 format:
 /// `{"partition_id":0,"headers":[…],"key":{"type":"STRING","data":"…"},"value":{…}}`.
 public struct RecordDocument: Sendable, Equatable {
     public var record: ProducerRecord
-    /// Nil where the document has no key; as for the value.
+    /// Nil if the document has no key. `valueFormat` is analogous.
     public var keyFormat: DataFormat?
     public var valueFormat: DataFormat?
-    /// The schema of a key that is still JSON; as for the value.
+    /// The schema of a key that has not been encoded from JSON yet. `valueSchema` is analogous.
     public var keySchema: SchemaChoice?
     public var valueSchema: SchemaChoice?
-    /// By which the answer to a batch names it.
+    /// The ID of the entry in a batch response.
     public var id = ""
 
-    /// - Throws: 400 for what is no JSON or of another kind, 422 for what does not fit.
+    /// - Throws: 400 for invalid JSON or a wrong type; 422 for invalid content.
     public init(_ bytes: [UInt8], to topic: String) throws(RESTError) {
         var reader = JSONReader(bytes.span)
         try self.init(&reader, to: topic, hasID: false, "")
         try reader.finish()
     }
 
-    /// The records of a batch: `{"entries":[{"id":"1","value":…}]}`; or, in the place of each that
-    /// does not fit, why.
+    /// Parses a batch, `{"entries":[{"id":"1","value":…}]}`. Returns each entry's record or error.
     ///
-    /// - Throws: 422, 42208 for ids that are missing or not distinct, and for none or too many.
+    /// - Throws: 422, 42208 for missing or duplicate IDs, and for an empty or oversized batch.
     public static func batch(
         _ bytes: [UInt8], to topic: String
     ) throws(RESTError) -> [(id: String, document: Result<RecordDocument, RESTError>)] {
@@ -59,7 +58,7 @@ public struct RecordDocument: Sendable, Equatable {
         return entries
     }
 
-    /// The most entries of a batch.
+    /// The maximum number of entries in a batch.
     static let batchLimit = 10_000
 
     private static func entry(
@@ -108,7 +107,7 @@ public struct RecordDocument: Sendable, Equatable {
             case "headers": record.headers = try Self.headers(&reader, place)
             case "timestamp": record.timestamp = try Self.timestamp(&reader, place)
             case "id" where hasID: try reader.ignore()
-            // Its own length, which clients may send.
+            // Clients may send the document's own length.
             case "original_size": try reader.ignore()
             default:
                 throw RESTError(
@@ -124,8 +123,8 @@ public struct RecordDocument: Sendable, Equatable {
 
     // MARK: Parts
 
-    /// `{"type":"JSON","data":…}`, in any order. Without a type, the data have a schema: one that
-    /// the body names, or the latest of the topic.
+    /// Parses `{"type":"JSON","data":…}`, in any order. Without a type, the data uses a schema: the
+    /// one specified in the body, or the topic's latest.
     private static func data(
         _ reader: inout JSONReader, _ place: String
     ) throws(RESTError) -> (DataFormat?, SchemaChoice?, [UInt8]?) {

@@ -1,20 +1,20 @@
 import ConnectCore
 import KafkaSecurity
 
-/// Where to begin to follow a topic.
+/// The position at which following a topic starts.
 public enum FollowStart: Sendable, Equatable {
     case earliest
     case latest
-    /// Of the one partition that is followed.
+    /// An offset in the single partition that is followed.
     case offset(Int64)
-    /// At the first record as young as this: milliseconds since 1970-01-01 UTC.
+    /// The first record at or after this timestamp, in milliseconds since the epoch.
     case time(Int64)
-    /// At these offsets of partitions, of others at their end: after a broken connection.
+    /// Resumes at these offsets after a disconnect. Other partitions start at their end.
     case positions([Int32: Int64])
 
     /// - Parameters:
-    ///   - text: `earliest`, `latest`, an offset, or a moment in ISO 8601; `latest` without.
-    ///   - lastEvent: `Last-Event-ID`, which goes before.
+    ///   - text: `earliest`, `latest`, an offset or an ISO 8601 timestamp; defaults to `latest`.
+    ///   - lastEvent: `Last-Event-ID`, which takes precedence.
     /// - Throws: 400.
     public init(_ text: String?, lastEvent: String?, hasPartition: Bool) throws(RESTError) {
         if let lastEvent, let positions = RecordEvent.positions(lastEvent) {
@@ -43,15 +43,15 @@ public enum FollowStart: Sendable, Equatable {
     }
 }
 
-/// Records as server-sent events. The id of an event tells where all partitions go on after it, so
-/// that a browser that was cut off gets neither a gap nor a record twice.
+/// Encodes records as server-sent events. An event's ID holds the next offset of every partition,
+/// so a browser can reconnect without gaps or duplicates.
 public struct RecordEvent: Sendable {
-    /// By partition, the next offset.
+    /// The next offset of each partition.
     public private(set) var positions: [Int32: Int64]
 
     public init(positions: [Int32: Int64]) { self.positions = positions }
 
-    /// `0:42,1:7`
+    /// Parses an event ID such as `0:42,1:7`.
     static func positions(_ id: String) -> [Int32: Int64]? {
         var positions: [Int32: Int64] = [:]
         for part in id.split(separator: ",", omittingEmptySubsequences: false) {
@@ -64,8 +64,8 @@ public struct RecordEvent: Sendable {
         return positions
     }
 
-    /// Appends the event of a record. Data that is JSON stands as such, other text as a string, and
-    /// what is neither in base64, which `encoding` says.
+    /// Appends the event for a record. JSON is embedded as is, other UTF-8 as a string, and binary
+    /// data as base64, indicated by an `_encoding` field.
     public mutating func append(
         partition: Int32, offset: Int64, timestamp: Int64, key: [UInt8]?, value: [UInt8]?,
         headers: [(name: String, value: [UInt8]?)], to bytes: inout [UInt8]
@@ -113,7 +113,7 @@ public struct RecordEvent: Sendable {
         }
     }
 
-    /// Appends the event that tells why no more come.
+    /// Appends the error event that ends the stream.
     public static func append(_ error: RESTError, to bytes: inout [UInt8]) {
         bytes += "event: error\ndata: ".utf8
         bytes += PlainJSON.bytes(error.body)

@@ -1,8 +1,8 @@
 import ConnectCore
 import KafkaText
 
-/// The schema that a request names for keys or values: by its text, its id, or its subject and
-/// version. Without any of them it is the latest of the topic.
+/// The schema that a request specifies for keys or values: by its text, its ID, or its subject and
+/// version. The default is the topic's latest schema.
 public struct SchemaChoice: Sendable, Equatable {
     public var text: String?
     public var id: Int32?
@@ -11,7 +11,7 @@ public struct SchemaChoice: Sendable, Equatable {
 
     public init() {}
 
-    /// Reads a field of a body into a choice, which the first one makes.
+    /// Reads a body field into `choice`, creating it if it is nil.
     static func read(
         _ reader: inout JSONReader, _ name: String, into choice: inout SchemaChoice?
     ) throws(RESTError) {

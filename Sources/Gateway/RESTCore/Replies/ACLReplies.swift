@@ -1,13 +1,13 @@
 public import ConnectCore
 public import KafkaSecurity
 
-/// An access rule, or, with nil for anything, a filter of them.
+/// An ACL, or an ACL filter in which nil matches anything.
 public struct ACLFields: Sendable, Equatable {
     public var resource: ACLResource?
     public var name: String?
-    /// Nil for any, where `matches` does not say more.
+    /// Nil matches any pattern type, unless `matches` is set.
     public var pattern: ACLPattern?
-    /// In a filter: rules of all patterns that apply to the name.
+    /// In a filter, selects the ACLs of every pattern that applies to the name.
     public var matches = false
     public var principal: String?
     public var host: String?
@@ -33,7 +33,7 @@ public struct ACLFields: Sendable, Equatable {
     static let operations = ACLOperation.allCases.map(\.name)
     static let permissions = ACLPermission.allCases.map(\.name)
 
-    /// - Parameter text: gives what the request has under a name.
+    /// - Parameter text: returns the request's value for a field name.
     init(_ text: (String) -> String?) {
         func find<Term: CaseIterable>(_ name: String, _ term: KeyPath<Term, String>) -> Term? {
             let word = text(name)?.uppercased()
@@ -49,7 +49,7 @@ public struct ACLFields: Sendable, Equatable {
 }
 
 extension Resources {
-    /// An access rule.
+    /// Returns the resource for an ACL.
     public func acl(_ rule: ACLFields) -> ConnectValue {
         let fields: [(String, String)] = [
             ("resource_type", rule.resource?.name ?? "UNKNOWN"),
@@ -70,11 +70,11 @@ extension Resources {
 }
 
 extension RESTRequest {
-    /// The rules that the query asks for.
+    /// The ACL filter in the query parameters.
     public var ruleFilter: ACLFields { ACLFields { option($0) } }
 }
 
 extension Fields {
-    /// The rule that an object of a body describes.
+    /// The ACL that this object describes.
     public var rule: ACLFields { ACLFields { text($0) } }
 }

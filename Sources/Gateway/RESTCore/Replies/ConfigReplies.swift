@@ -1,6 +1,6 @@
 public import ConnectCore
 
-/// What configs belong to.
+/// The kind of resource that a config belongs to.
 public enum ConfigScope: Sendable, Hashable {
     /// The defaults of all brokers.
     case cluster
@@ -10,13 +10,13 @@ public enum ConfigScope: Sendable, Hashable {
 
 /// One config as v3 shows it.
 public struct ConfigItem: Sendable {
-    /// A place that a value could come from.
+    /// One possible source of a config's value.
     public struct Synonym: Sendable {
         let name: String
         let value: String?
         let source: String
 
-        /// - Parameter source: the number in Kafka's protocol.
+        /// - Parameter source: the config source's ID in the Kafka protocol.
         public init(_ name: String, _ value: String?, source: Int8) {
             self.name = name
             self.value = value
@@ -30,7 +30,7 @@ public struct ConfigItem: Sendable {
     let source: String
     let synonyms: [Synonym]
 
-    /// - Parameter source: the number in Kafka's protocol.
+    /// - Parameter source: the config source's ID in the Kafka protocol.
     public init(
         _ name: String, _ value: String?, isReadOnly: Bool = false, isSensitive: Bool = false,
         source: Int8, synonyms: [Synonym] = []
@@ -54,9 +54,9 @@ public struct ConfigItem: Sendable {
 }
 
 extension Resources {
-    /// A config.
+    /// Returns the resource for a config.
     ///
-    /// - Parameter owner: the topic or the broker's number; nil for the defaults of all brokers.
+    /// - Parameter owner: the topic name or broker ID; nil for the cluster-wide defaults.
     public func config(_ item: ConfigItem, _ scope: ConfigScope, of owner: String?) -> ConnectValue
     {
         var fields = ConnectMap()
@@ -90,7 +90,7 @@ extension Resources {
         return self.item(Self.kind(of: scope), path, names, fields)
     }
 
-    /// Configs of one owner, or, without one, of all.
+    /// Returns the list of one owner's configs, or of all owners' if `owner` is nil.
     public func configs(
         _ items: [ConnectValue], _ scope: ConfigScope, of owner: String?
     ) -> ConnectValue { list(Self.kind(of: scope), Self.path(of: scope, owner ?? "-"), items) }

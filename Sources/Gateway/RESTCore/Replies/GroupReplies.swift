@@ -14,13 +14,13 @@ public struct ConsumerMember: Sendable {
     }
 }
 
-/// How far a group is behind in a partition.
+/// A group's lag in one partition.
 public struct GroupLag: Sendable {
     public let topic: String
     public let partition: Int32
     public let currentOffset: Int64
     public let endOffset: Int64
-    /// Who reads it; nil while nobody does.
+    /// The member to which the partition is assigned; nil if it is unassigned.
     public let member: ConsumerMember?
 
     public init(
@@ -37,12 +37,12 @@ public struct GroupLag: Sendable {
     var lag: Int64 { max(0, endOffset.saturatingDifference(currentOffset)) }
 }
 
-/// Consumer groups of v3.
+/// The v3 resources for consumer groups.
 extension Resources {
-    /// A group.
+    /// Returns the resource for a group.
     ///
     /// - Parameters:
-    ///   - state: as the protocol has it: `PreparingRebalance`.
+    ///   - state: the protocol's name for it, such as `PreparingRebalance`.
     ///   - type: `Classic` or `Consumer`.
     ///   - isMixed: whether it has members of both protocols.
     public func group(
@@ -62,7 +62,7 @@ extension Resources {
             ])
     }
 
-    /// `PreparingRebalance` as `PREPARING_REBALANCE`.
+    /// Converts `PreparingRebalance` to `PREPARING_REBALANCE`.
     static func upperCased(_ words: String) -> String {
         guard !words.isEmpty else { return "UNKNOWN" }
         var text = ""
@@ -73,7 +73,7 @@ extension Resources {
         return text
     }
 
-    /// A member.
+    /// Returns the resource for a member.
     public func consumer(_ member: ConsumerMember, in group: String) -> ConnectValue {
         item(
             "KafkaConsumer", ["consumer-groups", group, "consumers", member.id],
@@ -86,7 +86,7 @@ extension Resources {
             ])
     }
 
-    /// A partition that a member reads.
+    /// Returns the resource for a partition that is assigned to a member.
     public func assignment(
         _ topic: String, _ partition: Int32, to member: String, in group: String
     ) -> ConnectValue {
@@ -107,7 +107,7 @@ extension Resources {
             ])
     }
 
-    /// The lag in one partition.
+    /// Returns the resource for the lag in one partition.
     public func lag(_ lag: GroupLag, in group: String) -> ConnectValue {
         item(
             "KafkaConsumerLag",
@@ -125,7 +125,7 @@ extension Resources {
             ])
     }
 
-    /// The greatest lag of a group, and the sum; nil for a group without offsets.
+    /// Returns a group's maximum and total lag, or nil if it has no offsets.
     public func lagSummary(_ lags: [GroupLag], of group: String) -> ConnectValue? {
         guard let most = lags.max(by: { $0.lag < $1.lag }) else { return nil }
         return item(

@@ -1,8 +1,8 @@
 public import ConnectCore
 
-/// Makes the resources of v3: each has its kind, a link to itself and its place in the cluster.
+/// Builds v3 resources. Each has a kind, a self link and a resource name within the cluster.
 public struct Resources: Sendable {
-    /// Where clients reach the gateway: `http://localhost:8082`.
+    /// The gateway's base URL, such as `http://localhost:8082`.
     let base: String
     let cluster: String
 
@@ -11,7 +11,7 @@ public struct Resources: Sendable {
         self.cluster = cluster
     }
 
-    /// A link to something in the cluster.
+    /// Returns the URL of a resource in the cluster.
     func link(_ parts: [String]) -> String {
         let path = ["v3", "clusters", cluster] + parts
         return "\(base)/\(path.map(\.percentEncoded).joined(separator: "/"))"
@@ -20,8 +20,8 @@ public struct Resources: Sendable {
     func related(_ parts: String...) -> ConnectValue { .map(["related": .string(link(parts))]) }
 
     /// - Parameters:
-    ///   - path: where it is in the cluster.
-    ///   - name: its parts as `resource_name` has them: `topic=birds`.
+    ///   - path: the resource's path within the cluster.
+    ///   - name: the segments of `resource_name`, such as `topic=birds`.
     func item(
         _ kind: String, _ path: [String], _ name: [String], _ fields: ConnectMap
     ) -> ConnectValue {
@@ -40,9 +40,9 @@ public struct Resources: Sendable {
         return .map(ConnectMap(uniqueEntries: head + fields.entries))
     }
 
-    /// A list of resources.
+    /// Returns a list of resources.
     ///
-    /// - Parameter kind: of one of them.
+    /// - Parameter kind: the kind of its elements.
     public func list(_ kind: String, _ path: [String], _ items: [ConnectValue]) -> ConnectValue {
         .map([
             "kind": .string("\(kind)List"),
@@ -50,7 +50,7 @@ public struct Resources: Sendable {
         ])
     }
 
-    /// The list of the one cluster that a gateway has.
+    /// Returns the cluster list, which contains only the gateway's cluster.
     public func clusters(controller: Int32?) -> ConnectValue {
         .map([
             "kind": "KafkaClusterList",
@@ -59,7 +59,7 @@ public struct Resources: Sendable {
         ])
     }
 
-    /// The cluster.
+    /// Returns the resource for the cluster.
     public func one(controller: Int32?) -> ConnectValue {
         item(
             "KafkaCluster", [], [],
@@ -73,7 +73,7 @@ public struct Resources: Sendable {
             ])
     }
 
-    /// A broker.
+    /// Returns the resource for a broker.
     public func broker(_ id: Int32, host: String, port: UInt16, rack: String?) -> ConnectValue {
         let path = ["brokers", "\(id)"]
         return item(
@@ -88,13 +88,13 @@ public struct Resources: Sendable {
 
 extension ConnectValue {
     static func number(_ value: some BinaryInteger) -> ConnectValue { .int64(Int64(value)) }
-    /// Nil as null.
+    /// Returns a string, or null for nil.
     static func text(_ value: String?) -> ConnectValue { value.map { .string($0) } ?? .null }
 }
 
 extension String {
-    /// As a part of a URL's path: all but RFC 3986's unreserved characters, and the colon, is
-    /// written as `%` and two digits.
+    /// The string as a URL path segment. Everything except the colon and RFC 3986's unreserved
+    /// characters is percent-encoded.
     public var percentEncoded: String {
         let isPlain = { (byte: UInt8) -> Bool in
             switch byte {

@@ -1,8 +1,8 @@
 public import ConnectCore
 
-/// Topics, partitions and replicas of v3.
+/// The v3 resources for topics, partitions and replicas.
 extension Resources {
-    /// A topic.
+    /// Returns the resource for a topic.
     public func topic(
         _ name: String, isInternal: Bool, replicationFactor: Int, partitionsCount: Int
     ) -> ConnectValue {
@@ -19,9 +19,9 @@ extension Resources {
             ])
     }
 
-    /// A partition.
+    /// Returns the resource for a partition.
     ///
-    /// - Parameter leader: nil while there is none.
+    /// - Parameter leader: nil if it has no leader.
     public func partition(_ number: Int32, of topic: String, leader: Int32?) -> ConnectValue {
         let path = ["topics", topic, "partitions", "\(number)"]
         return item(
@@ -36,7 +36,7 @@ extension Resources {
             ])
     }
 
-    /// The ends of a partition.
+    /// Returns the resource for a partition's start and end offsets.
     public func offsets(
         of number: Int32, _ topic: String, beginning: Int64, end: Int64
     ) -> ConnectValue {
@@ -49,7 +49,7 @@ extension Resources {
             ])
     }
 
-    /// A partition on one of its brokers.
+    /// Returns the resource for a replica.
     public func replica(
         of number: Int32, _ topic: String, broker: Int32, isLeader: Bool, isInSync: Bool
     ) -> ConnectValue {
@@ -63,7 +63,7 @@ extension Resources {
             ])
     }
 
-    /// A partition on its way to other brokers.
+    /// Returns the resource for a reassignment in progress.
     public func reassignment(
         of number: Int32, _ topic: String, adding: [Int32], removing: [Int32]
     ) -> ConnectValue {
