@@ -2,22 +2,21 @@ import Foundation
 import KafkaSecurity
 import KafkaText
 
-/// Asks a schema registry for schemas and their ids. How a request is sent is the owner's choice.
+/// A schema registry client. The owner supplies the HTTP transport.
 package struct SchemaRequests: Sendable {
-    /// Sends a request and gives the whole answer, whatever its status.
+    /// Sends a request and returns the complete response, whatever its status.
     ///
-    /// It throws `RegistryAway` when there is no answer: the next address is tried.
+    /// It throws `RegistryAway` if there is no response, and the next address is then tried.
     package typealias Send =
         @Sendable (
             _ method: String, _ url: String, _ headers: [(String, String)], _ body: [UInt8]
         ) async throws -> (status: Int, body: [UInt8])
 
-    /// A schema under its id.
+    /// A schema and its ID.
     package struct Found: Sendable {
         package let id: Int32
         package let text: String
-        /// Schemas that it uses, by the names it has for them, each after those that it uses
-        /// itself.
+        /// The referenced schemas by reference name, in dependency order.
         package let imports: [(name: String, text: String)]
     }
 
@@ -28,36 +27,37 @@ package struct SchemaRequests: Sendable {
     private let send: Send
 
     /// - Parameters:
-    ///   - addresses: tried in their order; one may have a login in it:
+    ///   - addresses: the URLs, tried in order. They may include credentials:
     ///     `http://user:password@host`.
-    ///   - authorization: the header of that name, which counts before logins in addresses.
+    ///   - authorization: the `Authorization` header, which takes precedence over credentials in
+    ///     URLs.
     package init(addresses: [String], authorization: String?, _ send: @escaping Send) {
         self.addresses = addresses
         self.authorization = authorization
         self.send = send
     }
 
-    /// The value of the header for a login, `user:password`.
+    /// Returns the `Authorization` header for `user:password`.
     package static func basic(_ login: String) -> String {
         "Basic " + Base64.encode(Array(login.utf8))
     }
 
     // MARK: What can be asked
 
-    /// The schema that has an id.
+    /// Returns the schema with an ID.
     ///
-    /// - Throws: `RegistryAway` while no registry answers, `DataError` for what it refuses; so do
-    ///   the other functions.
+    /// - Throws: `RegistryAway` if no registry responds; `DataError` if it rejects the request. The
+    ///   other methods throw the same errors.
     package func schema(id: Int32) async throws -> Found {
         try await found(ask("GET", ["schemas", "ids", "\(id)"]), id: id)
     }
 
-    /// The id of a schema under a subject.
+    /// Returns the ID of a schema under a subject.
     ///
     /// - Parameters:
     ///   - language: `AVRO`, `JSON` or `PROTOBUF`.
-    ///   - registers: whether a schema that is new there gets one.
-    ///   - normalizes: whether order counts only where it has a meaning.
+    ///   - registers: whether to register the schema if the subject does not have it.
+    ///   - normalizes: whether to ignore ordering that has no meaning.
     package func id(
         of text: String, _ language: String = "AVRO", under subject: String, registers: Bool,
         normalizes: Bool = false
@@ -71,7 +71,7 @@ package struct SchemaRequests: Sendable {
         return try Self.id(in: await ask("POST", path, query: query, body), subject)
     }
 
-    /// The versions of the schema with an id, by the subjects that have it.
+    /// Returns the schema's version in each subject that contains it.
     package func versions(id: Int32) async throws -> [String: Int32] {
         var versions: [String: Int32] = [:]
         for found in try await ask("GET", ["schemas", "ids", "\(id)", "versions"]).array ?? [] {
@@ -88,7 +88,7 @@ package struct SchemaRequests: Sendable {
         return try await found(answer, id: Self.id(in: answer, subject))
     }
 
-    /// All schemas of a subject, the oldest first.
+    /// Returns all schemas of a subject, oldest first.
     package func all(under subject: String) async throws -> [Found] {
         var all: [Found] = []
         for version in try await ask("GET", ["subjects", subject, "versions"]).array ?? [] {
@@ -166,7 +166,7 @@ package struct SchemaRequests: Sendable {
         return part.addingPercentEncoding(withAllowedCharacters: plain) ?? part
     }
 
-    /// An address without the login in it, and that login.
+    /// Splits an address into the URL without credentials and the credentials.
     private static func split(_ address: String) -> (url: String, login: String?) {
         var url = address
         while url.hasSuffix("/") { url.removeLast() }
@@ -179,7 +179,7 @@ package struct SchemaRequests: Sendable {
     }
 }
 
-/// No registry answers; a later try may do better.
+/// No registry responded. A retry may succeed.
 package struct RegistryAway: Error, CustomStringConvertible {
     package let description: String
     package init(_ description: String) { self.description = description }
