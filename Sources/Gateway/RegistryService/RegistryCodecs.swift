@@ -3,7 +3,7 @@ import SchemaLanguages
 import SchemaRegistry
 import Synchronization
 
-/// What was looked up to write and read data: schemas never change under their ids.
+/// A cache of codecs and schema IDs. The schema behind an ID never changes.
 final class KnownCodecs: Sendable {
     private struct State {
         var codecs: [Int32: SchemaCodec] = [:]
@@ -12,7 +12,7 @@ final class KnownCodecs: Sendable {
         var idBytes = 0
     }
     private let state = Mutex(State())
-    /// Most schemas that are kept; all are looked up anew then.
+    /// The maximum number of cached schemas. The cache is cleared when it is reached.
     private static let limit = 1000
     /// Maximum estimated memory of the cached codecs, and of the cached lookup keys, in bytes.
     private static let maxBytes = 128 << 20
@@ -51,15 +51,15 @@ package final class DecodingSession: Sendable {
 }
 
 extension RegistryResponder {
-    /// A schema by its id.
+    /// Returns the codec for a schema ID.
     package func codec(_ id: Int32) async throws(RegistryError) -> SchemaCodec {
         if let known = codecs.codec(id) { return known }
         try await waitUntilReady()
         return try readCodec(id)
     }
 
-    /// The JSON of data that have a schema, without a wait; nil for other data, and for those that
-    /// their schema does not fit or that exceed the session's budget.
+    /// Decodes data with a schema to JSON, without waiting. Returns nil if the data has no schema,
+    /// does not match its schema, or exceeds the session's budget.
     package func json(of data: [UInt8], in session: DecodingSession = DecodingSession()) -> (
         schemaID: Int32, json: [UInt8]
     )? {
@@ -70,7 +70,7 @@ extension RegistryResponder {
         } catch { return nil }
     }
 
-    /// A schema among those that the registry has read, kept from now on.
+    /// Creates and caches the codec for a schema that the registry has already read.
     private func readCodec(_ id: Int32) throws(RegistryError) -> SchemaCodec {
         let budget = SchemaBudget()
         let codec = SchemaCodec(id: id, try contents.schema(id, budget: budget))
@@ -78,7 +78,7 @@ extension RegistryResponder {
         return codec
     }
 
-    /// A schema by its text, which is registered where it is new.
+    /// Returns the codec for a schema's text, registering the schema if it is new.
     package func codec(
         _ text: String, _ language: SchemaLanguage, of subject: String
     ) async throws(RegistryError) -> SchemaCodec {
@@ -94,7 +94,7 @@ extension RegistryResponder {
         return try await codec(id)
     }
 
-    /// A version of a subject's schema; nil for the latest.
+    /// Returns the codec for a version of a subject, or for the latest if `version` is nil.
     package func codec(
         version: Int32?, of subject: String
     ) async throws(RegistryError) -> SchemaCodec {

@@ -5,13 +5,13 @@ import SchemaLanguages
 import SchemaRegistry
 import Synchronization
 
-/// What the topic says: read from its beginning to its end, and on.
+/// The registry's state, built by replaying its topic from the beginning and then following it.
 final class RegistryLog: Sendable {
     private struct Contents {
         var state = RegistryState() { didSet { answers.removeAll() } }
-        /// What look-ups came to since the last change, by path and query.
+        /// Cached lookup responses by path and query, cleared on every change.
         var answers: UTF8Dictionary<[UInt8]> = [:]
-        /// The offset after the last record that the state has.
+        /// The offset after the last record applied to `state`.
         var position: Int64 = 0
         var isReady = false
         var clusterID = ""
@@ -22,7 +22,7 @@ final class RegistryLog: Sendable {
     }
 
     private struct Wait {
-        /// The position that it waits for; nil for the end of the topic, at first.
+        /// The position to wait for; nil waits for the initial replay.
         let position: Int64?
         let deadline: ContinuousClock.Instant
         let continuation: CheckedContinuation<Bool, Never>
@@ -37,13 +37,13 @@ final class RegistryLog: Sendable {
         self.log = log
     }
 
-    /// Look-ups whose answers are kept.
+    /// The maximum number of cached responses.
     private static let mostAnswers = 1000
 
-    /// The answer to a look-up that was made before, if nothing has changed since.
+    /// Returns the cached response to a lookup, if the state has not changed since.
     func answer(to uri: String) -> [UInt8]? { contents.withLock { $0.answers[uri] } }
 
-    /// The same as `decide`, of a look-up that is likely to be made again.
+    /// Like `decide`, but caches the response.
     func lookUp(_ request: RegistryRequest, uri: String) throws(RegistryError) -> RegistryDecision {
         let position = contents.withLock { $0.position }
         let decision = try decide(request)
@@ -56,11 +56,11 @@ final class RegistryLog: Sendable {
         return decision
     }
 
-    /// What a request comes to now.
+    /// Evaluates a request against the current state.
     ///
-    /// - Throws: `RegistryError` for a refusal, also while the topic is being read.
+    /// - Throws: `RegistryError` if the request is rejected or the initial replay is not complete.
     func decide(_ request: RegistryRequest) throws(RegistryError) -> RegistryDecision {
-        // Only what is shared is copied, so that schemas are parsed without the lock.
+        // Copying the state is cheap (copy-on-write), and lets schemas be parsed outside the lock.
         let (state, clusterID) = contents.withLock { ($0.isReady ? $0.state : nil, $0.clusterID) }
         guard let state else {
             throw RegistryError(50001, "The topic \(settings.topic) has not been read yet")
@@ -68,18 +68,18 @@ final class RegistryLog: Sendable {
         return try RegistryRoutes(clusterID: clusterID).decide(request, state)
     }
 
-    /// The schema with an id, whose subjects may all be deleted.
+    /// Returns the schema with an ID, even if all of its subjects are deleted.
     func schema(_ id: Int32, budget: SchemaBudget) throws(RegistryError) -> ParsedSchema {
         try contents.withLock({ $0.state }).schema(id: Int(id), budget: budget)
     }
 
-    /// Whether the topic has been read to its end, if need be after a wait.
+    /// Waits up to `timeout` for the initial replay. Returns whether it is complete.
     func isReady(within timeout: Duration) async -> Bool {
         if contents.withLock({ $0.isReady }) { return true }
         return await wait(timeout: timeout)
     }
 
-    /// Waits until the record at an offset has been read; without one, until all have been.
+    /// Waits until the record at `offset` has been read or, if nil, for the initial replay.
     ///
     /// - Returns: false if that took longer than `timeout`.
     func wait(for offset: Offset? = nil, timeout: Duration) async -> Bool {
@@ -111,7 +111,8 @@ final class RegistryLog: Sendable {
 
     // MARK: Reading
 
-    /// Reads until the task is cancelled. What goes wrong is logged, and all is read anew.
+    /// Follows the topic until the task is cancelled. After an error, logs it and replays from the
+    /// start.
     func run() async {
         while !Task.isCancelled {
             do {
@@ -122,7 +123,7 @@ final class RegistryLog: Sendable {
                 guard !Task.isCancelled else { break }
                 log.warning("reading \(settings.topic) failed, beginning anew: \(error)")
                 resumeWaits()
-                // A pause, not a wait: what is wrong is on the other side.
+                // Back off: the failure is remote, so there is no event to wait for.
                 try? await Task.sleep(for: .seconds(1))
             }
         }
@@ -153,7 +154,7 @@ final class RegistryLog: Sendable {
             if let batch = try await consumer.poll(timeout: .milliseconds(200)) {
                 take(batch, into: &fresh)
             }
-            // The end may be a mark of a transaction, which no batch shows.
+            // The last offset may be a transaction marker, which appears in no batch.
             if let position = try consumer.position(of: partition) {
                 fresh.position = max(fresh.position, position.rawValue)
             }

@@ -6,15 +6,14 @@ import NIOCore
 import SchemaLanguages
 import SchemaRegistry
 
-/// A schema registry over a topic of a Kafka cluster, as a part of an HTTP server.
+/// A schema registry backed by a Kafka topic, for embedding in an HTTP server.
 ///
-/// It begins to read its topic at once, and requests wait until all has been read. Look-ups are
-/// then answered from memory; changes are written first, and answered once they have been read
-/// back.
+/// It starts reading its topic immediately, and requests wait until the replay is complete. Lookups
+/// are then served from memory. Changes are acknowledged once they have been written and read back.
 package final class RegistryResponder: HTTPResponder {
     package typealias Context = BasicRequestContext
 
-    /// Bytes of the largest body: a schema, with what JSON adds to it.
+    /// The maximum body size in bytes: a schema plus its JSON overhead.
     package static let bodyLimit = 4 << 20
     private static let contentType = "application/vnd.schemaregistry.v1+json"
 
@@ -26,7 +25,7 @@ package final class RegistryResponder: HTTPResponder {
     private let log: Logger
     let codecs = KnownCodecs()
 
-    /// - Parameter logger: told of what goes wrong in the background.
+    /// - Parameter logger: receives errors from background work.
     package init(_ settings: RegistrySettings, logger: Logger) {
         self.settings = settings
         log = logger
@@ -38,7 +37,7 @@ package final class RegistryResponder: HTTPResponder {
         writing = Task { await writer.run() }
     }
 
-    /// Whether a path is for the registry, for a server that has others.
+    /// Returns whether a path belongs to the registry, for servers that also have other routes.
     package static func owns(_ path: String) -> Bool { RegistryRoutes.owns(parts(of: path)) }
 
     private static func parts(of path: String) -> [String] {
@@ -46,7 +45,7 @@ package final class RegistryResponder: HTTPResponder {
             .map { $0.percentDecoded ?? String($0) }
     }
 
-    /// Ends the connections to the cluster once the changes that have begun are done.
+    /// Waits for pending changes, then closes the connections to the cluster.
     package func close() async {
         writer.close()
         await writing.value
@@ -95,11 +94,11 @@ package final class RegistryResponder: HTTPResponder {
     func decide(_ asked: RegistryRequest) async throws(RegistryError) -> RegistryDecision {
         try await waitUntilReady()
         let decision = try contents.decide(asked)
-        // What it has decided here may be out of date where another registry writes.
+        // The decision may be stale if another registry is writing, so the writer repeats it.
         return decision.records.isEmpty ? decision : try await writer.write(asked)
     }
 
-    /// Whether all schemas are known, if need be after a wait.
+    /// Waits up to `timeout` for all schemas to load. Returns whether they have.
     package func isReady(within timeout: Duration) async -> Bool {
         await contents.isReady(within: timeout)
     }

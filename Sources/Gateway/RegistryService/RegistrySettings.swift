@@ -1,23 +1,23 @@
 package import MartletClient
 
-/// How a registry works.
+/// The configuration of a schema registry.
 package struct RegistrySettings: Sendable {
     package var network: NetworkSettings
-    /// `kafkastore.topic`: where all is kept.
+    /// `kafkastore.topic`: the topic that stores the registry's state.
     package var topic = usualTopic
-    /// That of the usual registries.
+    /// The conventional topic name of schema registries.
     package static let usualTopic = "_schemas"
-    /// `kafkastore.topic.replication.factor`, for a topic that is missing; fewer where there are
-    /// fewer brokers.
+    /// `kafkastore.topic.replication.factor`, used when creating the topic and capped at the broker
+    /// count.
     package var replicationFactor = 3
     /// `kafkastore.init.timeout.ms`: how long a request waits for the topic to be read.
     package var startTimeout = Duration.seconds(60)
-    /// How long a change may take.
+    /// The timeout for a change.
     package var writeTimeout = Duration.seconds(30)
 
     package init(network: NetworkSettings) { self.network = network }
 
     var partition: TopicPartition { TopicPartition(topic: topic, partition: 0) }
-    /// Of several registries, the one that has begun last with it writes.
+    /// Shared by all registries on the topic. Only the last one to initialize it can write.
     var transactionalID: String { "martlet-schema-registry-\(topic)" }
 }

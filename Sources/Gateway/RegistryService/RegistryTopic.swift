@@ -1,7 +1,7 @@
 internal import Logging
 internal import MartletClient
 
-/// Makes the topic where it is missing.
+/// Creates the registry's topic if it does not exist.
 struct RegistryTopic {
     private let settings: RegistrySettings
     private let log: Logger
@@ -11,8 +11,8 @@ struct RegistryTopic {
         self.log = log
     }
 
-    /// - Returns: the id of the cluster.
-    /// - Throws: `ClientError` for what keeps it from being made.
+    /// - Returns: the cluster ID.
+    /// - Throws: `ClientError` if the topic cannot be created.
     func create() async throws -> String {
         let admin = try Admin(AdminSettings(network: settings.network), logger: log)
         do {
@@ -39,16 +39,17 @@ struct RegistryTopic {
                 configs: ["cleanup.policy": "compact"])
             log.info("created \(settings.topic)")
         } catch {
-            // Another registry was faster.
+            // Another registry may have created it first.
             guard error.kafkaError == .topicAlreadyExists else { throw error }
         }
     }
 
-    /// Records that are deleted by their age would take schemas with them.
+    /// Logs an error unless the topic is compacted, since time-based retention would delete
+    /// schemas.
     private func check(_ topic: String, _ admin: Admin) async throws {
         let resource = ConfigResource(.topic, topic)
         let found = try await admin.describeConfigs([resource])[resource]
-        // Who may only read schemas is not the one to mend it.
+        // Skip the check for a user who may only read schemas and could not fix the config.
         if case .failure(.broker(.topicAuthorizationFailed, _)) = found { return }
         let configs = try found?.get() ?? []
         let policy = configs.first { $0.name == "cleanup.policy" }?.value

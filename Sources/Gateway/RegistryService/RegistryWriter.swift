@@ -3,15 +3,14 @@ internal import MartletClient
 import SchemaRegistry
 import Synchronization
 
-/// Writes changes, one after the other.
+/// Writes changes one at a time.
 ///
-/// Several registries may run on one cluster, and each can write, but never two at a time: all have
-/// the same transactional id. To write, a registry (1) begins with that id, which ends the
-/// transactions of all that began before and refuses them any other; (2) writes a NOOP and reads
-/// the topic up to it; (3) decides, and writes what it decided in a transaction. Nobody else can
-/// have committed anything between 2 and the end of 3, or the transaction would be refused: so what
-/// was decided still holds, and no id is given away twice. A registry that is refused begins again
-/// at 1.
+/// Several registries may share a cluster. They use the same transactional ID, so only one can
+/// write at a time. To write, a registry (1) initializes that ID, which ends the transactions of
+/// earlier writers and fences them; (2) writes a NOOP and reads the topic up to it; (3) decides the
+/// request and writes the result in a transaction. If another writer had committed between step 2
+/// and the end of step 3, this transaction would be fenced. The decision therefore still holds, and
+/// no ID is assigned twice. A fenced registry restarts at step 1.
 final class RegistryWriter: Sendable {
     private struct Job: Sendable {
         let request: RegistryRequest
@@ -23,7 +22,7 @@ final class RegistryWriter: Sendable {
     private let log: Logger
     private let jobs: AsyncStream<Job>
     private let queue: AsyncStream<Job>.Continuation
-    /// Most changes that wait; each has a schema in memory.
+    /// The maximum number of queued changes, each of which holds a schema in memory.
     private static let maxWaiting = 1000
 
     init(_ settings: RegistrySettings, _ contents: RegistryLog, _ log: Logger) {
@@ -33,8 +32,7 @@ final class RegistryWriter: Sendable {
         (jobs, queue) = AsyncStream.makeStream(bufferingPolicy: .bufferingOldest(Self.maxWaiting))
     }
 
-    /// Decides a request once it is its turn, and returns when all that it changes has been written
-    /// and read back.
+    /// Queues a request, and returns once its changes have been written and read back.
     func write(_ request: RegistryRequest) async throws(RegistryError) -> RegistryDecision {
         let result = await withCheckedContinuation { continuation in
             let job = Job(request: request, continuation: continuation)
@@ -52,7 +50,7 @@ final class RegistryWriter: Sendable {
 
     private static var closed: RegistryError { RegistryError(50003, "The registry is stopping") }
 
-    /// Works until the task is cancelled.
+    /// Processes queued changes until the queue is closed or the task is cancelled.
     func run() async {
         var producer: Producer?
         for await job in jobs {
@@ -61,7 +59,7 @@ final class RegistryWriter: Sendable {
         try? await producer?.close()
     }
 
-    /// Lets those that wait finish, and no others begin.
+    /// Rejects new changes and lets the queued ones finish.
     func close() { queue.finish() }
 
     private func perform(
@@ -81,27 +79,28 @@ final class RegistryWriter: Sendable {
                 case .failed(let error): failure = error
                 }
             }
-            // Whatever became of the transaction: the next beginning ends it, and shows.
+            // The transaction's outcome is unknown. The next initialization ends it and reveals the
+            // result.
             if let old = producer.take() { Task { try? await old.close() } }
             attempt += 1
             guard Self.mayPass(failure), .now < deadline else {
                 return .failure(Self.refusal(failure))
             }
             log.debug("writing to \(settings.topic) again: \(failure)")
-            // Registries that refuse each other must not do so in step.
+            // Jitter keeps registries from fencing each other in lockstep.
             let pause = Int.random(in: 0...(10 << min(attempt, 6)))
             try? await Task.sleep(for: .milliseconds(pause))
         }
     }
 
     private enum RegistryFailure: Error {
-        /// The request cannot be granted.
+        /// The request is rejected.
         case refused(RegistryError)
-        /// It may be, another time.
+        /// The write failed and may succeed on a retry.
         case failed(ClientError)
     }
 
-    /// Whether a new beginning may help.
+    /// Returns whether a new producer may recover from the error.
     private static func mayPass(_ error: ClientError) -> Bool {
         switch error {
         case .fenced, .transactionAborted: true
@@ -152,7 +151,7 @@ final class RegistryWriter: Sendable {
         return decision
     }
 
-    /// Commits records together, and waits until they have been read back.
+    /// Commits records in one transaction, and waits until they have been read back.
     private func append(
         _ records: [RegistryRecord], with producer: Producer
     ) async throws(ClientError) {
