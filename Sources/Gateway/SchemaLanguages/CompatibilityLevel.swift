@@ -1,18 +1,18 @@
 import KafkaText
 
-/// What a new version of a schema must be able to do. Raw values are the registry's names.
+/// The compatibility required of a new schema version. Raw values are the registry's names.
 package enum CompatibilityLevel: String, Sendable, CaseIterable {
     case none = "NONE"
-    /// The new schema reads data of the last version.
+    /// The new schema can read data written with the previous version.
     case backward = "BACKWARD"
     case backwardTransitive = "BACKWARD_TRANSITIVE"
-    /// The last version reads data of the new schema.
+    /// The previous version can read data written with the new schema.
     case forward = "FORWARD"
     case forwardTransitive = "FORWARD_TRANSITIVE"
     case full = "FULL"
     case fullTransitive = "FULL_TRANSITIVE"
 
-    /// Whether all versions count, not only the last.
+    /// Whether all earlier versions are checked, not only the latest.
     package var isTransitive: Bool {
         self == .backwardTransitive || self == .forwardTransitive || self == .fullTransitive
     }
@@ -26,7 +26,8 @@ package enum CompatibilityLevel: String, Sendable, CaseIterable {
         }
     }
 
-    /// The rules that a new schema breaks with one before it; empty when it may follow.
+    /// Returns the rules that a new schema violates against an earlier one; empty if it is
+    /// compatible.
     ///
     /// - Throws: `DataError` if the comparison exceeds the budget.
     package func differences(

@@ -1,15 +1,16 @@
 import KafkaText
 
-/// A schema in one of the languages.
+/// A parsed Avro, JSON or Protobuf schema.
 package enum ParsedSchema: Sendable {
     case avro(AvroSchema)
     case json(JSONSchema)
     case protobuf(ProtobufSchema)
 
-    /// Reads a schema. The budget also pays for its canonical and normalized forms and its codec.
+    /// Parses a schema. The budget is also charged for its canonical and normalized forms and its
+    /// codec.
     ///
-    /// - Parameter imports: the schemas that it uses, each after those that it uses itself.
-    /// - Throws: `DataError` with the place and what is wrong there.
+    /// - Parameter imports: the referenced schemas, in dependency order.
+    /// - Throws: `DataError` with the location and description of the problem.
     package init(
         _ language: SchemaLanguage, _ text: String, imports: [SchemaImport] = [],
         checks: SchemaChecks = .all, budget: SchemaBudget = SchemaBudget()
@@ -45,7 +46,7 @@ package enum ParsedSchema: Sendable {
         }
     }
 
-    /// The same schema with all that has no order in order (`normalize`).
+    /// The schema with all unordered parts sorted (`normalize`).
     package var normalized: ParsedSchema {
         switch self {
         case .avro(let schema): .avro(schema.normalized)
@@ -54,10 +55,11 @@ package enum ParsedSchema: Sendable {
         }
     }
 
-    /// The text in another form: `resolved` for Avro, with all that it uses in it, `serialized` for
-    /// Protobuf, a descriptor in base64. Forms that a language does not have give the usual text.
+    /// Returns the schema in another format: `resolved` for Avro inlines its references, and
+    /// `serialized` for Protobuf is a base64 descriptor. Unsupported formats return the canonical
+    /// text.
     ///
-    /// - Throws: `DataError` for an option whose value does not fit, or beyond a limit.
+    /// - Throws: `DataError` for an invalid option value or an exceeded limit.
     package func text(format: String) throws(DataError) -> String {
         switch (self, format) {
         case (.avro(let schema), "resolved"): try schema.resolvedText()
@@ -66,8 +68,7 @@ package enum ParsedSchema: Sendable {
         }
     }
 
-    /// What keeps this schema from reading data that was written with another one; empty when
-    /// nothing does.
+    /// Returns the reasons why this schema cannot read data written with `writer`; empty if it can.
     ///
     /// - Throws: `DataError` if the comparison exceeds the budget.
     package func differences(

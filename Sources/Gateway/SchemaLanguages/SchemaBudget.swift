@@ -80,7 +80,7 @@ package final class SchemaBudget {
         depth += 1
     }
 
-    /// Returns the level that `enter` used.
+    /// Releases the level that `enter` used.
     func leave() { depth -= 1 }
 
     /// Parses JSON, and uses the steps and memory for it.

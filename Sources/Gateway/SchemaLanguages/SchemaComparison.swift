@@ -1,27 +1,27 @@
 import KafkaText
 
-/// What two schemas are to each other in a comparison: data of the writer's must be readable by the
-/// reader's. Messages call them by what they are to the user, `new` and `old`.
+/// The roles of two schemas in a comparison: the reader must be able to read the writer's data.
+/// Messages refer to them as `new` and `old`.
 package struct SchemaRoles: Sendable, Equatable {
     package let reader: String
     package let writer: String
 
-    /// The new schema reads what was written with the old one: `BACKWARD`.
+    /// The new schema reads data written with the old one: `BACKWARD`.
     package static let backward = SchemaRoles(reader: "new", writer: "old")
-    /// The old schema reads what is written with the new one: `FORWARD`.
+    /// The old schema reads data written with the new one: `FORWARD`.
     package static let forward = SchemaRoles(reader: "old", writer: "new")
 }
 
-/// A rule that a change breaks, and where.
+/// A compatibility rule that a change violates, and its location.
 package struct SchemaDifference: Sendable, Hashable, CustomStringConvertible {
-    /// The registry's name for it: `READER_FIELD_MISSING_DEFAULT_VALUE`.
+    /// The registry's name for the rule, such as `READER_FIELD_MISSING_DEFAULT_VALUE`.
     package let rule: String
-    /// Where in the schema: `/fields/1/type`, `#/properties/a`.
+    /// The path in the schema, such as `/fields/1/type` or `#/properties/a`.
     package let place: String
-    /// What is wrong there, with the names of fields.
+    /// A description of the violation that names the fields.
     package let reason: String
 
-    /// In the form that tools know, which look for `errorType`.
+    /// The format that tools expect; they look for `errorType`.
     package var description: String {
         "{errorType:'\(rule)', description:'\(reason)', path:'\(place)'}"
     }

@@ -1,16 +1,16 @@
-/// What a schema is written in. Raw values are the registry's names.
+/// The language of a schema. Raw values are the registry's names.
 package enum SchemaLanguage: String, Sendable, CaseIterable {
     case avro = "AVRO"
     case json = "JSON"
     case protobuf = "PROTOBUF"
 }
 
-/// Another schema that a schema uses.
+/// A schema that another schema references.
 package struct SchemaImport: Sendable {
-    /// What the schema calls it: a full name in Avro, the path of an `import` in Protobuf, a URL in
-    /// JSON Schema.
+    /// The reference name: a full name in Avro, an `import` path in Protobuf, or a URL in JSON
+    /// Schema.
     package let name: String
-    /// Its text.
+    /// The referenced schema's source.
     package let text: String
 
     package init(name: String, text: String) {
@@ -24,10 +24,10 @@ extension [SchemaImport] {
     var size: Int { reduce(0) { $0 + $1.text.utf8.count } }
 }
 
-/// How much is asked of a schema's text.
+/// How strictly a schema is validated.
 package enum SchemaChecks: Sendable {
-    /// All that its language asks, also names and default values: for new schemas.
+    /// All rules of the language, including names and default values. Used for new schemas.
     case all
-    /// What is needed to understand it: for those that have been accepted before.
+    /// Only the checks needed to interpret the schema. Used for previously accepted schemas.
     case structure
 }

@@ -1,6 +1,6 @@
 import KafkaText
 
-/// Reads schemas, one after the other; each knows the named types of those before it.
+/// Parses a sequence of schemas. Each can refer to the named types of earlier ones.
 struct AvroParser {
     let checks: SchemaChecks
     private let budget: SchemaBudget
@@ -19,7 +19,7 @@ struct AvroParser {
         self.budget = budget
     }
 
-    /// Reads a text: JSON, or the bare name of a type.
+    /// Parses a schema, given as JSON or as a bare type name.
     mutating func parse(_ text: String) throws(DataError) -> AvroType {
         let json: JSONValue
         do throws(DataError) { json = try budget.parseJSON(text) } catch {
@@ -49,7 +49,7 @@ struct AvroParser {
                 throw error(place, "a type needs the member \"type\"")
             }
             guard let name = type.string else {
-                // A type in a type stands for itself.
+                // A type nested in `type` is equivalent to the nested type itself.
                 return try self.type(type, in: namespace, at: place + "/type", depth: depth + 1)
             }
             return try self.type(name, object, in: namespace, at: place, depth: depth)
@@ -135,7 +135,7 @@ struct AvroParser {
             name: name, kind: .record([], isError: kind == "error"), doc: object["doc"]?.string,
             aliases: aliases.map { AvroName($0, in: name.namespace) },
             properties: rest(of: object, without: Self.ofSchemas))
-        // Its own fields may be of this type.
+        // Register the type first, so that its fields can refer to it.
         definitions[name.full] = definition
         switch kind {
         case "enum":
@@ -216,7 +216,8 @@ struct AvroParser {
 
     // MARK: Parts
 
-    /// Pays for a full name, which repeats its namespace however short the name in the text is.
+    /// Charges the budget for a full name, which includes its namespace even if the source omits
+    /// it.
     private func allocate(_ name: String, in namespace: String) throws(DataError) {
         try budget.allocate(4 * (name.utf8.count + namespace.utf8.count))
     }

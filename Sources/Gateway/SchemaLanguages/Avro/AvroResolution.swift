@@ -1,8 +1,8 @@
 import KafkaText
 
 extension AvroSchema {
-    /// What keeps this schema from reading data that was written with another one, by Avro's rules
-    /// of schema resolution; empty when nothing does.
+    /// Returns the reasons why this schema cannot read data written with `writer`, by Avro's schema
+    /// resolution rules. The result is empty if it can.
     ///
     /// - Throws: `DataError` if the comparison exceeds the budget.
     package func differences(
@@ -18,8 +18,8 @@ extension AvroSchema {
 
 /// A comparison of a reader's schema with a writer's.
 ///
-/// Two records are compared once. While they are, they count as compatible, so that a type may
-/// hold itself.
+/// Each pair of records is compared once. A pair counts as compatible while its comparison is in
+/// progress, which allows recursive types.
 private struct AvroComparison {
     private struct Pair: Hashable {
         let reader: UTF8Key
@@ -211,7 +211,7 @@ private struct AvroComparison {
 }
 
 extension AvroPrimitive {
-    /// Whether a reader's type takes values of a writer's: its own, and those that it can promote.
+    /// Returns whether this reader type accepts a writer type, either as is or by promotion.
     fileprivate func reads(_ written: AvroPrimitive) -> Bool {
         switch (self, written) {
         case (.long, .int), (.float, .int), (.float, .long), (.double, .int), (.double, .long),

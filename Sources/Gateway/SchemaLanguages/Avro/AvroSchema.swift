@@ -1,21 +1,20 @@
 import KafkaText
 
-/// Types that have no parts.
+/// Avro's primitive types.
 package enum AvroPrimitive: String, Sendable {
     case null, boolean, int, long, float, double, bytes, string
 }
 
-/// A type where it is used. Those with a name are in `AvroSchema.definitions`, so that a type can
-/// hold itself.
+/// A use of a type. Named types are stored in `AvroSchema.definitions`, which allows recursion.
 package indirect enum AvroType: Sendable {
     case primitive(AvroPrimitive, JSONObject)
     case array(AvroType, JSONObject)
     case map(AvroType, JSONObject)
     case union([AvroType])
-    /// By its full name.
+    /// A reference by full name.
     case named(String)
 
-    /// What messages call it.
+    /// The type's name for messages.
     package var name: String {
         switch self {
         case .primitive(let primitive, _): primitive.rawValue
@@ -27,14 +26,14 @@ package indirect enum AvroType: Sendable {
     }
 }
 
-/// A type with a name.
+/// The definition of a named type.
 package struct AvroDefinition: Sendable {
     package enum Kind: Sendable {
         case record([AvroField], isError: Bool)
         case enumeration([String], defaultSymbol: String?)
         case fixed(size: Int)
 
-        /// What the schema calls it.
+        /// The kind's keyword in a schema.
         package var name: String {
             switch self {
             case .record(_, let isError): isError ? "error" : "record"
@@ -48,7 +47,7 @@ package struct AvroDefinition: Sendable {
     package var kind: Kind
     package var doc: String?
     package var aliases: [AvroName]
-    /// Members that Avro itself has no use for, and `logicalType` with what it needs.
+    /// Custom attributes, and `logicalType` with its parameters.
     package var properties: JSONObject
     /// The index of each field or symbol, by name.
     var indexes: UTF8Dictionary<Int> = [:]
@@ -60,7 +59,7 @@ package struct AvroField: Sendable {
     package var type: AvroType
     package var doc: String?
     package var defaultValue: JSONValue?
-    /// Lower case; nil for `ascending`, which is what fields are without it.
+    /// The sort order in lower case; nil for the default, `ascending`.
     package var order: String?
     package var aliases: [String]
     package var properties: JSONObject
@@ -69,10 +68,10 @@ package struct AvroField: Sendable {
 /// A name in its namespace.
 package struct AvroName: Sendable, Equatable {
     package let name: String
-    /// Empty for none.
+    /// Empty for the null namespace.
     package let namespace: String
 
-    /// A name with dots has its namespace with it; any other gets the one given.
+    /// Parses a name. A dotted name includes its namespace; any other uses `namespace`.
     init(_ text: String, in namespace: String) {
         if let dot = text.utf8.lastIndex(of: UInt8(ascii: ".")) {
             name = String(decoding: text.utf8[dot...].dropFirst(), as: UTF8.self)
@@ -85,7 +84,7 @@ package struct AvroName: Sendable, Equatable {
 
     package var full: String { namespace.isEmpty ? name : "\(namespace).\(name)" }
 
-    /// As it is written where `namespace` is the default.
+    /// Returns the name as it is written within `namespace`.
     func text(in namespace: String) -> String {
         self.namespace.isEmpty || self.namespace.hasSameBytes(as: namespace) ? name : full
     }
@@ -98,17 +97,17 @@ package struct AvroName: Sendable, Equatable {
 /// A schema in Avro's JSON form.
 package struct AvroSchema: Sendable {
     package let root: AvroType
-    /// By full name.
+    /// The named types by full name.
     package let definitions: UTF8Dictionary<AvroDefinition>
-    /// Full names that come from other schemas: the text only mentions them.
+    /// The full names of the types that referenced schemas define.
     let imported: UTF8Set
     /// The size of its text and of the schemas that it references, in bytes.
     let size: Int
 
-    /// Reads a schema.
+    /// Parses a schema.
     ///
-    /// - Parameter imports: the schemas that it uses, each after those that it uses itself.
-    /// - Throws: `DataError` with the place and what is wrong there.
+    /// - Parameter imports: the referenced schemas, in dependency order.
+    /// - Throws: `DataError` with the location and description of the problem.
     package init(
         _ text: String, imports: [SchemaImport] = [], checks: SchemaChecks = .all,
         budget: SchemaBudget = SchemaBudget()

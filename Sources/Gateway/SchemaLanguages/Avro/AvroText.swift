@@ -1,17 +1,17 @@
 import KafkaText
 
-/// The text that a registry stores for a schema: as Avro's own library writes it, so that one
-/// schema has one text, whoever sent it.
+/// Formats a schema for storage as Avro's own library does, so that a schema has the same text
+/// regardless of which client sent it.
 extension AvroSchema {
-    /// Without blanks; each type with a name is defined where it is first used.
+    /// The text without whitespace, with each named type defined at its first use.
     package var canonicalText: String {
         var writer = AvroWriter(schema: self, omitting: imported)
         return writer.json(root, in: "").description
     }
 
-    /// The same with the types of other schemas in it.
+    /// Returns the canonical text with referenced types inlined.
     ///
-    /// - Throws: `DataError` if the referenced types, written out, are nested too deeply.
+    /// - Throws: `DataError` if the inlined types are nested too deeply.
     package func resolvedText() throws(DataError) -> String {
         var writer = AvroWriter(schema: self, omitting: [])
         let json = writer.json(root, in: "")
@@ -23,8 +23,8 @@ extension AvroSchema {
         return json.description
     }
 
-    /// The same schema with what has no order in the order of names: members that are not Avro's,
-    /// aliases, and the members of default values.
+    /// The schema with unordered parts sorted by name: custom attributes, aliases, and the members
+    /// of default values.
     package var normalized: AvroSchema {
         AvroSchema(
             root: Self.normalized(root), definitions: definitions.mapValues(Self.normalized),
@@ -77,7 +77,7 @@ private struct AvroWriter {
     private var written: UTF8Set
     private var depth = 0
 
-    /// - Parameter omitted: the types that are only mentioned by name.
+    /// - Parameter omitted: the types that are only referenced by name.
     init(schema: AvroSchema, omitting omitted: UTF8Set) {
         self.schema = schema
         written = omitted

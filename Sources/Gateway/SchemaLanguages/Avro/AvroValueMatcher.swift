@@ -5,8 +5,8 @@ struct AvroValueMatcher {
     let definitions: UTF8Dictionary<AvroDefinition>
     let budget: SchemaBudget
 
-    /// Returns whether a value has a type. Bytes are a string whose characters stand for bytes; a
-    /// value of a union is that of any branch.
+    /// Returns whether a value matches a type. Bytes are a string with one character per byte, and
+    /// a union accepts a value of any branch.
     func accepts(_ value: JSONValue, as type: AvroType) throws(DataError) -> Bool {
         try budget.enter()
         defer { budget.leave() }
@@ -65,7 +65,7 @@ struct AvroValueMatcher {
                 if let member = object[field.name] {
                     guard try accepts(member, as: field.type) else { return false }
                 } else if field.defaultValue == nil {
-                    // A default in a default has been checked where it is declared.
+                    // An omitted field needs a default, which was validated at its declaration.
                     return false
                 }
             }

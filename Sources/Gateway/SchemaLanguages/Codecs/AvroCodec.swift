@@ -1,22 +1,23 @@
 import KafkaText
 
-/// Turns data of an Avro schema into JSON and back. Bytes are text whose characters stand for
-/// bytes; logical types have the form of the types below them.
+/// Converts between Avro binary data and JSON. Bytes are strings with one character per byte, and
+/// logical types are represented by their underlying types.
 package struct AvroCodec: Sendable {
     private let schema: AvroSchema
-    /// Values of unions have the name of their branch, `{"string": "a"}`, as in Avro's own JSON.
+    /// Whether union values are tagged with their branch, `{"string": "a"}`, as in Avro's JSON
+    /// encoding.
     private let namesBranches: Bool
 
-    /// - Parameter namesBranches: whether JSON that is made names the branches of unions; JSON that
-    ///   is read may have them or not.
+    /// - Parameter namesBranches: whether output JSON tags union branches. Input may use either
+    ///   form.
     package init(_ schema: AvroSchema, namesBranches: Bool = false) {
         self.schema = schema
         self.namesBranches = namesBranches
     }
 
-    /// The data of a value.
+    /// Encodes a value.
     ///
-    /// - Throws: `DataError` that names the field that does not fit, or the limit that is exceeded.
+    /// - Throws: `DataError` that names the mismatched field or the exceeded limit.
     package func encode(
         _ value: JSONValue, budget: SchemaBudget = SchemaBudget()
     ) throws(DataError) -> [UInt8] {
@@ -26,9 +27,9 @@ package struct AvroCodec: Sendable {
         return bytes
     }
 
-    /// The value of data.
+    /// Decodes a value.
     ///
-    /// - Throws: `DataError` with the byte at which something is wrong, or the exceeded limit.
+    /// - Throws: `DataError` with the position of the invalid byte or the exceeded limit.
     package func decode(
         _ bytes: [UInt8], budget: SchemaBudget = SchemaBudget()
     ) throws(DataError) -> JSONValue {
@@ -75,7 +76,7 @@ private struct AvroEncoder {
         }
     }
 
-    /// The branch that a value names, or else the first that takes it.
+    /// Returns the branch that a value is tagged with, or else the first that accepts it.
     private func branch(
         of value: JSONValue, _ branches: [AvroType]
     ) throws(DataError) -> (Int, JSONValue) {
@@ -169,7 +170,7 @@ extension [UInt8] {
         self += text.utf8
     }
 
-    /// Lowest byte first.
+    /// Appends the bits in little-endian order.
     fileprivate mutating func append(bits: some FixedWidthInteger) {
         for shift in stride(from: 0, to: bits.bitWidth, by: 8) {
             append(UInt8(truncatingIfNeeded: bits >> shift))
@@ -178,7 +179,7 @@ extension [UInt8] {
 }
 
 extension JSONValue {
-    /// The bytes that the characters of a string stand for.
+    /// The bytes of a string that has one character per byte.
     fileprivate var latin1: [UInt8]? {
         guard let scalars = string?.unicodeScalars, scalars.allSatisfy({ $0.value < 0x100 }) else {
             return nil
@@ -186,7 +187,7 @@ extension JSONValue {
         return scalars.map { UInt8($0.value) }
     }
 
-    /// NaN and the infinities, which JSON does not have, are strings.
+    /// The value as a double. NaN and the infinities, which JSON lacks, are given as strings.
     fileprivate var anyDouble: Double? {
         switch self {
         case .string("NaN"): .nan

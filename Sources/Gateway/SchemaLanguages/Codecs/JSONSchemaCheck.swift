@@ -1,10 +1,9 @@
 import KafkaText
 
 extension JSONSchema {
-    /// Checks a value.
+    /// Validates a value.
     ///
-    /// - Throws: `DataError` with the first place at which the value is not what the schema asks
-    ///   for, or with the limit that the check exceeds.
+    /// - Throws: `DataError` with the location of the first violation or the exceeded limit.
     package func check(_ value: JSONValue, budget: SchemaBudget = SchemaBudget()) throws(DataError)
     {
         budget.addInput(bytes: value.textLength)
@@ -208,7 +207,7 @@ private struct JSONSchemaChecker {
         _ value: JSONValue, _ rules: JSONObject
     ) throws(DataError) {
         guard case .number(let text) = value, let number = try double(value) else { return }
-        // In draft 4, the exclusive limits say whether the others are.
+        // In draft 4, the exclusive keywords are Booleans that modify `maximum` and `minimum`.
         let excludes = (
             maximum: rules["exclusiveMaximum"]?.boolean ?? false,
             minimum: rules["exclusiveMinimum"]?.boolean ?? false

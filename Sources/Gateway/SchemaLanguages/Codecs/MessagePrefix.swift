@@ -1,10 +1,10 @@
-/// What stands before data in a record: by which schema it was written.
+/// The header of a key or value that identifies its writer schema.
 ///
-/// A zero, the schema's id in four bytes, and for Protobuf the place of the message in its file.
+/// It is a zero byte, the four-byte schema ID and, for Protobuf, the message's indexes in its file.
 package struct MessagePrefix: Sendable, Equatable {
-    /// The id that a registry gave the schema.
+    /// The schema's registry ID.
     package let schemaID: Int32
-    /// For Protobuf: the index of the message among those of its file, then of those within it.
+    /// For Protobuf, the index of the top-level message, followed by those of nested messages.
     package let messageIndexes: [Int]
 
     package init(schemaID: Int32, messageIndexes: [Int] = []) {
@@ -12,10 +12,10 @@ package struct MessagePrefix: Sendable, Equatable {
         self.messageIndexes = messageIndexes
     }
 
-    /// Reads the prefix of a record's key or value; nil for data without one.
+    /// Parses the prefix of a key or value. Returns nil if there is none.
     ///
     /// - Parameter hasIndexes: whether the schema's language is Protobuf.
-    /// - Returns: the prefix, and where the data begins.
+    /// - Returns: the prefix and the offset of the payload.
     package static func read(
         _ bytes: [UInt8], hasIndexes: Bool
     ) -> (prefix: MessagePrefix, count: Int)? {
@@ -26,7 +26,7 @@ package struct MessagePrefix: Sendable, Equatable {
         guard let count = reader.next(), (0...SchemaLimits.depth).contains(count) else {
             return nil
         }
-        // The first message is so common that it has a form of its own.
+        // A count of zero is shorthand for the common case of the first message.
         var indexes = count == 0 ? [0] : []
         for _ in 0..<count {
             guard let index = reader.next(), index >= 0 else { return nil }
@@ -48,8 +48,7 @@ package struct MessagePrefix: Sendable, Equatable {
     }
 }
 
-/// Numbers as Avro has them, and the prefix of Protobuf: small ones, also below zero, take few
-/// bytes.
+/// Reads zigzag varints, as used by Avro and the Protobuf prefix. Small magnitudes take few bytes.
 package struct ZigZagReader {
     let bytes: [UInt8]
     package private(set) var position: Int
@@ -59,7 +58,7 @@ package struct ZigZagReader {
         self.position = position
     }
 
-    /// Nil where no number ends.
+    /// Returns the next number, or nil if it is truncated or too long.
     package mutating func next() -> Int? {
         var value: UInt64 = 0
         for shift in stride(from: UInt64(0), to: 70, by: 7) {
@@ -72,7 +71,7 @@ package struct ZigZagReader {
         return nil
     }
 
-    /// So many bytes; nil if there are fewer.
+    /// Returns the next `count` bytes, or nil if fewer remain.
     package mutating func take(_ count: Int) -> ArraySlice<UInt8>? {
         guard count >= 0, count <= bytes.count - position else { return nil }
         position += count
@@ -92,7 +91,7 @@ extension [UInt8] {
 }
 
 extension ProtobufSchema {
-    /// The full name of the message at a place in the file; nil if there is none.
+    /// Returns the full name of the message at these indexes, or nil if there is none.
     package func message(at indexes: [Int]) -> String? {
         var messages = file.messages
         var name = file.package ?? ""
@@ -106,7 +105,7 @@ extension ProtobufSchema {
 }
 
 extension ProtobufSchema {
-    /// The place of a message in the file, by its full name; nil if it is not there.
+    /// Returns the indexes of a message by its full name, or nil if it is not in the file.
     package func indexes(of message: String) -> [Int]? {
         let package = file.package.map { "\($0)." } ?? ""
         guard message.hasPrefix(package) else { return nil }

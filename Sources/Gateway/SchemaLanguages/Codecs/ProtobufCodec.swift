@@ -1,12 +1,11 @@
 import KafkaText
 import KafkaWire
 
-/// Turns messages of a schema into JSON and back, by Protobuf's own JSON mapping: 64-bit integers
-/// are strings, bytes are base64, enums are names, and the types that come with Protobuf have the
-/// forms that are known of them.
+/// Converts between Protobuf messages and JSON, following Protobuf's JSON mapping: 64-bit integers
+/// are strings, bytes are base64, enums are names, and well-known types have their special forms.
 package struct ProtobufCodec: Sendable {
     private let layouts: UTF8Dictionary<ProtobufLayout>
-    /// Fields have the names that the schema gives them, and those that are not set are left out.
+    /// Whether fields use their declared names and unset fields are omitted.
     let isPlain: Bool
 
     /// - Parameter isPlain: whether JSON has the schema's names, no defaults and no special forms.
@@ -31,10 +30,10 @@ package struct ProtobufCodec: Sendable {
         self.layouts = layouts
     }
 
-    /// Whether the schema has a message.
+    /// Returns whether the schema defines a message.
     func knows(_ message: String) -> Bool { layouts[message] != nil }
 
-    /// What a field of a message holds.
+    /// Returns the type of a message's field.
     func kind(of field: String, in message: String) -> ProtobufLayout.Kind? {
         layouts[message]?.field(field)?.kind
     }
@@ -48,9 +47,9 @@ package struct ProtobufCodec: Sendable {
 
     // MARK: To bytes
 
-    /// The bytes of a message, by its full name.
+    /// Encodes a value as the message with this full name.
     ///
-    /// - Throws: `DataError` that names the field that does not fit.
+    /// - Throws: `DataError` that names the mismatched field.
     package func encode(
         _ value: JSONValue, as message: String, budget: SchemaBudget = SchemaBudget()
     ) throws(DataError) -> [UInt8] {
@@ -70,7 +69,7 @@ package struct ProtobufCodec: Sendable {
         return try writeFields(of: value, as: message, budget)
     }
 
-    /// A message as it is, whatever form it has in JSON.
+    /// Encodes a message field by field, ignoring any special JSON form.
     func writeFields(
         of value: JSONValue, as message: String, _ budget: SchemaBudget
     ) throws(DataError) -> ProtobufWriter {
@@ -130,7 +129,7 @@ package struct ProtobufCodec: Sendable {
         if !elements.isEmpty { writer.message(field.number, packed) }
     }
 
-    /// A map as options have it: entries with key and value, of which one may stand alone.
+    /// Converts a map in option syntax: an array of `key` and `value` entries, or a single entry.
     private static func map(_ value: JSONValue) -> JSONObject? {
         if let object = value.object, object["key"] == nil { return object }
         return JSONObject(
@@ -177,9 +176,9 @@ package struct ProtobufCodec: Sendable {
 
     // MARK: From bytes
 
-    /// A message as JSON. Fields that the schema does not know are left out.
+    /// Decodes a message to JSON, skipping unknown fields.
     ///
-    /// - Throws: `DataError` with the byte at which something is wrong.
+    /// - Throws: `DataError` with the position of the invalid byte.
     package func decode(_ bytes: [UInt8], as message: String, budget: SchemaBudget = SchemaBudget())
         throws(DataError) -> JSONValue
     {
@@ -229,7 +228,7 @@ package struct ProtobufCodec: Sendable {
                 if number == 2 { entry.value = try read(part, kind, bytes, budget) }
             }
             var map = object[name]?.object ?? JSONObject()
-            // Released, so that it grows in place.
+            // Drop this reference so that the map is mutated in place.
             object[name] = .null
             if entry.value == nil { entry.value = try defaultValue(of: kind, budget) }
             map[entry.key.string ?? entry.key.description] = entry.value
@@ -241,7 +240,7 @@ package struct ProtobufCodec: Sendable {
             return
         }
         var elements = object[name]?.array ?? []
-        // Freed, so that it grows in place.
+        // Drop this reference so that the array is mutated in place.
         object[name] = .null
         if case .range(let range) = value, field.kind.canBePacked {
             var reader = ProtobufReader(bytes, range)

@@ -1,12 +1,12 @@
 import KafkaText
 
-/// How a message is written, made once for each.
+/// The wire layout of a message type, computed once per type.
 package struct ProtobufLayout: Sendable {
     package indirect enum Kind: Sendable {
         case scalar(ProtobufScalar)
-        /// Names by number; of several with one number, the first.
+        /// `names` maps each number to its first name, if several share it.
         case enumeration(names: [Int: String], numbers: UTF8Dictionary<Int>)
-        /// By its full name.
+        /// A message type, by its full name.
         case message(String)
         case map(key: ProtobufScalar, value: Kind)
     }
@@ -18,7 +18,7 @@ package struct ProtobufLayout: Sendable {
         let kind: Kind
         let isRepeated: Bool
         let isPacked: Bool
-        /// Being unset is not the same as having the default value.
+        /// Whether an unset field is distinguished from one with the default value.
         let hasPresence: Bool
     }
 
@@ -27,7 +27,7 @@ package struct ProtobufLayout: Sendable {
     private var byName: UTF8Dictionary<Int> = [:]
 
     func field(_ number: Int) -> Field? { byNumber[number].map { fields[$0] } }
-    /// By its name in the schema or in JSON.
+    /// Returns a field by its declared name or JSON name.
     func field(_ name: String) -> Field? { byName[name].map { fields[$0] } }
 
     private mutating func add(_ field: Field, isExtension: Bool = false) {
@@ -40,7 +40,7 @@ package struct ProtobufLayout: Sendable {
         if !isExtension { byName[field.jsonName] = fields.count - 1 }
     }
 
-    /// `my_field` is `myField` in JSON.
+    /// Returns a field's JSON name: `myField` for `my_field`.
     static func jsonName(_ name: String) -> String {
         var text = ""
         var isUpper = false
@@ -67,7 +67,7 @@ extension ProtobufLayout {
         }
     }
 
-    /// Adds a field that another place gives the message.
+    /// Adds an extension field, which is declared outside the message.
     mutating func addExtension(
         _ field: ProtobufField, in scope: String, _ types: ProtobufTypes
     ) {
@@ -131,7 +131,7 @@ extension ProtobufLayout {
 }
 
 extension ProtobufLayout.Kind {
-    /// Numbers, booleans and enums may stand one after the other in a field.
+    /// Whether repeated values can be packed: true for numbers, Booleans and enums.
     package var canBePacked: Bool {
         switch self {
         case .scalar(.string), .scalar(.bytes), .message, .map: false

@@ -2,7 +2,7 @@ import KafkaSecurity
 import KafkaText
 import KafkaWire
 
-/// A number, boolean or enum as it travels.
+/// A number, Boolean or enum in its wire representation.
 package enum ProtobufNumber {
     case varint(UInt64)
     case fixed64(UInt64)
@@ -72,7 +72,7 @@ package enum ProtobufNumber {
     init(_ value: JSONValue, _ scalar: ProtobufScalar) throws(DataError) {
         switch scalar {
         case .bool:
-            // Keys of maps are strings.
+            // Map keys are given as strings.
             guard let flag = value.boolean ?? value.string.flatMap(Bool.init) else {
                 throw DataError("\(value) is no boolean")
             }
@@ -110,7 +110,7 @@ package enum ProtobufNumber {
             default: nil
             }
         if let number = text.flatMap({ Value($0) }) { return number }
-        // 1.0 and 1e3 are whole too.
+        // 1.0 and 1e3 are integers too.
         if let number = text.flatMap(Double.init).flatMap({ Value(exactly: $0) }) { return number }
         throw DataError("\(value) is no \(scalar)")
     }
@@ -143,7 +143,7 @@ package enum ProtobufNumber {
         }
     }
 
-    /// Numbers that JSON does not have are strings.
+    /// Converts a float to JSON. NaN and the infinities become strings.
     static func json(_ value: some BinaryFloatingPoint & CustomStringConvertible) -> JSONValue {
         if value.isNaN { return .string("NaN") }
         if value.isInfinite { return .string(value < 0 ? "-Infinity" : "Infinity") }
@@ -152,7 +152,7 @@ package enum ProtobufNumber {
 
     // MARK: Bytes
 
-    /// Both alphabets of base64 are read.
+    /// Decodes base64 in either the standard or the URL-safe alphabet.
     static func data(_ value: JSONValue) throws(DataError) -> [UInt8] {
         guard let text = value.string else { throw DataError("a string, not \(value.kind)") }
         let digits = text.utf8.map { byte in
@@ -171,7 +171,7 @@ package enum ProtobufNumber {
 // MARK: Whole numbers
 
 extension ProtobufNumber {
-    /// The lowest bits of a whole number, as many as its type has.
+    /// Encodes an integer, truncated to the width of its type.
     package init(_ value: Int64, _ scalar: ProtobufScalar) {
         let short = Int32(truncatingIfNeeded: value)
         switch scalar {
@@ -184,7 +184,7 @@ extension ProtobufNumber {
         }
     }
 
-    /// The whole number of a type; unsigned ones of 64 bits as if they were signed.
+    /// Returns the integer value. Unsigned 64-bit values are reinterpreted as signed.
     package func integer(_ scalar: ProtobufScalar) -> Int64 {
         switch scalar {
         case .int32, .sfixed32: Int64(Int32(truncatingIfNeeded: bits))

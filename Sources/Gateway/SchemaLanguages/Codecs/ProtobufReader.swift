@@ -1,12 +1,12 @@
 import KafkaText
 
-/// Reads the fields of a protobuf message out of bytes that nobody vouches for.
+/// Reads the fields of a Protobuf message from untrusted bytes.
 package struct ProtobufReader {
     package enum Value {
         case varint(UInt64)
         case fixed64(UInt64)
         case fixed32(UInt32)
-        /// Where the bytes of a text, a message or packed numbers are.
+        /// The location of a length-delimited value: a string, a message or packed numbers.
         case range(Range<Int>)
     }
 
@@ -28,7 +28,7 @@ package struct ProtobufReader {
 
     package var isAtEnd: Bool { position >= end }
 
-    /// The next field; nil at the end. Groups are skipped, as they are not in proto3.
+    /// Returns the next field, or nil at the end. Groups, which proto3 does not have, are skipped.
     package mutating func next() throws(DataError) -> (number: Int, value: Value)? {
         while !isAtEnd {
             let tag = try varint()

@@ -1,9 +1,9 @@
 import KafkaText
 
-/// A moment since 1970 or a length of time, as Protobuf has both.
+/// A Protobuf `Timestamp` (since the epoch) or `Duration`.
 struct ProtobufTime {
     let seconds: Int64
-    /// With the sign of the seconds in a length of time, 0 or more in a moment.
+    /// Has the sign of `seconds` in a duration, and is never negative in a timestamp.
     let nanoseconds: Int32
 
     init(seconds: Int64, nanoseconds: Int32) {
@@ -11,7 +11,7 @@ struct ProtobufTime {
         self.nanoseconds = nanoseconds
     }
 
-    /// Reads `1.5s`.
+    /// Parses a duration such as `1.5s`.
     init(duration text: String) throws(DataError) {
         let isNegative = text.hasPrefix("-")
         let parts = text.drop { $0 == "-" }.split(separator: ".", maxSplits: 1)
@@ -25,7 +25,7 @@ struct ProtobufTime {
             nanoseconds: isNegative ? -nanoseconds : nanoseconds)
     }
 
-    /// Reads `2026-08-01T12:30:00.5Z`, or with an offset such as `+02:00`.
+    /// Parses a timestamp such as `2026-08-01T12:30:00.5Z`, or one with an offset such as `+02:00`.
     init(timestamp text: String) throws(DataError) {
         let pattern =
             #/
@@ -52,7 +52,7 @@ struct ProtobufTime {
         return Int32(digits + String(repeating: "0", count: 9 - digits.count))
     }
 
-    /// With 0, 3, 6 or 9 digits, as Protobuf's own libraries write it.
+    /// The fractional seconds with 0, 3, 6 or 9 digits, as Protobuf's libraries write them.
     private var fraction: String {
         guard nanoseconds != 0 else { return "" }
         var digits = String(nanoseconds.magnitude)
@@ -68,7 +68,7 @@ struct ProtobufTime {
 
     var timestamp: String {
         get throws(DataError) {
-            // From the year 1 to 9999.
+            // The valid range is the years 1 to 9999.
             guard (-62_135_596_800...253_402_300_799).contains(seconds) else {
                 throw DataError("\(seconds) seconds since 1970 are out of range")
             }

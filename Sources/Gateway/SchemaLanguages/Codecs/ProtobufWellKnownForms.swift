@@ -1,8 +1,8 @@
 import KafkaText
 import KafkaWire
 
-/// Types that come with Protobuf and have a form of their own in JSON: `Timestamp` is a date,
-/// `StringValue` a string, `Struct` any object.
+/// The well-known types that have special JSON forms: `Timestamp` is a date, `StringValue` a
+/// string, and `Struct` any object.
 extension ProtobufCodec {
     private static let package = "google.protobuf."
 
@@ -10,7 +10,7 @@ extension ProtobufCodec {
         name.hasSuffix("Value") && name != "Value" && name != "ListValue" && name != "NullValue"
     }
 
-    /// Writes a value of such a type; nil for all others.
+    /// Encodes a value of a well-known type. Returns nil for any other type.
     func writeWellKnown(
         _ value: JSONValue, as message: String, _ budget: SchemaBudget
     ) throws(DataError) -> ProtobufWriter? {
@@ -46,7 +46,7 @@ extension ProtobufCodec {
         return try writeFields(of: .members(fields), as: message, budget)
     }
 
-    /// The form in JSON of a message whose fields have been read.
+    /// Converts a message's decoded fields to its JSON form.
     func wellKnown(
         _ object: JSONObject, _ message: String, _ budget: SchemaBudget
     ) throws(DataError) -> JSONValue {
@@ -93,7 +93,7 @@ extension ProtobufCodec {
         let name = String(type.split(separator: "/").last ?? "")
         var members: [(String, JSONValue)] = [("@type", .string(type))]
         if !knows(name) {
-            // What the schema does not import stays as it is.
+            // A type that the schema does not import is left undecoded.
             members.append(("value", object["value"] ?? .null))
         } else {
             let bytes = try ProtobufNumber.data(object["value"] ?? .string(""))
@@ -111,7 +111,7 @@ extension ProtobufCodec {
         return .object(JSONObject(members))
     }
 
-    /// Whether a message has another form than that of its fields.
+    /// Returns whether a message has a special JSON form.
     private func hasForm(_ name: String) -> Bool {
         guard name.hasPrefix(Self.package) else { return false }
         let name = name.dropFirst(Self.package.count)

@@ -1,7 +1,7 @@
 import KafkaText
 
-/// Turns JSON into the key or value of a record by a registered schema, with the prefix that names
-/// the schema, and back.
+/// Converts between JSON and a record's key or value using a registered schema, including the
+/// schema ID prefix.
 package struct SchemaCodec: Sendable {
     private enum Form: Sendable {
         case avro(AvroCodec)
@@ -25,9 +25,9 @@ package struct SchemaCodec: Sendable {
             }
     }
 
-    /// Returns the key or value for JSON. Pass one budget for all records of a request.
+    /// Encodes JSON as a key or value. Pass one budget for all records of a request.
     ///
-    /// - Throws: `DataError` that names the field that does not fit, or the exceeded limit.
+    /// - Throws: `DataError` that names the mismatched field or the exceeded limit.
     package func encode(_ json: [UInt8], budget: SchemaBudget = SchemaBudget()) throws(DataError)
         -> [UInt8]
     {
@@ -48,7 +48,7 @@ package struct SchemaCodec: Sendable {
         }
     }
 
-    /// The JSON of data that `encode` or another serializer has written by this schema.
+    /// Decodes data that `encode` or another serializer wrote with this schema to JSON.
     package func decode(_ bytes: [UInt8], budget: SchemaBudget = SchemaBudget()) throws(DataError)
         -> [UInt8]
     {
@@ -69,7 +69,7 @@ package struct SchemaCodec: Sendable {
         }
     }
 
-    /// The id of the schema that data was written by; nil for other data.
+    /// Returns the ID of the data's writer schema, or nil if it has no prefix.
     package static func id(of bytes: [UInt8]) -> Int32? {
         MessagePrefix.read(bytes, hasIndexes: false)?.prefix.schemaID
     }

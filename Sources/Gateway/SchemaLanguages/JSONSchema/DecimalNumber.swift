@@ -1,6 +1,6 @@
 /// The magnitude of a JSON number as `digits × 10^exponent`, so that 0.3 is a multiple of 0.1.
 struct DecimalNumber {
-    /// Without leading or trailing zeros; empty for zero.
+    /// The digits without leading or trailing zeros; empty for zero.
     private var digits: [UInt8] = []
     private var exponent = 0
 

@@ -1,20 +1,20 @@
 import KafkaText
 
-/// A JSON Schema, of draft 4 to 2020-12, as what it asks of values.
+/// A JSON Schema (draft 4 to 2020-12), parsed into its constraints.
 package struct JSONSchema: Sendable {
-    /// The schema's own text.
+    /// The schema's source JSON.
     package let json: JSONValue
-    /// Its parts, which refer to each other by index; the first is the whole.
+    /// The subschemas, which refer to each other by index. The first is the root.
     package let nodes: [JSONSchemaNode]
-    /// The texts that references lead to, the schema's own first.
+    /// The documents that references resolve to, starting with the schema's own.
     let documents: [JSONSchemaDocument]
     /// The size of its text and of the schemas that it references, in bytes.
     let size: Int
 
-    /// Reads a schema. References to others are found among `imports`, by their name or `$id`;
-    /// nothing is ever fetched.
+    /// Parses a schema. External references are resolved among `imports` by name or `$id`, and are
+    /// never fetched.
     ///
-    /// - Throws: `DataError` with the place and what is wrong there.
+    /// - Throws: `DataError` with the location and description of the problem.
     package init(
         _ text: String, imports: [SchemaImport] = [], checks: SchemaChecks = .all,
         budget: SchemaBudget = SchemaBudget()
@@ -48,14 +48,14 @@ package struct JSONSchema: Sendable {
         size = other.size
     }
 
-    /// Without blanks, members in their order.
+    /// The text without whitespace, with members in their original order.
     package var canonicalText: String { json.description }
 
-    /// The same schema with all members in the order of their names.
+    /// The schema with all members sorted by name.
     package var normalized: JSONSchema { JSONSchema(self, json: json.sorted) }
 }
 
-/// A part of a schema.
+/// A subschema.
 package struct JSONSchemaNode: Sendable {
     package enum Criterion: String, Sendable {
         case all = "allOf"
@@ -82,7 +82,7 @@ package struct JSONSchemaNode: Sendable {
         case conditional
         case combined(Criterion, [Int])
 
-        /// What messages call it.
+        /// The shape's name for messages.
         package var name: String {
             switch self {
             case .anything: "anything"
@@ -135,9 +135,9 @@ package struct JSONSchemaNode: Sendable {
     }
 
     package struct ArrayRules: Sendable {
-        /// Of all elements.
+        /// The schema of all elements.
         package var items: Int?
-        /// Of the first elements, one by one.
+        /// The schemas of the leading elements, by position.
         var first: [Int] = []
         package var additional = Rest()
         var unevaluated: Int?
@@ -148,7 +148,7 @@ package struct JSONSchemaNode: Sendable {
         var isUnique = false
     }
 
-    /// What is asked of members or elements that are not named: nothing at first.
+    /// The constraint on additional properties or items. By default, anything is allowed.
     package struct Rest: Sendable {
         var isAllowed = true
         package var node: Int?
@@ -156,8 +156,8 @@ package struct JSONSchemaNode: Sendable {
 
     package var shape = Shape.anything
     var hasDefault = false
-    /// Bytes in text, as Connect writes them: such types may replace each other.
+    /// Whether this is Connect's string encoding of bytes. Such types are interchangeable.
     var isConnectBytes = false
-    /// The text, which tells equal parts.
+    /// The source JSON, used to detect identical subschemas.
     package var json: JSONValue
 }

@@ -1,18 +1,19 @@
 import KafkaText
 
 extension JSONSchema {
-    /// What values of `writer` this schema may refuse; empty when it takes them all.
+    /// Returns the ways in which this schema may reject values of `writer`; empty if it accepts
+    /// all.
     ///
-    /// - Parameter isLenient: whether properties may be added to and removed from open content
-    ///   models, and closed ones, at will (`compatibilityPolicy` LENIENT).
+    /// - Parameter isLenient: whether properties may be freely added to and removed from open and
+    ///   closed content models (`compatibilityPolicy` LENIENT).
     /// - Throws: `DataError` if the comparison exceeds the budget.
     package func differences(
         reading writer: JSONSchema, _ roles: SchemaRoles = .backward, isLenient: Bool = false,
         budget: SchemaBudget = SchemaBudget()
     ) throws(DataError) -> [SchemaDifference] {
         budget.addInput(bytes: size + writer.size)
-        // A pair of schemas that hold themselves counts as compatible while it is compared. Where
-        // that was wrong, all is compared again with that known, until nothing new comes of it.
+        // A recursive pair is assumed compatible while it is being compared. If that proves wrong,
+        // the comparison is repeated with the known results until it reaches a fixed point.
         var refuted: [JSONSchemaComparison.Pair: [SchemaDifference]] = [:]
         while true {
             var comparison = JSONSchemaComparison(
@@ -30,8 +31,8 @@ extension JSONSchema {
     }
 }
 
-/// A comparison of the schema that data was written with (`old`) with the one that it is to be
-/// valid for (`new`). Which rules there are, and their names, are those of the usual registry.
+/// Compares the writer's schema (`old`) with the schema that its data must satisfy (`new`). The
+/// rules and their names follow Confluent's registry.
 struct JSONSchemaComparison {
     struct Pair: Hashable {
         let old: Int
@@ -45,7 +46,7 @@ struct JSONSchemaComparison {
     let refuted: [Pair: [SchemaDifference]]
     private(set) var known: [Pair: [SchemaDifference]] = [:]
     private var pending: Set<Pair> = []
-    /// A pair was taken for compatible while it was compared.
+    /// Whether a pair was assumed compatible while it was being compared.
     private(set) var hasAssumed = false
     let budget: SchemaBudget
 
@@ -67,10 +68,10 @@ struct JSONSchemaComparison {
         [try budget.difference(rule, place.isEmpty ? "" : "/\(place)", reason)]
     }
 
-    /// The nodes behind references.
+    /// Follows references to the target node.
     private func resolved(_ index: Int, in schema: JSONSchema) -> Int {
         var index = index
-        // References that lead to each other in a circle stand for anything.
+        // The limit ends reference cycles, which constrain nothing.
         for _ in 0..<SchemaLimits.depth {
             guard case .reference(let next) = schema.nodes[index].shape else { return index }
             index = next
@@ -81,7 +82,7 @@ struct JSONSchemaComparison {
     func oldNode(_ index: Int) -> JSONSchemaNode { old.nodes[resolved(index, in: old)] }
     func newNode(_ index: Int) -> JSONSchemaNode { new.nodes[resolved(index, in: new)] }
 
-    /// The differences of two parts, with places below `place`.
+    /// Returns the differences between two subschemas, with paths under `place`.
     mutating func compare(
         _ oldIndex: Int, _ newIndex: Int, at place: String = ""
     ) throws(DataError) -> [SchemaDifference] {
@@ -112,7 +113,7 @@ struct JSONSchemaComparison {
         return known[pair] ?? []
     }
 
-    /// Parts of which one may be missing.
+    /// Compares two subschemas, either of which may be absent.
     mutating func compare(
         optional oldIndex: Int?, _ newIndex: Int?, at place: String
     ) throws(DataError) -> [SchemaDifference] {
@@ -157,7 +158,7 @@ struct JSONSchemaComparison {
                 rule, "enum",
                 "the \(roles.reader) schema does not allow \(values) of the \(roles.writer) one")
         case (.negation(let old), .negation(let new)):
-            // What is excluded must have been excluded before.
+            // The new schema may only exclude values that the old one excluded.
             guard try !isExcluded(new, by: old) else { return [] }
             return try broken(
                 "NOT_TYPE_EXTENDED", "not", "the \(roles.reader) schema excludes more")
@@ -173,14 +174,14 @@ struct JSONSchemaComparison {
     }
 
     private func isExcluded(_ new: Int, by old: Int) throws(DataError) -> Bool {
-        // The other way round: what the new one excludes is the data here.
+        // Negation reverses the roles: the values that the new schema excludes act as the data.
         var comparison = JSONSchemaComparison(
             old: self.new, new: self.old, roles: roles, isLenient: isLenient, refuted: [:],
             budget: budget)
         return try comparison.compare(new, old).isEmpty
     }
 
-    /// Whether one of several alternatives covers the other schema by itself.
+    /// Returns whether a single alternative covers the other schema.
     private mutating func isCovered(
         _ old: JSONSchemaNode, _ new: JSONSchemaNode
     ) throws(DataError) -> Bool {

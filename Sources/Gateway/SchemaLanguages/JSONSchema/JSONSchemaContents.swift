@@ -1,9 +1,9 @@
 import KafkaText
 
-/// Objects and arrays.
+/// Compatibility rules for objects and arrays.
 ///
-/// A content model is open when members that are not named may be anything, closed when there may
-/// be none, and partly open when a schema says what they may be.
+/// A content model is open if undeclared members may have any value, closed if they are forbidden,
+/// and partially open if a schema constrains them.
 extension JSONSchemaComparison {
     mutating func compare(
         _ old: JSONSchemaNode.ObjectRules, _ new: JSONSchemaNode.ObjectRules
@@ -59,7 +59,7 @@ extension JSONSchemaComparison {
 
     // MARK: Properties that only one schema has
 
-    /// A property of the old schema that the new one does not name.
+    /// Checks a property that only the old schema declares.
     private mutating func removed(
         _ name: String, _ node: Int, _ new: JSONSchemaNode.ObjectRules
     ) throws(DataError) -> [SchemaDifference] {
@@ -80,8 +80,8 @@ extension JSONSchemaComparison {
             "property \(name) is not in the \(roles.reader) schema, which allows no others")
     }
 
-    /// A property of the new schema that the old one does not name: old data may have anything
-    /// there that the old schema allows.
+    /// Checks a property that only the new schema declares. Old data may have any value for it that
+    /// the old schema allows.
     private mutating func added(
         _ name: String, _ node: Int, _ old: JSONSchemaNode.ObjectRules,
         _ new: JSONSchemaNode.ObjectRules
@@ -133,7 +133,7 @@ extension JSONSchemaComparison {
         return false
     }
 
-    /// What says which values a property may have that is not named.
+    /// Returns the subschema that constrains an undeclared property.
     private func cover(
         of name: String, _ rules: JSONSchemaNode.ObjectRules, _ node: (Int) -> JSONSchemaNode
     ) throws(DataError) -> Int? {

@@ -1,9 +1,9 @@
 import KafkaText
 
-/// A text that references may lead to.
+/// A JSON document that references can resolve to.
 struct JSONSchemaDocument: Sendable {
     let json: JSONValue
-    /// The names under which others refer to it.
+    /// The names by which other documents refer to it.
     let names: UTF8Set
     /// Whether a reference without an exact match may use a Unicode-equivalent name. Earlier
     /// releases compared names that way, and the schemas that they stored must still load.
@@ -14,12 +14,12 @@ struct JSONSchemaDocument: Sendable {
         (json["$id"] ?? json["id"])?.string.map { trimmed($0) }
     }
 
-    /// Without an empty fragment at the end.
+    /// Removes a trailing empty fragment.
     static func trimmed(_ reference: String) -> String {
         reference.hasSuffix("#") ? String(reference.dropLast()) : reference
     }
 
-    /// A part by a JSON pointer or an anchor.
+    /// Returns the subschema at a JSON pointer or anchor.
     func part(at fragment: String, budget: SchemaBudget) throws(DataError) -> JSONValue? {
         if fragment.isEmpty { return json }
         try budget.spend(1 + fragment.utf8.count / 8)
@@ -83,7 +83,7 @@ struct JSONSchemaDocument: Sendable {
         return nil
     }
 
-    /// Percent signs are those of a URL, tildes those of a pointer.
+    /// Decodes URL percent escapes and JSON pointer tilde escapes.
     private static func unescaped(_ token: Substring) -> String {
         var bytes: [UInt8] = []
         var rest = token.utf8[...]
@@ -104,10 +104,10 @@ struct JSONSchemaDocument: Sendable {
     }
 }
 
-/// Where a reference leads to.
+/// The target of a reference.
 struct JSONSchemaPlace: Hashable, Sendable {
     let document: Int
-    /// Behind the `#`.
+    /// The part after the `#`.
     let fragment: String
 
     static func == (a: JSONSchemaPlace, b: JSONSchemaPlace) -> Bool {
@@ -121,7 +121,7 @@ struct JSONSchemaPlace: Hashable, Sendable {
 }
 
 extension [JSONSchemaDocument] {
-    /// The place that a `$ref` in the document of that index means; nil if there is none.
+    /// Resolves a `$ref` in the document with this index. Returns nil if it has no target.
     func place(of reference: String, in document: Int, budget: SchemaBudget) throws(DataError)
         -> JSONSchemaPlace?
     {
@@ -153,7 +153,7 @@ extension [JSONSchemaDocument] {
 }
 
 extension JSONSchemaDocument {
-    /// A relative URL in the folder of the document's own.
+    /// Resolves a relative URL against the document's own.
     fileprivate func resolved(_ reference: String) -> String {
         guard let base = Self.identifier(of: json), !reference.contains("://") else {
             return reference

@@ -16,7 +16,7 @@ struct JSONSchemaKeywords {
         DataError("at \(place): \"\(key)\" is \(expected), not \(found)")
     }
 
-    /// A number of things, 0 or more.
+    /// Reads a non-negative integer.
     func count(_ key: String) throws(DataError) -> Int? {
         guard let value = object[key] else { return nil }
         try budget.allocate(4 * value.size)
@@ -36,7 +36,8 @@ struct JSONSchemaKeywords {
     func names(_ key: String) throws(DataError) -> [String]? {
         guard let value = object[key] else { return nil }
         try budget.allocate(4 * value.size)
-        // In draft 3 and by mistake in later ones, a property says that itself is required.
+        // In draft 3, and by mistake in later drafts, `required` is a Boolean on the property
+        // itself.
         if value.boolean != nil { return nil }
         guard let elements = value.array, elements.allSatisfy({ $0.string != nil }) else {
             throw error(key, "an array of strings", value)
@@ -66,7 +67,7 @@ struct JSONSchemaKeywords {
         var rules = JSONSchemaNode.NumberRules(isInteger: isInteger)
         rules.maximum = try number("maximum")
         rules.minimum = try number("minimum")
-        // In draft 4 it says whether the limit itself is excluded.
+        // In draft 4, this keyword is a Boolean that makes the limit exclusive.
         if object["exclusiveMaximum"]?.boolean == nil {
             rules.exclusiveMaximum = try number("exclusiveMaximum")
         } else if object["exclusiveMaximum"]?.boolean == true {

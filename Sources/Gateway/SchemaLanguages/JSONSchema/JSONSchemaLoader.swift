@@ -1,7 +1,7 @@
 import KafkaText
 
-/// Makes nodes of schemas. What a reference leads to is loaded once, after what refers to it, so
-/// that schemas may hold themselves.
+/// Builds the nodes of a schema. Each reference target is loaded once, after its referrer, which
+/// allows recursive schemas.
 struct JSONSchemaLoader {
     private(set) var documents: [JSONSchemaDocument]
     private(set) var nodes: [JSONSchemaNode] = []
@@ -9,7 +9,7 @@ struct JSONSchemaLoader {
     private var waiting: [JSONSchemaPlace] = []
     /// The estimated memory of the nodes of one schema or type.
     private static let nodeSize = 256
-    /// From 2019-09 on, `$ref` may have neighbours.
+    /// From 2019-09 on, `$ref` may have sibling keywords.
     private let isModern: Bool
     private let checks: SchemaChecks
     private let budget: SchemaBudget
@@ -47,7 +47,7 @@ struct JSONSchemaLoader {
         }
     }
 
-    /// The node of what stands at a place; loaded later, if it is new.
+    /// Returns the node for a location. A new node is queued for loading.
     private mutating func node(at place: JSONSchemaPlace) -> Int {
         if let index = places[place] { return index }
         nodes.append(JSONSchemaNode(json: .null))
@@ -56,7 +56,7 @@ struct JSONSchemaLoader {
         return nodes.count - 1
     }
 
-    /// Where the loader is.
+    /// The loader's current location.
     private struct Position {
         let place: String
         let document: Int
@@ -118,7 +118,7 @@ struct JSONSchemaLoader {
             throw position.error("\"$ref\" is a string, not \(reference.kind)")
         }
         try budget.spend(text.utf8.count / 8)
-        // The schemas of schemas themselves, which no registry has.
+        // Meta-schemas, which no registry contains, accept anything.
         if text.contains("json-schema.org/") { return add(.anything, json) }
         guard let place = try documents.place(of: text, in: position.document, budget: budget)
         else {
@@ -132,7 +132,7 @@ struct JSONSchemaLoader {
         return add(.reference(node(at: place)), json)
     }
 
-    /// Each group of keywords is a schema of its own; a value must fit them all.
+    /// Loads each group of keywords as a separate schema. A value must match all of them.
     private mutating func loadParts(
         _ object: JSONObject, _ json: JSONValue, _ position: Position
     ) throws(DataError) -> [Int] {
@@ -180,7 +180,7 @@ struct JSONSchemaLoader {
             }
             return [add(.combined(.any, types), json)]
         case nil:
-            // Without a type, the keywords tell which they are for.
+            // Without `type`, infer the types from the keywords.
             var types: [Int] = []
             for (type, keywords) in Self.keywords
             where keywords.contains(where: { object[$0] != nil }) {
@@ -220,7 +220,7 @@ struct JSONSchemaLoader {
         try budget.spend()
         try budget.allocate(Self.nodeSize)
         let keywords = JSONSchemaKeywords(object, place: position.place, budget: budget)
-        // Equal types in a list of several are told by their names.
+        // In a list of types, duplicates are identified by the type name.
         let json = object["type"]?.array == nil ? json : .string(type)
         switch type {
         case "string":
@@ -252,7 +252,7 @@ struct JSONSchemaLoader {
             let node = try load(member.value, position.inside("properties/\(member.name)"))
             rules.properties.append((member.name, node))
             rules.propertyNodes[member.name] = node
-            // In draft 3, each property said so itself.
+            // In draft 3, each property declares itself required.
             if member.value["required"]?.boolean == true { rules.required.insert(member.name) }
         }
         for member in try keywords.members("patternProperties") {
@@ -294,8 +294,8 @@ struct JSONSchemaLoader {
         rules.maxContains = try keywords.count("maxContains")
         rules.minContains = try keywords.count("minContains")
         rules.isUnique = object["uniqueItems"]?.boolean ?? false
-        // `prefixItems` is what an array in `items` was before 2020-12, and `items` with it what
-        // `additionalItems` was.
+        // In 2020-12, `prefixItems` replaces the array form of `items`, and `items` then replaces
+        // `additionalItems`.
         let hasPrefix = object["prefixItems"] != nil
         let firstKey = hasPrefix ? "prefixItems" : "items"
         if let first = object[firstKey]?.array {

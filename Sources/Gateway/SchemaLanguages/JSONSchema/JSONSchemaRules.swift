@@ -1,8 +1,8 @@
 import KafkaText
 
-/// Limits of strings and numbers, and schemas that are combined.
+/// Compatibility rules for string and number limits, and for combined schemas.
 extension JSONSchemaComparison {
-    /// A limit that must not become tighter.
+    /// Checks that a limit has not become stricter.
     private func limit<Value: Comparable>(
         _ old: Value?, _ new: Value?, _ keyword: String, _ rule: String, isUpper: Bool
     ) throws(DataError) -> [SchemaDifference] {
@@ -118,7 +118,8 @@ extension JSONSchemaComparison {
         return parts.filter { seen.insert(schema.nodes[$0].json).inserted }
     }
 
-    /// Returns how many of the old parts can have a new one of their own that accepts their values.
+    /// Returns how many old parts can each be paired with a distinct new part that accepts their
+    /// values.
     private mutating func matches(_ old: [Int], _ new: [Int]) throws(DataError) -> Int {
         // The old part that each new one is paired with.
         var partners = [Int?](repeating: nil, count: new.count)
@@ -146,7 +147,7 @@ extension JSONSchemaComparison {
         return count
     }
 
-    /// Finds a partner for one part, for which others may have to change theirs (Kuhn's algorithm).
+    /// Finds a partner for one part, re-pairing others if necessary (Kuhn's algorithm).
     private mutating func pair(
         _ part: Int, _ new: [Int], _ partners: inout [Int?], _ visited: inout Set<Int>
     ) throws(DataError) -> Bool {

@@ -7,10 +7,10 @@ extension ProtobufFile {
         !text.isEmpty && !text.utf8.contains { ";{ ".utf8.contains($0) }
     }
 
-    /// The file in a serialized `FileDescriptorProto` in base64: what Protobuf's compilers make of
-    /// one, and what clients send that have no text. Nil for the text of a `.proto` file.
+    /// Parses a base64 `FileDescriptorProto`, which Protobuf compilers generate and clients without
+    /// the source send. Returns nil for `.proto` source.
     ///
-    /// - Parameter codec: knows the custom options of imported files.
+    /// - Parameter codec: returns a codec that knows the custom options of imported files.
     static func reading(
         serialized text: String, budget: SchemaBudget,
         _ codec: () throws(DataError) -> ProtobufCodec
@@ -35,7 +35,7 @@ private struct DescriptorReader {
     func file(_ json: JSONValue) -> ProtobufFile {
         var file = ProtobufFile()
         file.edition = json["edition"]?.string.map { String($0.dropFirst("EDITION_".count)) }
-        // Compilers leave proto2 out.
+        // Compilers omit the syntax for proto2.
         if file.edition == nil { file.syntax = json["syntax"]?.string ?? "proto2" }
         if !json.text("package").isEmpty { file.package = json.text("package") }
         let isPublic = Set(json.list("public_dependency").compactMap(\.integer))
@@ -68,7 +68,7 @@ private struct DescriptorReader {
         var oneofs = json.list("oneof_decl").map { ProtobufOneof(name: $0.text("name")) }
         for part in json.list("field") {
             var field = field(part)
-            // An optional field of proto3 has a oneof that nobody wrote.
+            // A proto3 optional field has a synthetic oneof.
             if let index = part["oneof_index"]?.integer, part["proto3_optional"]?.boolean != true,
                 oneofs.indices.contains(index)
             {
@@ -131,7 +131,7 @@ private struct DescriptorReader {
 
     // MARK: Parts
 
-    /// - Parameter endsAfter: how far behind the last number a range ends.
+    /// - Parameter endsAfter: 1 if the end of a range is exclusive, 0 if it is inclusive.
     private func reservations(_ json: JSONValue, endsAfter: Int) -> [ProtobufReservation] {
         json.list("reserved_range").map { range($0, endsAfter: endsAfter) }
             + json.list("reserved_name").map { .init(items: [.name($0.string ?? "")]) }

@@ -1,5 +1,5 @@
 extension WellKnownProtobuf {
-    /// The messages that describe a `.proto` file, as compilers hand them on.
+    /// The descriptor messages with which compilers describe a `.proto` file.
     static let descriptor = """
         syntax = "proto2"; package google.protobuf;
         message FileDescriptorSet { repeated FileDescriptorProto file = 1; }

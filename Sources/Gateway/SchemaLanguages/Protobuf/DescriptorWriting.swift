@@ -1,10 +1,10 @@
 import KafkaSecurity
 import KafkaText
 
-/// Writes a schema as a `FileDescriptorProto` in base64, the form `serialized`, which clients ask
-/// for that have no parser.
+/// Writes a schema as a base64 `FileDescriptorProto`: the `serialized` format, which clients
+/// without a parser request.
 extension ProtobufSchema {
-    /// - Throws: `DataError` for an option whose value does not fit.
+    /// - Throws: `DataError` for an invalid option value.
     package func serialized() throws(DataError) -> String {
         let codec = ProtobufCodec(merging(Self.descriptor), isPlain: true)
         var writer = DescriptorWriter(types: types, isProto3: file.isProto3)
@@ -19,7 +19,7 @@ private struct DescriptorWriter {
 
     private typealias Members = KeyValuePairs<String, JSONValue?>
 
-    /// Nil for an empty list, which is left out.
+    /// Returns nil for an empty list, so that the field is omitted.
     private func list(_ elements: [JSONValue]) -> JSONValue? {
         elements.isEmpty ? nil : .array(elements)
     }
@@ -69,14 +69,14 @@ private struct DescriptorWriter {
                 return json
             }
         }
-        // Optional fields of proto3 have a oneof each, after all others.
+        // Each proto3 optional field gets a synthetic oneof, after the declared ones.
         for (index, field) in message.fields.enumerated() where isProto3 && field.label == .optional
         {
             fields[index]["oneof_index"] = .integer(oneofs.count)
             fields[index]["proto3_optional"] = .boolean(true)
             oneofs.append("_\(field.name)")
         }
-        // So have maps a message, after those that were written.
+        // Each map gets a synthetic entry message, after the declared ones.
         let entries = message.fields.compactMap { entry($0, in: name) }
         return .members([
             "name": .string(message.name), "field": list(fields.map(JSONValue.object)),
@@ -192,13 +192,13 @@ private struct DescriptorWriter {
         }
     }
 
-    /// Options as fields of their message. Those that no file defines are left out.
+    /// Returns options as fields of their options message, omitting those that no file defines.
     private func options(_ options: [ProtobufOption], of message: String) -> JSONValue? {
         var object = JSONObject()
         for option in options where isKnown(option, of: message) {
             var path = option.name.split(separator: ".").map(String.init)
             if option.name.hasPrefix("("), let end = option.name.firstIndex(of: ")") {
-                // The names of custom options have dots themselves.
+                // The name of a custom option may itself contain dots.
                 let name = option.name[option.name.index(after: option.name.startIndex)..<end]
                 let rest = option.name[option.name.index(after: end)...].split(separator: ".")
                 path = ["[\(name)]"] + rest.map(String.init)
@@ -226,7 +226,7 @@ private struct DescriptorWriter {
 }
 
 extension ProtobufOption.Value {
-    /// Without quotes.
+    /// The value without quotes.
     fileprivate var plainText: String {
         switch self {
         case .string(let text), .number(let text), .identifier(let text): text

@@ -1,6 +1,6 @@
 import KafkaText
 
-/// What must hold in a file beyond its grammar, as far as its users would stumble over it.
+/// Semantic checks on a file, limited to errors that would affect its users.
 struct ProtobufChecks {
     let types: ProtobufTypes
     let budget: SchemaBudget

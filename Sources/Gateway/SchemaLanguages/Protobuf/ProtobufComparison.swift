@@ -1,8 +1,8 @@
 import KafkaText
 
 extension ProtobufSchema {
-    /// What keeps this schema from reading messages that were written with another one; empty when
-    /// nothing does. Fields are told by their numbers, messages by their names.
+    /// Returns the reasons why this schema cannot read messages written with `writer`; empty if it
+    /// can. Fields are matched by number and messages by name.
     ///
     /// - Throws: `DataError` if the comparison exceeds the budget.
     package func differences(
@@ -15,8 +15,8 @@ extension ProtobufSchema {
     }
 }
 
-/// A comparison of the file that data was written with (`old`) with the one that reads it. Which
-/// rules there are, and their names, are those of the usual registry.
+/// Compares the writer's file (`old`) with the reader's. The rules and their names follow
+/// Confluent's registry.
 private struct ProtobufComparison {
     let old: ProtobufSchema
     let new: ProtobufSchema
@@ -107,7 +107,7 @@ private struct ProtobufComparison {
     // MARK: Fields
 
     private enum Kind: Equatable {
-        /// Scalars of a kind can replace each other.
+        /// Scalars of the same kind are interchangeable.
         case scalar(String)
         case message(String)
         case map(key: String, value: String)
@@ -192,7 +192,7 @@ private struct ProtobufComparison {
         guard old.localName(oldName) == new.localName(newName) else {
             return try broken("FIELD_NAMED_TYPE_CHANGED", place, change)
         }
-        // Those of the same file are compared where they are defined, too, but once.
+        // Messages in the same file are also reached at their definition, but compared only once.
         let scopes = (old: Self.scope(of: oldName), new: Self.scope(of: newName))
         let found = try compare(oldMessage, newMessage, in: scopes, at: old.localName(oldName))
         return try found.isEmpty ? [] : found + broken("FIELD_NAMED_TYPE_CHANGED", place, change)
@@ -204,14 +204,14 @@ private struct ProtobufComparison {
 }
 
 extension ProtobufMessage {
-    /// What compilers make of a map.
+    /// Whether this is the entry message that compilers generate for a map.
     var isMapEntry: Bool {
         options.contains(.init(name: "map_entry", value: .identifier("true")))
     }
 }
 
 extension ProtobufSchema.TypeEntry {
-    /// Without the package.
+    /// Returns the name without its package.
     fileprivate func localName(_ name: String) -> String {
         package.isEmpty || !name.hasPrefix("\(package).")
             ? name : String(name.dropFirst(package.count + 1))
@@ -219,7 +219,7 @@ extension ProtobufSchema.TypeEntry {
 }
 
 extension ProtobufScalar {
-    /// Types of one kind can replace each other in a field.
+    /// The wire kind. Types of the same kind are interchangeable in a field.
     fileprivate var wireKind: String {
         switch self {
         case .int32, .int64, .uint32, .uint64, .bool: "varint"

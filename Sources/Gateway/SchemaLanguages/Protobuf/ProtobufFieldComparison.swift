@@ -1,7 +1,7 @@
 import KafkaText
 
-/// Fields that only one of two messages has, and oneofs: of a oneof, only one field can be set, so
-/// fields that could be set together before must not come into one.
+/// Compares oneofs and the fields that only one of two messages has. Only one field of a oneof can
+/// be set, so fields that could previously be set together must not move into the same oneof.
 struct ProtobufFieldComparison {
     let old: ProtobufMessage
     let new: ProtobufMessage
@@ -44,7 +44,7 @@ struct ProtobufFieldComparison {
         [try budget.difference(rule, "#/\(place)", reason)]
     }
 
-    /// Fields that have come into a oneof with others.
+    /// Reports fields that were moved into a oneof with other fields.
     func memberships(at place: String) throws(DataError) -> [SchemaDifference] {
         var found: [SchemaDifference] = []
         for oneof in new.oneofs {
@@ -71,10 +71,10 @@ struct ProtobufFieldComparison {
         return found
     }
 
-    /// An old field that the new message does not have.
+    /// Checks an old field that the new message lacks.
     func removed(_ field: ProtobufField, at place: String) throws(DataError) -> [SchemaDifference] {
         if let oneof = oldOneofs[field.number] {
-            // One that is gone with all its fields does no harm.
+            // Removing a oneof with all its fields is compatible.
             try budget.spend(on: oneof)
             guard keptOneofs.contains(oneof) else { return [] }
             return try broken(
@@ -89,7 +89,7 @@ struct ProtobufFieldComparison {
                 + "\(roles.reader) schema")
     }
 
-    /// Fields that only the new message has.
+    /// Checks the fields that only the new message has.
     func added(at place: String) throws(DataError) -> [SchemaDifference] {
         var found: [SchemaDifference] = []
         for field in new.allFields

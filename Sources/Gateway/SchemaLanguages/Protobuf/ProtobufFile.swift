@@ -1,10 +1,10 @@
 import KafkaText
 
-/// What a `.proto` file says, comments apart.
+/// The contents of a `.proto` file, without comments.
 package struct ProtobufFile: Sendable {
-    /// `proto2` or `proto3`; nil where the file does not say, which is proto2.
+    /// `proto2` or `proto3`; nil if unspecified, which means proto2.
     package var syntax: String?
-    /// Of the editions after them: `2023`.
+    /// The edition, such as `2023`, which supersedes `syntax`.
     package var edition: String?
     package var package: String?
     package var imports: [String] = []
@@ -15,11 +15,11 @@ package struct ProtobufFile: Sendable {
     package var extensions: [ProtobufExtension] = []
     package var services: [ProtobufService] = []
 
-    /// Fields without a label know whether they were set only in what came before and after proto3.
+    /// Whether the file is proto3. Unlabeled fields track presence only in proto2 and editions.
     package var isProto3: Bool { syntax == "proto3" }
 }
 
-/// `name = value`; custom options have their parentheses and what comes behind with them:
+/// An option, `name = value`. A custom option's name includes its parentheses and any suffix:
 /// `(my.option).part`.
 package struct ProtobufOption: Sendable, Hashable {
     package indirect enum Value: Sendable, Hashable {
@@ -31,7 +31,7 @@ package struct ProtobufOption: Sendable, Hashable {
         case list([Value])
     }
 
-    /// A field of a message that is a value.
+    /// A field of a message literal.
     package struct Field: Sendable, Hashable {
         package var name: String
         package var value: Value
@@ -45,13 +45,13 @@ package struct ProtobufField: Sendable {
     package enum Label: String, Sendable { case optional, required, repeated }
 
     package var label: Label?
-    /// As it is written: `string`, `.a.B`, `map<string, int32>`.
+    /// The type as written: `string`, `.a.B`, `map<string, int32>`.
     package var type: String
     package var name: String
     package var number: Int
     package var options: [ProtobufOption] = []
 
-    /// Key and value of a map.
+    /// The key and value types of a map.
     package var mapTypes: (key: String, value: String)? {
         guard type.hasBytePrefix("map<") else { return nil }
         let parts = type.dropFirst(4).dropLast().split(separator: ",", maxSplits: 1)
@@ -71,7 +71,7 @@ package struct ProtobufOneof: Sendable {
     package var fields: [ProtobufField] = []
 }
 
-/// A group of proto2: a field and its message in one.
+/// A proto2 group, which declares a field and its message type together.
 package struct ProtobufGroup: Sendable {
     package var label: ProtobufField.Label?
     package var name: String
@@ -79,7 +79,7 @@ package struct ProtobufGroup: Sendable {
     package var fields: [ProtobufField] = []
 }
 
-/// Numbers or names that are kept free, or given to extensions.
+/// Numbers or names that are reserved or set aside for extensions.
 package struct ProtobufReservation: Sendable, Hashable {
     package enum Item: Sendable, Hashable {
         case name(String)
@@ -121,7 +121,7 @@ package struct ProtobufMessage: Sendable {
     package var messages: [ProtobufMessage] = []
     package var enums: [ProtobufEnum] = []
 
-    /// Those of oneofs too.
+    /// All fields, including those in oneofs.
     package var allFields: [ProtobufField] { fields + oneofs.flatMap(\.fields) }
 }
 
@@ -138,7 +138,7 @@ package struct ProtobufEnum: Sendable {
     package var constants: [Constant] = []
 }
 
-/// Fields that are added to a message of another place.
+/// Fields added to a message that is declared elsewhere.
 package struct ProtobufExtension: Sendable {
     /// The name of the message.
     package var message: String

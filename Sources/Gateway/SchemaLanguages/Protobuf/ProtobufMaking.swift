@@ -1,4 +1,4 @@
-// For those who make files and not read them.
+// Initializers for building files programmatically.
 
 extension ProtobufOption {
     package init(_ name: String, _ value: Value) { self.init(name: name, value: value) }
@@ -36,7 +36,7 @@ extension ProtobufEnum.Constant {
 }
 
 extension ProtobufFile {
-    /// A file of one package in proto3.
+    /// Creates an empty proto3 file in a package.
     package init(package: String?) {
         self.init()
         syntax = "proto3"

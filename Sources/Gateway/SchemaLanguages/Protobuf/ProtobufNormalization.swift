@@ -1,8 +1,8 @@
 import KafkaText
 
 extension ProtobufSchema {
-    /// The same file with all that has no order in order: fields by number, imports and options by
-    /// name; and with the full names of all types.
+    /// The file with fields sorted by number, imports and options sorted by name, and all type
+    /// names fully qualified.
     package var normalized: ProtobufSchema {
         ProtobufSchema(ProtobufNormalizer(types: types).normalized(file), self)
     }
@@ -13,7 +13,7 @@ private struct ProtobufNormalizer {
 
     func normalized(_ file: ProtobufFile) -> ProtobufFile {
         var file = file
-        // It is what files have that do not say.
+        // proto2 is the default.
         if file.syntax == "proto2" { file.syntax = nil }
         file.imports = UTF8Set(file.imports).sortedByBytes()
         file.publicImports = UTF8Set(file.publicImports).sortedByBytes()
@@ -101,7 +101,7 @@ private struct ProtobufNormalizer {
         return type
     }
 
-    /// Each number, range and name by itself; names last.
+    /// Splits reservations into single numbers, ranges and names, with names sorted last.
     private func normalized(_ reservations: [ProtobufReservation]) -> [ProtobufReservation] {
         reservations.flatMap { reservation in
             reservation.items.map { ProtobufReservation(items: [$0], options: reservation.options) }
@@ -110,7 +110,8 @@ private struct ProtobufNormalizer {
 
     // MARK: Options
 
-    /// By name; `(a).b = 1, (a).c = 2` is `(a) = { b: 1, c: 2 }`.
+    /// Sorts options by name and merges them: `(a).b = 1, (a).c = 2` becomes `(a) = { b: 1, c: 2
+    /// }`.
     private func normalized(_ options: [ProtobufOption]) -> [ProtobufOption] {
         var merged: [ProtobufOption] = []
         for option in options.map(nested) {

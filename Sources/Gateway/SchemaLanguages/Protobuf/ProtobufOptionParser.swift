@@ -1,6 +1,6 @@
 import KafkaText
 
-/// Options: `option a = 1;`, and those in brackets behind fields.
+/// Parses options: `option a = 1;` statements and bracketed field options.
 extension ProtobufParser {
     mutating func optionStatement() throws(DataError) -> ProtobufOption {
         let option = try option()
@@ -25,7 +25,7 @@ extension ProtobufParser {
             } else {
                 name += try tokens.word("the name of an option")
             }
-            // Dots are parts of words, but not behind parentheses.
+            // Dots are part of a word, but a dot after a closing parenthesis starts a new one.
             guard case .word(let more) = tokens.next, more.hasPrefix("."), name.hasSuffix(")")
             else {
                 break
@@ -68,7 +68,7 @@ extension ProtobufParser {
         return .list(elements)
     }
 
-    /// The text format of messages; a field that comes again is a list.
+    /// Parses a message in text format. A repeated field name forms a list.
     private mutating func fields(
         until end: Unicode.Scalar, depth: Int
     ) throws(DataError) -> [ProtobufOption.Field] {

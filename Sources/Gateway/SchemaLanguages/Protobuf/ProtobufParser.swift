@@ -1,8 +1,8 @@
 import KafkaText
 
-/// Reads the text of a `.proto` file.
+/// Parses the source of a `.proto` file.
 struct ProtobufParser {
-    /// The highest number of a field.
+    /// The maximum field number.
     static let maxNumber = 536_870_911
 
     var tokens: ProtobufTokens

@@ -2,7 +2,7 @@ import KafkaText
 
 /// A `.proto` file with the files that it imports.
 package struct ProtobufSchema: Sendable {
-    /// A message or enum, where it is defined.
+    /// The definition of a message or enum.
     package struct TypeEntry: Sendable {
         package enum Kind: Sendable {
             case message(ProtobufMessage)
@@ -10,7 +10,7 @@ package struct ProtobufSchema: Sendable {
         }
         package let kind: Kind
         let package: String
-        /// Of the file that defines it.
+        /// Whether the defining file is proto3.
         package let isProto3: Bool
         /// The key and value types, for a message that a compiler generated for a map.
         let mapTypes: (key: String, value: String)?
@@ -41,19 +41,18 @@ package struct ProtobufSchema: Sendable {
     }
 
     package let file: ProtobufFile
-    /// Messages and enums of all files, by full name without a dot before it.
+    /// The messages and enums of all files, by full name without a leading dot.
     package let types: ProtobufTypes
-    /// What files add to messages of others, with the scope in which it stands.
+    /// The extensions of all files, each with its declaring scope.
     let extensions: [(scope: String, extension: ProtobufExtension)]
     /// The size of its text and of the schemas that it references, in bytes.
     let size: Int
 
-    /// Reads a file: text, or a serialized `FileDescriptorProto` in base64, which some clients
-    /// send.
+    /// Parses a file from source or from a base64 `FileDescriptorProto`, which some clients send.
     ///
-    /// - Parameter imports: the files that it imports, and those that they import. Those that come
-    ///   with Protobuf need not be among them.
-    /// - Throws: `DataError` with line and column, or the field that is wrong.
+    /// - Parameter imports: the files that it imports, transitively. Protobuf's well-known files
+    ///   may be omitted.
+    /// - Throws: `DataError` with the line and column, or the invalid field.
     package init(
         _ text: String, imports: [SchemaImport] = [], checks: SchemaChecks = .all,
         budget: SchemaBudget = SchemaBudget()
@@ -71,7 +70,8 @@ package struct ProtobufSchema: Sendable {
         if ProtobufFile.isSerialized(text) { try checkText() }
     }
 
-    /// A descriptor can hold names that no `.proto` file can, but a registry stores the text.
+    /// Checks that a descriptor can be written as source. It may contain names that no `.proto`
+    /// file can, but a registry stores the source.
     private func checkText() throws(DataError) {
         let text = canonicalText
         let reason = "the descriptor cannot be written as a .proto file"
@@ -91,7 +91,7 @@ package struct ProtobufSchema: Sendable {
         size = other.size
     }
 
-    /// Another text of the same file.
+    /// Creates a schema for another form of the same file.
     init(_ file: ProtobufFile, _ other: ProtobufSchema) {
         self.file = file
         types = other.types
@@ -99,19 +99,19 @@ package struct ProtobufSchema: Sendable {
         size = other.size
     }
 
-    /// The messages that describe files.
+    /// The schema of the descriptor messages.
     static let descriptor: ProtobufSchema = {
         do throws(DataError) {
             return try ProtobufSchema(WellKnownProtobuf.meta, checks: .structure)
         } catch { preconditionFailure("the types of descriptors: \(error)") }
     }()
 
-    /// The same with types of another schema that it does not have.
+    /// Returns this schema with the types of `other` that it lacks.
     func merging(_ other: ProtobufSchema) -> ProtobufSchema {
         ProtobufSchema(types: types.adding(other.types), self)
     }
 
-    /// Reads a file in whatever form it has.
+    /// Parses a file from source or from a descriptor.
     fileprivate static func parse(
         _ text: String, imports: [SchemaImport] = [],
         budget: SchemaBudget
@@ -135,7 +135,7 @@ package struct ProtobufSchema: Sendable {
     package var canonicalText: String { file.canonicalText }
 }
 
-/// Collects what files define.
+/// Collects the definitions of files.
 private struct ProtobufSymbols {
     private let budget: SchemaBudget
     private var files: [ProtobufFile] = []
@@ -150,7 +150,7 @@ private struct ProtobufSymbols {
         for file in files { try costs.pay(for: file) }
     }
 
-    /// Adds the files that a file imports, and then itself.
+    /// Adds a file's imports, and then the file itself.
     mutating func add(
         _ file: ProtobufFile, imports: [SchemaImport], checks: SchemaChecks
     ) throws(DataError) {
@@ -211,7 +211,7 @@ private struct ProtobufSymbols {
     }
 }
 
-/// By full name, without a dot before it.
+/// Types by full name, without a leading dot.
 package typealias ProtobufTypes = UTF8Dictionary<ProtobufSchema.TypeEntry>
 
 extension ProtobufTypes {
@@ -222,15 +222,15 @@ extension ProtobufTypes {
         return all
     }
 
-    /// Key and value of a field that is a map: written as one, or, by compilers, as a list of
-    /// messages that have both.
+    /// Returns the key and value types of a map field, whether it is declared as a map or compiled
+    /// to repeated entry messages.
     func mapTypes(of field: ProtobufField, in scope: String) -> (key: String, value: String)? {
         if let types = field.mapTypes { return types }
         guard field.label == .repeated else { return nil }
         return resolve(field.type, in: scope).flatMap { self[$0]?.mapTypes }
     }
 
-    /// The full name of a type that `scope` mentions: the innermost scope that has it counts.
+    /// Resolves a type name used in `scope` to its full name. The innermost match wins.
     package func resolve(_ name: String, in scope: String) -> String? {
         if name.hasPrefix(".") {
             let name = String(name.dropFirst())
@@ -246,7 +246,7 @@ extension ProtobufTypes {
     }
 }
 
-/// Types that Protobuf has by itself.
+/// Protobuf's built-in scalar types.
 package enum ProtobufScalar: String, Sendable {
     case double, float, int32, int64, uint32, uint64, sint32, sint64, fixed32, fixed64, sfixed32
     case sfixed64, bool, string, bytes

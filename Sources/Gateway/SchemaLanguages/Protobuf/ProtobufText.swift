@@ -1,5 +1,5 @@
-/// The text that a registry stores for a file: without comments, in the order and with the blanks
-/// that the usual registry gives it, so that one schema has one text.
+/// Formats a file for storage without comments, in the order and layout of Confluent's registry, so
+/// that a schema has exactly one text.
 extension ProtobufFile {
     package var canonicalText: String {
         var sections: [String] = []
@@ -19,7 +19,7 @@ extension ProtobufFile {
 }
 
 extension String {
-    /// Each line two blanks further to the right.
+    /// The string with each line indented by two spaces.
     fileprivate var indented: String {
         var bytes: [UInt8] = []
         for byte in utf8 {
@@ -30,12 +30,12 @@ extension String {
         return String(decoding: bytes, as: UTF8.self)
     }
 
-    /// In quotes, and escaped only if it could not be read back otherwise.
+    /// The string in quotes, escaped only if it could not be parsed otherwise.
     fileprivate var plainlyQuoted: String {
         utf8.contains { "\"\\\n".utf8.contains($0) } ? quoted : "\"\(self)\""
     }
 
-    /// In quotes, as in C.
+    /// The string as a C-style literal.
     fileprivate var quoted: String {
         var text = "\""
         for scalar in unicodeScalars {
@@ -81,7 +81,7 @@ extension ProtobufEnum {
         let constants = constants.map { constant in
             "\(constant.name) = \(constant.number)\(constant.options.bracketed);\n"
         }
-        // Here no blank line follows what is reserved.
+        // In an enum, no blank line follows the reservations.
         let content =
             reserved.map { $0.text("reserved") }.joined() + options.statements + constants.joined()
         return block("enum \(name)", [content])
@@ -90,7 +90,7 @@ extension ProtobufEnum {
 
 extension ProtobufField {
     fileprivate var text: String {
-        // What the language itself knows by name comes last.
+        // The language's built-in options are written last.
         let last = ["default", "json_name"]
         let ordered =
             options.filter { !last.contains($0.name) }
@@ -151,11 +151,11 @@ extension ProtobufService {
 extension [ProtobufOption] {
     fileprivate var statements: String { map { "option \($0.text);\n" }.joined() }
 
-    /// Behind a field, with a blank before it.
+    /// The options as they follow a field, with a leading space.
     fileprivate var bracketed: String { isEmpty ? "" : " \(bracketedList(map(\.text)))" }
 }
 
-/// One alone stays on its line.
+/// Formats a bracketed list. A single element stays on the same line.
 private func bracketedList(_ elements: [String]) -> String {
     if elements.count == 1 { return "[\(elements[0])]" }
     return "[\n\(elements.joined(separator: ",\n").indented)]"

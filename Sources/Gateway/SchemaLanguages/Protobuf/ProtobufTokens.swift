@@ -1,6 +1,6 @@
 import KafkaText
 
-/// Reads words, numbers, strings and punctuation of a `.proto` file.
+/// Splits a `.proto` file into words, numbers, strings and punctuation.
 struct ProtobufTokens {
     enum Token: Equatable {
         case word(String)
@@ -9,7 +9,7 @@ struct ProtobufTokens {
         case symbol(UInt8)
         case end
 
-        /// What messages call it.
+        /// The token's description for messages.
         var name: String {
             switch self {
             case .word(let text), .number(let text): "'\(text)'"
@@ -22,7 +22,7 @@ struct ProtobufTokens {
 
     private let bytes: [UInt8]
     private var position = 0
-    /// The next one, which has not been taken.
+    /// The next unconsumed token.
     private(set) var next = Token.end
     private var nextStart = 0
 
@@ -31,7 +31,7 @@ struct ProtobufTokens {
         try advance()
     }
 
-    /// An error at the next token, with line and column from 1.
+    /// Returns an error at the next token, with its one-based line and column.
     func error(_ reason: String) -> DataError {
         let before = bytes[..<min(nextStart, bytes.count)]
         let line = before.count { $0 == 0x0a } + 1
@@ -41,14 +41,14 @@ struct ProtobufTokens {
 
     func expected(_ what: String) -> DataError { error("expected \(what), found \(next.name)") }
 
-    /// Takes the next token.
+    /// Consumes the next token.
     @discardableResult mutating func take() throws(DataError) -> Token {
         let token = next
         try advance()
         return token
     }
 
-    /// Takes a piece of punctuation if it is next.
+    /// Consumes a punctuation character if it is next.
     mutating func take(_ symbol: Unicode.Scalar) throws(DataError) -> Bool {
         guard next == .symbol(UInt8(ascii: symbol)) else { return false }
         try advance()
@@ -59,21 +59,21 @@ struct ProtobufTokens {
         guard try take(symbol) else { throw expected("'\(symbol)'") }
     }
 
-    /// Takes a word if it is next.
+    /// Consumes a word if it is next.
     mutating func take(word: String) throws(DataError) -> Bool {
         guard next == .word(word) else { return false }
         try advance()
         return true
     }
 
-    /// A name, with the dots in it.
+    /// Consumes a name, which may contain dots.
     mutating func word(_ what: String) throws(DataError) -> String {
         guard case .word(let text) = next else { throw expected(what) }
         try advance()
         return text
     }
 
-    /// Strings that follow each other are one.
+    /// Consumes a string, concatenating adjacent literals.
     mutating func string() throws(DataError) -> String {
         guard case .string(var text) = next else { throw expected("a string") }
         try advance()
@@ -84,7 +84,7 @@ struct ProtobufTokens {
         return text
     }
 
-    /// A whole number in any of the forms of C.
+    /// Consumes a decimal, octal or hexadecimal integer in C notation.
     mutating func integer(_ what: String) throws(DataError) -> Int {
         let isNegative = try take("-")
         guard case .number(let text) = next, let value = Self.integer(text) else {

@@ -1,7 +1,7 @@
-/// Files that come with Protobuf, which schemas import without a reference. Here they have no more
-/// than their types: names, numbers and fields.
+/// The well-known files that schemas can import without a reference. Only their types are included:
+/// names, numbers and fields.
 enum WellKnownProtobuf {
-    /// By the path that an `import` names.
+    /// The files by import path.
     static let files: [String: String] = {
         var files = ["google/protobuf/descriptor.proto": descriptor, "confluent/meta.proto": meta]
         for (package, folder, group) in [
@@ -175,7 +175,7 @@ enum WellKnownProtobuf {
         ),
     ]
 
-    /// Tags and parameters of fields, which clients use for rules.
+    /// The tags and parameters of fields, which clients use for rules.
     static let meta = """
         syntax = "proto3"; package confluent; import "google/protobuf/descriptor.proto";
         message Meta { string doc = 1; map<string, string> params = 2; repeated string tags = 3;
