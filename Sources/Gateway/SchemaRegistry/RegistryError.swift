@@ -1,11 +1,11 @@
 import KafkaText
 
-/// A refusal, with the status and code that clients know.
+/// An error response, with the status and code that registry clients expect.
 package struct RegistryError: Error, Sendable, Equatable {
     package let status: Int
-    /// Within the status: 40401 is a subject that is not there.
+    /// The refinement of the status, such as 40401 for an unknown subject.
     package let code: Int
-    /// What is wrong, and what to mend.
+    /// A description of the problem and how to fix it.
     package let message: String
 
     package init(_ code: Int, _ message: String) {
@@ -14,7 +14,7 @@ package struct RegistryError: Error, Sendable, Equatable {
         self.message = message
     }
 
-    /// The body of the answer.
+    /// The response body.
     package var body: [UInt8] {
         JSONValue.members(["error_code": .integer(code), "message": .string(message)]).bytes
     }

@@ -1,8 +1,8 @@
 import KafkaText
 
-/// Deletes versions and subjects: first so that they can come back, then for good.
+/// Deletes versions and subjects: first softly, so that they can be restored, then permanently.
 extension RegistryState {
-    /// Deletes one version. One that is deleted can still be read by id.
+    /// Deletes one version. A soft-deleted version can still be read by ID.
     func delete(
         _ place: SchemaPlace, isPermanent: Bool
     ) throws(RegistryError) -> RegistryDecision {
@@ -34,7 +34,7 @@ extension RegistryState {
         return RegistryDecision(records, .integer(place.version))
     }
 
-    /// Deletes all versions of a subject, and for good its settings too.
+    /// Deletes all versions of a subject. A permanent delete also removes its settings.
     func delete(
         _ subject: SubjectName, isPermanent: Bool
     ) throws(RegistryError) -> RegistryDecision {
@@ -61,7 +61,7 @@ extension RegistryState {
             ])
             return RegistryDecision(records(.deleteSubject(subject.text), value.bytes), answer)
         }
-        // Later ones may refer to earlier ones.
+        // Delete in reverse order, since later versions may reference earlier ones.
         let records = deleted.reversed().flatMap { self.records(.schema($0.place), nil) }
         return RegistryDecision(records + settingsRecords(deleting: subject), answer)
     }
@@ -76,7 +76,7 @@ extension RegistryState {
         if mode.isReadOnly { throw Self.readOnly(subject, mode) }
     }
 
-    /// - Parameter subject: whose own schemas are deleted with it.
+    /// - Parameter subject: a subject whose references are ignored because it is deleted too.
     private func checkUnused(
         _ place: SchemaPlace, isPermanent: Bool, except subject: SubjectName?
     ) throws(RegistryError) {
@@ -86,7 +86,7 @@ extension RegistryState {
         }
     }
 
-    /// Forgets a context that has no subjects any more.
+    /// Deletes a context that no longer has subjects.
     func delete(context: String) throws(RegistryError) -> RegistryDecision {
         if let subject = subjects.keys.filter({ $0.context.hasSameBytes(as: context) }).min() {
             throw RegistryError(

@@ -1,9 +1,9 @@
 import KafkaText
 import SchemaLanguages
 
-/// Registers schemas, and finds those that are registered.
+/// Registers and looks up schemas.
 extension RegistryState {
-    /// Registers a schema under a subject; one that is there already keeps its version and id.
+    /// Registers a schema under a subject. An already registered schema keeps its version and ID.
     func register(
         _ request: SchemaRequest, under subject: SubjectName, normalizes: Bool, force: Bool
     ) throws(RegistryError) -> RegistryDecision {
@@ -67,7 +67,7 @@ extension RegistryState {
     }
 
     private func freeID(in context: String) throws(RegistryError) -> Int {
-        // Clients have four bytes for it.
+        // Clients store the ID in four bytes.
         let highest = highestID(in: context)
         guard highest < Int32.max else {
             throw RegistryError(50001, "All ids of context \(context) have been given away")
@@ -75,7 +75,7 @@ extension RegistryState {
         return highest + 1
     }
 
-    /// An id has one schema for ever.
+    /// Checks that the ID does not belong to another schema. An ID never changes its schema.
     private func checkID(of new: RegisteredSchema) throws(RegistryError) {
         let id = ContextID(context: new.subject.context, id: new.id)
         guard let other = schema(id), !has(new.content, as: id) else { return }
@@ -92,7 +92,7 @@ extension RegistryState {
             ])
             records += self.records(.context(context), value.bytes)
         }
-        // A deleted version of the same schema has come back as this one.
+        // The new version supersedes soft-deleted versions of the same schema.
         for old in subjects[new.subject] ?? []
         where old.isDeleted && old.id == new.id && old.version < new.version
             && referrers(of: old.place, includesDeleted: true).isEmpty
@@ -122,10 +122,9 @@ extension RegistryState {
                 + "\"\(subject)\", details: [\(messages.joined(separator: ", "))]")
     }
 
-    /// What keeps a schema from following others, as messages; empty when it may.
+    /// Returns a message for each incompatibility with earlier versions; empty if there is none.
     ///
-    /// - Parameter versions: in their order; of levels that are not transitive, only the last
-    ///   counts.
+    /// - Parameter versions: in ascending order. Non-transitive levels check only the last.
     func incompatibilities(
         _ content: SchemaContent, _ schema: ParsedSchema, of subject: SubjectName,
         with versions: [RegisteredSchema], _ settings: SubjectSettings
@@ -162,14 +161,14 @@ extension RegistryState {
 
     // MARK: Look-ups by schema
 
-    /// The version of a subject that is this schema.
+    /// Returns the version of a subject that has this content.
     private func registered(
         _ content: SchemaContent, under subject: SubjectName,
         includesDeleted: Bool = false
     ) -> RegisteredSchema? {
         let versions = (subjects[subject] ?? []).filter { includesDeleted || !$0.isDeleted }
         if let same = versions.last(where: { $0.content == content }) { return same }
-        // A writer may have put the schemas that the registered one refers to into its own.
+        // A client may have inlined the schemas that the registered one references.
         guard content.language == .avro, content.references.isEmpty else { return nil }
         let budget = SchemaBudget()
         return versions.last { version in
@@ -187,14 +186,14 @@ extension RegistryState {
         }
     }
 
-    /// Finds the version that a schema is under a subject.
+    /// Looks up the version under which a subject has a schema.
     func lookUp(
         _ request: SchemaRequest, under subject: SubjectName, normalizes: Bool,
         includesDeleted: Bool
     ) throws(RegistryError) -> RegisteredSchema {
         let settings = settings(of: subject)
         let last = live(subject).last
-        // Metadata that came from an earlier version or from settings need not be sent again.
+        // Clients need not resend metadata inherited from an earlier version or from settings.
         var found: RegisteredSchema?
         for given in [request.content, settings.completed(request.content, after: last)]
         where found == nil {
@@ -211,8 +210,8 @@ extension RegistryState {
 }
 
 extension SubjectSettings {
-    /// A schema with the metadata and rules that it gets from the version before it, where it
-    /// brings none, and from the subject's settings.
+    /// Returns the content with the metadata and rules from the subject's settings. Content that
+    /// has none of its own inherits those of the previous version.
     func completed(_ content: SchemaContent, after last: RegisteredSchema?) -> SchemaContent {
         var content = content
         content.metadata = Self.merged(
@@ -224,7 +223,7 @@ extension SubjectSettings {
         return content
     }
 
-    /// Of what several say, the last counts; lists of rules are merged by the names of rules.
+    /// Merges values, with later ones taking precedence. Rule lists are merged by rule name.
     private static func merged(_ values: JSONValue?...) -> JSONValue? {
         let values = values.compactMap(\.filled)
         guard var merged = values.first?.object, values.count > 1 else { return values.first }

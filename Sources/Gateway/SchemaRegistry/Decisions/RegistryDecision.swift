@@ -1,14 +1,14 @@
 import KafkaText
 
-/// What a request comes to: records to append first, if any, and then the answer. Nothing has
-/// changed until they are replayed.
+/// The outcome of a request: any records to append, and the response to send afterwards. The state
+/// does not change until the records are replayed.
 package struct RegistryDecision: Sendable {
     package var records: [RegistryRecord] = []
     package var status = 200
-    /// Nil for an answer without a body.
+    /// Nil for a response without a body.
     package var body: [UInt8]?
 
-    /// An answer that changes nothing.
+    /// Creates a response that changes nothing.
     init(_ json: JSONValue) { body = json.bytes }
 
     init(_ records: [RegistryRecord], _ json: JSONValue) {

@@ -4,12 +4,12 @@ import SchemaLanguages
 /// A schema as a client sends it.
 struct SchemaRequest: Sendable {
     var content: SchemaContent
-    /// In mode IMPORT, the id that it had elsewhere.
+    /// In IMPORT mode, the schema's ID in its original registry.
     var id: Int?
-    /// The version that it is to become.
+    /// The requested version number.
     var version: Int?
 
-    /// - Throws: `RegistryError` for what is no such request.
+    /// - Throws: `RegistryError` for an invalid request.
     init(_ json: JSONValue) throws(RegistryError) {
         let type = json["schemaType"]?.string ?? SchemaLanguage.avro.rawValue
         guard let language = SchemaLanguage(rawValue: type) else {
@@ -35,9 +35,9 @@ struct SchemaRequest: Sendable {
 }
 
 extension RegistryState {
-    /// A schema by its id, to write and read data with.
+    /// Returns the parsed schema with an ID, for encoding and decoding data.
     ///
-    /// - Throws: `RegistryError` 40403 for an id that no schema has.
+    /// - Throws: `RegistryError` 40403 for an unknown ID.
     package func schema(id: Int, budget: SchemaBudget = SchemaBudget()) throws(RegistryError)
         -> ParsedSchema
     {
@@ -46,9 +46,9 @@ extension RegistryState {
         return try parse(found.content, of: found.subject, budget: budget)
     }
 
-    /// Reads a schema that is registered, or will be, under a subject.
+    /// Parses a schema that is or will be registered under a subject.
     ///
-    /// - Throws: `RegistryError` 42201 with what is wrong.
+    /// - Throws: `RegistryError` 42201 that describes the problem.
     func parse(
         _ content: SchemaContent, of subject: SubjectName, checks: SchemaChecks = .structure,
         budget: SchemaBudget = SchemaBudget()
@@ -62,7 +62,7 @@ extension RegistryState {
         } catch { throw .invalidSchema(error.description) }
     }
 
-    /// The content as it is stored: the text in its usual form, versions of references as numbers.
+    /// Returns the content as it is stored: canonical text, and references with explicit versions.
     func canonical(
         _ content: SchemaContent, of subject: SubjectName, normalizes: Bool, checks: SchemaChecks
     ) throws(RegistryError) -> (content: SchemaContent, schema: ParsedSchema) {
@@ -101,9 +101,9 @@ extension RegistryState {
     }
 }
 
-/// Collects the schemas that a schema uses, each after those that it uses itself.
+/// Collects the schemas that a schema references, in dependency order.
 private struct ReferenceResolver {
-    /// Most schemas that one may use, all together.
+    /// The maximum total number of referenced schemas.
     static let limit = 1000
     static let tooMany = RegistryError.invalidSchema(
         "the references exceed the limit of \(limit) schemas in \(SchemaLimits.depth) levels; "

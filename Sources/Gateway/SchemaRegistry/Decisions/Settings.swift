@@ -1,11 +1,11 @@
 import KafkaText
 import SchemaLanguages
 
-/// Changes settings and modes; of a subject, a context, or all (nil).
+/// Changes the settings and modes of a subject, a context, or the whole registry (nil).
 extension RegistryState {
     private func name(_ subject: SubjectName?) -> SubjectName { subject ?? SubjectName("") }
 
-    /// Sets what a request names; all else stays.
+    /// Updates the settings in the request and keeps all others.
     func configure(
         _ subject: SubjectName?, _ request: JSONValue
     ) throws(RegistryError) -> RegistryDecision {
@@ -16,7 +16,7 @@ extension RegistryState {
         }
         var settings = configs[subject?.key] ?? JSONObject()
         for member in request.members {
-            // The request has another name for it than the answer.
+            // Requests and responses use different names for this setting.
             let name = member.name == "compatibility" ? "compatibilityLevel" : member.name
             guard SubjectSettings.names.contains(name) else { continue }
             settings[name] = member.value == .null ? nil : member.value
@@ -50,7 +50,7 @@ extension RegistryState {
             records(.config(subject?.text), nil), SubjectSettings(object: old).json)
     }
 
-    /// - Parameter force: whether IMPORT is allowed where there are schemas.
+    /// - Parameter force: whether to allow IMPORT even if schemas exist.
     func setMode(
         of subject: SubjectName?, _ request: JSONValue, force: Bool
     ) throws(RegistryError) -> RegistryDecision {
@@ -71,8 +71,8 @@ extension RegistryState {
             .members(["mode": .string(mode.rawValue)]))
     }
 
-    /// Ids that are imported must not meet others: no schema may be there, and what is deleted goes
-    /// for good.
+    /// Prepares for an import, whose IDs must not collide with existing ones. Throws if a live
+    /// schema exists, and permanently deletes the soft-deleted ones.
     private func clear(_ subject: SubjectName) throws(RegistryError) -> [RegistryRecord] {
         let schemas = subjects.keys.sorted().filter(subject.covers).flatMap { subjects[$0] ?? [] }
         if let schema = schemas.first(where: { !$0.isDeleted }) {
@@ -94,7 +94,7 @@ extension RegistryState {
             + records(.clearSubject(subject.text.isEmpty ? nil : subject.text), value.bytes)
     }
 
-    /// - Parameter isRecursive: whether the modes of a context's subjects go too.
+    /// - Parameter isRecursive: whether to also delete the modes of a context's subjects.
     func deleteMode(
         of subject: SubjectName?, isRecursive: Bool
     ) throws(RegistryError) -> RegistryDecision {

@@ -1,10 +1,10 @@
 import KafkaText
 import SchemaLanguages
 
-/// A record of the topic in which a registry keeps all that it knows.
+/// A record of the topic that stores the registry's state.
 package struct RegistryRecord: Sendable, Equatable {
     package let key: [UInt8]
-    /// Nil for what is deleted.
+    /// Nil for a tombstone.
     package let value: [UInt8]?
 
     package init(key: [UInt8], value: [UInt8]?) {
@@ -12,14 +12,14 @@ package struct RegistryRecord: Sendable, Equatable {
         self.value = value
     }
 
-    /// Changes nothing: who has read it has read all that is before it.
+    /// A record without effect. Reading it proves that all earlier records have been read.
     package static let noop = RegistryRecord(key: RecordKey.noop.bytes, value: nil)
 }
 
-/// What a record is about. Compaction keeps the last record of each key, by its bytes.
+/// The key of a registry record. Compaction keeps the last record of each key, compared as bytes.
 enum RecordKey: Sendable, Hashable {
     case schema(SchemaPlace)
-    /// Settings of a subject or context; those of all when there is none.
+    /// The settings of a subject or context; nil for the global ones.
     case config(String?)
     case mode(String?)
     case deleteSubject(String)
@@ -27,10 +27,10 @@ enum RecordKey: Sendable, Hashable {
     case context(String)
     /// Written to find the topic's end.
     case noop
-    /// Of other versions of the usual registry, for which there is no use here.
+    /// A key type from another version of Confluent's registry, which is ignored.
     case unknown
 
-    /// The bytes that the usual registry writes.
+    /// The key as Confluent's registry serializes it.
     var bytes: [UInt8] {
         switch self {
         case .schema(let place):
@@ -76,9 +76,9 @@ enum RecordKey: Sendable, Hashable {
         return JSONValue.object(object).bytes
     }
 
-    /// Reads a key, whatever the order of its members.
+    /// Parses a key, whose members may be in any order.
     ///
-    /// - Throws: `DataError` for what no registry writes.
+    /// - Throws: `DataError` for a malformed key.
     init(_ bytes: [UInt8]) throws(DataError) {
         let json = try JSONValue(parsing: bytes)
         let subject = json["subject"]?.string
@@ -105,8 +105,8 @@ enum RecordKey: Sendable, Hashable {
 }
 
 extension RegisteredSchema {
-    /// The record's value, as the usual registry writes it: Avro is not named, and what is empty is
-    /// left out.
+    /// The record's value as Confluent's registry writes it: the type is omitted for Avro, as are
+    /// empty fields.
     var value: [UInt8] {
         let references = content.references.map(\.json)
         return JSONValue.members([
@@ -118,9 +118,9 @@ extension RegisteredSchema {
         ]).bytes
     }
 
-    /// Reads a record's value.
+    /// Parses a record's value.
     ///
-    /// - Throws: `DataError` for what no registry writes.
+    /// - Throws: `DataError` for a malformed value.
     init(_ place: SchemaPlace, _ json: JSONValue) throws(DataError) {
         guard let id = json["id"]?.integer, let text = json["schema"]?.string else {
             throw DataError("a schema without id or text")
@@ -140,7 +140,7 @@ extension RegisteredSchema {
 }
 
 extension SchemaReference {
-    /// Those that are complete.
+    /// Parses a list of references, skipping incomplete ones.
     static func list(_ json: JSONValue?) -> [SchemaReference] {
         (json?.array ?? []).compactMap { reference in
             guard let name = reference["name"]?.string, let subject = reference["subject"]?.string
@@ -152,6 +152,6 @@ extension SchemaReference {
 }
 
 extension JSONValue? {
-    /// Nil for null too.
+    /// The value, or nil if it is JSON null.
     var filled: JSONValue? { self == .some(.null) ? nil : self }
 }

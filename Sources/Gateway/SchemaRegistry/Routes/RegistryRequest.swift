@@ -2,13 +2,13 @@ import KafkaText
 
 /// A request to the registry's API.
 package struct RegistryRequest: Sendable {
-    /// In capitals.
+    /// The HTTP method in upper case.
     package let method: String
-    /// The parts of the path between slashes, without percent signs.
+    /// The percent-decoded path segments.
     package let path: [String]
     package let query: [(name: String, value: String)]
     package let body: [UInt8]
-    /// Of `/contexts/CONTEXT/…`, which stands before any other path.
+    /// The context from a `/contexts/CONTEXT/…` prefix, which may precede any other path.
     let context: String?
 
     package init(
@@ -37,28 +37,28 @@ package struct RegistryRequest: Sendable {
         }
     }
 
-    /// The part of a list that is asked for: `offset` and `limit`.
+    /// Returns the page of a list that `offset` and `limit` select.
     func page<Element>(_ elements: [Element]) -> ArraySlice<Element> {
         let offset = max(0, text("offset").flatMap { Int($0) } ?? 0)
         let limit = text("limit").flatMap { Int($0) } ?? -1
         return elements.dropFirst(offset).prefix(limit < 0 ? .max : limit)
     }
 
-    /// A subject out of the path, in the context that stands before it.
+    /// Parses a subject from the path, applying the path's context prefix.
     func subject(_ text: String) -> SubjectName {
         let subject = SubjectName(text)
         guard let context, subject.context == SubjectName.defaultContext else { return subject }
         return SubjectName(context: context, name: text)
     }
 
-    /// What settings are for: nil for all.
+    /// Returns the subject or context that settings apply to; nil for the global ones.
     func scope(_ text: String?) -> SubjectName? {
         let subject = subject(text ?? "")
         return subject.text.isEmpty ? nil : subject
     }
 }
 
-/// A version out of a path.
+/// A version in a path.
 enum VersionName {
     case latest
     case number(Int)

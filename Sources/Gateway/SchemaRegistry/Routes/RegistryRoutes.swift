@@ -1,12 +1,13 @@
 import KafkaText
 import SchemaLanguages
 
-/// Answers requests from the state of the registry.
+/// Evaluates requests against the registry's state.
 package struct RegistryRoutes: Sendable {
-    /// The version of the usual registry whose API this is: tools decide by it what they ask for.
+    /// The version of Confluent's registry whose API is implemented. Tools choose their requests by
+    /// it.
     static let version = "8.0.0"
 
-    /// Whether a path is the registry's, of those that a server has besides `/`.
+    /// Returns whether a path other than `/` belongs to the registry.
     package static func owns(_ path: [String]) -> Bool {
         switch path.first {
         case "subjects"?, "schemas"?, "compatibility"?, "config"?, "mode"?, "contexts"?: true
@@ -20,9 +21,10 @@ package struct RegistryRoutes: Sendable {
 
     package init(clusterID: String = "") { self.clusterID = clusterID }
 
-    /// What a request comes to; records that come with it are for the one registry that writes.
+    /// Evaluates a request. Only the registry that is the current writer may append the resulting
+    /// records.
     ///
-    /// - Throws: `RegistryError` with the status and code that clients know.
+    /// - Throws: `RegistryError` with the status and code that clients expect.
     package func decide(
         _ request: RegistryRequest, _ state: RegistryState
     ) throws(RegistryError) -> RegistryDecision {
@@ -43,7 +45,7 @@ package struct RegistryRoutes: Sendable {
         RegistryError(404, "HTTP 404 Not Found: /\(request.path.joined(separator: "/"))")
     }
 
-    /// The path is there, but not with this method.
+    /// Returns the error for a known path with an unsupported method.
     static func noMethod(_ request: RegistryRequest) -> RegistryError {
         RegistryError(
             405,
@@ -151,7 +153,7 @@ package struct RegistryRoutes: Sendable {
 }
 
 extension String {
-    /// The name of a context with the dot before it and no colons.
+    /// The context name with a leading dot and without colons.
     fileprivate var normalizedContext: String {
         let name = drop { $0 == ":" || $0 == "." }.prefix { $0 != ":" }
         return ".\(name)"

@@ -148,8 +148,8 @@ extension RegistryRoutes {
 }
 
 extension RegistryState {
-    /// The schema with an id, in the context of the request or its `subject`; a subject without a
-    /// context may be in any.
+    /// Returns the schema with an ID in the context of the request or its `subject`. For a subject
+    /// without a context, all contexts are searched.
     func schema(_ id: Int, _ request: RegistryRequest) throws(RegistryError) -> RegisteredSchema {
         let subject = request.subject(request.text("subject") ?? "")
         var contexts = [subject.context]
@@ -158,7 +158,7 @@ extension RegistryState {
         }
         for context in contexts {
             let places = places[ContextID(context: context, id: id)] ?? []
-            // In other contexts it counts only under its subject.
+            // In other contexts, the ID must be registered under the subject.
             let own = places.first { $0.subject.name.hasSameBytes(as: subject.name) }
             if let place = own ?? (context.hasSameBytes(as: subject.context) ? places.first : nil),
                 let schema = schema(place)

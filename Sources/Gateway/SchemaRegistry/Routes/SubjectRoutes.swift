@@ -40,7 +40,7 @@ extension RegistryRoutes {
         return RegistryDecision(.array(request.page(names).map { .string($0.text) }))
     }
 
-    /// The last version with certain properties in its metadata.
+    /// Returns the latest version whose metadata has the requested properties.
     private func latest(
         _ request: RegistryRequest, _ subject: SubjectName, _ state: RegistryState
     ) throws(RegistryError) -> RegistryDecision {
@@ -66,7 +66,8 @@ extension RegistryRoutes {
                 try SchemaRequest(try request.json()), under: subject,
                 normalizes: request.flag("normalize"), force: request.flag("force"))
         case ("DELETE", 4):
-            // `latest` is the last that is not deleted, but for good the last of all.
+            // `latest` is the last live version, or the last of all versions for a permanent
+            // delete.
             let isPermanent = request.flag("permanent")
             let version = try state.version(
                 try VersionName(request.path[3]), of: subject, includesDeleted: true,
@@ -124,7 +125,7 @@ extension RegistryRoutes {
 }
 
 extension RegistryState {
-    /// The subject that another name stands for.
+    /// Resolves a subject alias.
     func alias(of subject: SubjectName) -> SubjectName {
         guard let alias = configs[subject.key]?["alias"]?.string, !alias.isEmpty else {
             return subject
@@ -132,7 +133,8 @@ extension RegistryState {
         return subject.reference(alias)
     }
 
-    /// Subjects in the order of their names: those with `subjectPrefix`, of all contexts without.
+    /// Returns the subjects that match `subjectPrefix`, sorted by name. Without it, all contexts
+    /// are included unless the path names one.
     func subjects(withPrefix request: RegistryRequest) -> [SubjectName] {
         let prefix = request.text("subjectPrefix") ?? (request.context == nil ? ":*:" : "")
         guard !prefix.hasPrefix(":*:") else {
@@ -165,7 +167,7 @@ extension RegistryState {
         }
     }
 
-    /// The text, in the form that `format` asks for.
+    /// Returns the schema's text in the requested `format`.
     func text(
         _ schema: RegisteredSchema, _ request: RegistryRequest,
         budget: SchemaBudget = SchemaBudget()
@@ -193,7 +195,7 @@ extension RegistryState {
         return .object(json)
     }
 
-    /// What does not depend on where a schema is registered.
+    /// Returns the fields that do not depend on where a schema is registered.
     func contentJSON(
         _ schema: RegisteredSchema, _ request: RegistryRequest,
         budget: SchemaBudget = SchemaBudget()

@@ -2,7 +2,7 @@ import Crypto
 import KafkaText
 import SchemaLanguages
 
-/// A version of another subject's schema, under the name by which a schema uses it.
+/// A named reference to a version of another subject.
 package struct SchemaReference: Sendable, Hashable {
     package let name: String
     package let subject: String
@@ -26,14 +26,14 @@ package struct SchemaReference: Sendable, Hashable {
     }
 }
 
-/// What makes a schema the same as another one, which then has the same id.
+/// The parts that define a schema's identity. Schemas with equal content share an ID.
 struct SchemaContent: Sendable, Hashable {
     var language: SchemaLanguage
     var text: String
     var references: [SchemaReference] = []
-    /// Tags and properties that somebody gave it; kept as they are.
+    /// User-defined tags and properties, stored verbatim.
     var metadata: JSONValue?
-    /// Rules that clients apply; kept as they are.
+    /// Rules that clients apply, stored verbatim.
     var ruleSet: JSONValue?
 
     static func == (a: SchemaContent, b: SchemaContent) -> Bool {
@@ -48,7 +48,7 @@ struct SchemaContent: Sendable, Hashable {
         hasher.combine(ruleSet)
     }
 
-    /// As the usual registry computes it.
+    /// The GUID, computed as in Confluent's registry.
     fileprivate var guid: String {
         var hash = Insecure.MD5()
         hash.update(data: Array(text.utf8))
@@ -77,7 +77,7 @@ struct SchemaContent: Sendable, Hashable {
         "disabled",
     ]
 
-    /// Names and values one after the other.
+    /// Hashes the names and values in sequence.
     private static func add(_ value: JSONValue, to hash: inout Insecure.MD5) {
         switch value {
         case .string(let text): hash.update(data: Array(text.utf8))
@@ -105,9 +105,9 @@ struct RegisteredSchema: Sendable {
     let version: Int
     let id: Int
     let content: SchemaContent
-    /// An id without a context, of the content alone.
+    /// A context-independent ID derived from the content.
     let guid: String
-    /// Only those who ask for deleted versions get it; it can still be read by id.
+    /// Whether the version is soft-deleted. It is then returned only by ID or with `deleted`.
     var isDeleted: Bool
 
     init(subject: SubjectName, version: Int, id: Int, content: SchemaContent, isDeleted: Bool) {
@@ -122,19 +122,19 @@ struct RegisteredSchema: Sendable {
     var place: SchemaPlace { SchemaPlace(subject: subject, version: version) }
 }
 
-/// Where a schema is registered.
+/// The subject and version under which a schema is registered.
 package struct SchemaPlace: Sendable, Hashable {
     let subject: SubjectName
     let version: Int
 }
 
-/// Who may change what.
+/// The mode that determines which changes are allowed.
 enum RegistryMode: String, Sendable, CaseIterable {
     case readWrite = "READWRITE"
     case readOnly = "READONLY"
-    /// Read only, whatever the mode of a subject says.
+    /// Read-only, regardless of a subject's own mode.
     case readOnlyOverride = "READONLY_OVERRIDE"
-    /// Schemas come with the ids that they had elsewhere, and are not checked.
+    /// Schemas are registered with their original IDs and are not checked.
     case `import` = "IMPORT"
 
     var isReadOnly: Bool { self == .readOnly || self == .readOnlyOverride }

@@ -1,9 +1,9 @@
 import KafkaText
 import SchemaLanguages
 
-/// Settings of subjects: their own, else those of their context, else those of all.
+/// Resolves a subject's settings: its own, then its context's, then the global ones.
 extension RegistryState {
-    /// Those that hold for a subject, one by one.
+    /// Returns a subject's effective settings, resolving each one separately.
     func settings(of subject: SubjectName) -> SubjectSettings {
         var object = JSONObject()
         for key in scopes(of: subject).reversed() {
@@ -12,14 +12,14 @@ extension RegistryState {
         return SubjectSettings(object: object)
     }
 
-    /// The mode that holds for a subject.
+    /// Returns a subject's effective mode.
     func mode(of subject: SubjectName) -> RegistryMode {
         if modes[nil] == .readOnlyOverride { return .readOnlyOverride }
         for key in scopes(of: subject) { if let mode = modes[key] { return mode } }
         return .readWrite
     }
 
-    /// Where settings of a subject may be, the nearest first.
+    /// Returns the scopes that may hold a subject's settings, most specific first.
     private func scopes(of subject: SubjectName) -> [UTF8Key?] {
         let context =
             subject.context == SubjectName.defaultContext ? nil : UTF8Key(subject.contextText)
@@ -28,11 +28,11 @@ extension RegistryState {
     }
 }
 
-/// What has been set, under the names that records have.
+/// The configured settings, under the names used in records.
 struct SubjectSettings: Sendable {
     let object: JSONObject
 
-    /// In the order in which records have them.
+    /// The setting names, in the order used in records.
     static let names = [
         "alias", "aliasForDeks", "normalize", "validateFields", "validateNewSchemas",
         "validateRules", "compatibilityLevel", "compatibilityPolicy", "compatibilityGroup",
@@ -44,14 +44,14 @@ struct SubjectSettings: Sendable {
     }
     var normalizes: Bool { object["normalize"]?.boolean ?? false }
     var isLenient: Bool { object["compatibilityPolicy"]?.string == "LENIENT" }
-    /// Checks names and default values of new schemas.
+    /// The validation of new schemas, which covers names and default values unless disabled.
     var checks: SchemaChecks {
         object["validateNewSchemas"]?.boolean ?? true ? .all : .structure
     }
-    /// A property of schemas: only those with the same value must be compatible.
+    /// The name of a metadata property. Only schemas with the same value for it must be compatible.
     var group: String? { object["compatibilityGroup"]?.string }
 
-    /// As the answer to a request for them.
+    /// The settings as a response body.
     var json: JSONValue {
         var object = object
         if object["compatibilityLevel"] == nil {

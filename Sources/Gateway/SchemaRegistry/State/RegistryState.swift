@@ -1,10 +1,10 @@
 import KafkaText
 
-/// All that a registry knows. Only replay of its topic changes it (decide, append, replay).
+/// The registry's state. It changes only by replaying the topic (decide, append, replay).
 package struct RegistryState: Sendable {
-    /// By subject, in the order of versions.
+    /// The versions of each subject, in ascending order.
     private(set) var subjects: [SubjectName: [RegisteredSchema]] = [:]
-    /// Where each id of a context is registered.
+    /// The subjects and versions under which each ID is registered.
     private(set) var places: [ContextID: [SchemaPlace]] = [:]
     private var ids: [ContentKey: Int] = [:]
     private var guids: [String: [ContextID]] = [:]
@@ -13,16 +13,16 @@ package struct RegistryState: Sendable {
     /// The registered places, for references that earlier releases stored in another spelling.
     private var mergedPlaces: [MergedPlace: [SchemaPlace]] = [:]
     private var highestIDs: UTF8Dictionary<Int> = [:]
-    /// Without the default one.
+    /// The contexts, excluding the default one.
     private(set) var contexts = UTF8Set()
-    /// Of a subject or context, or of all (nil).
+    /// The settings by subject or context; nil for the global ones.
     private(set) var configs: [UTF8Key?: JSONObject] = [:]
     private(set) var modes: [UTF8Key?: RegistryMode] = [:]
-    /// Keys that other versions wrote with other bytes: compaction would keep their records, so
-    /// that they have to be deleted when the key is written anew.
+    /// Alternative serializations of keys, written by other versions. Compaction would keep their
+    /// records, so they need tombstones when the key is written again.
     private var otherKeys: [RecordKey: Set<[UInt8]>] = [:]
 
-    /// An id is one of a context.
+    /// A schema ID, which is scoped to a context.
     struct ContextID: Hashable {
         let context: String
         let id: Int
@@ -57,9 +57,9 @@ package struct RegistryState: Sendable {
 
     // MARK: Replay
 
-    /// Takes a record of the topic.
+    /// Applies a record from the topic.
     ///
-    /// - Throws: `DataError` for a record that no registry writes; it changes nothing.
+    /// - Throws: `DataError` for a malformed record, which has no effect.
     package mutating func replay(_ record: RegistryRecord) throws(DataError) {
         let key = try RecordKey(record.key)
         let json = try record.value.map { value throws(DataError) in
@@ -98,7 +98,7 @@ package struct RegistryState: Sendable {
         }
     }
 
-    /// Without what only the record needs.
+    /// Returns the settings without the record's bookkeeping fields.
     private static func settings(_ value: JSONObject) -> JSONObject {
         var settings = value
         for name in ["subject", "offset", "ts"] { settings[name] = nil }
@@ -107,7 +107,7 @@ package struct RegistryState: Sendable {
 
     private mutating func add(_ schema: RegisteredSchema) throws(DataError) {
         let id = ContextID(context: schema.subject.context, id: schema.id)
-        // Not by bytes: earlier releases gave Unicode-equivalent schemas one id.
+        // Compare as `String`, not bytes: earlier releases gave Unicode-equivalent schemas one ID.
         if let other = self.schema(id), other.content.text != schema.content.text {
             throw DataError(
                 "\(schema.subject) version \(schema.version) has the id \(schema.id) of another "
@@ -181,10 +181,10 @@ package struct RegistryState: Sendable {
         places[id]?.contains { schema($0)?.content == content } ?? false
     }
 
-    /// Any of the versions with that id, which are all the same schema.
+    /// Returns any version with this ID; they all have the same schema.
     func schema(_ id: ContextID) -> RegisteredSchema? { places[id]?.first.flatMap(schema) }
 
-    /// Those that are not deleted, in the order of versions.
+    /// Returns a subject's versions that are not deleted, in ascending order.
     func live(_ subject: SubjectName) -> [RegisteredSchema] {
         (subjects[subject] ?? []).filter { !$0.isDeleted }
     }
@@ -198,9 +198,9 @@ package struct RegistryState: Sendable {
 
     func highestID(in context: String) -> Int { highestIDs[context] ?? 0 }
 
-    /// Schemas that refer to one.
+    /// Returns the schemas that reference a version.
     ///
-    /// - Parameter includesDeleted: whether those count that are deleted, but could come back.
+    /// - Parameter includesDeleted: whether to include soft-deleted schemas.
     func referrers(of place: SchemaPlace, includesDeleted: Bool) -> [RegisteredSchema] {
         (referrers[MergedPlace(place)] ?? []).compactMap(schema)
             .filter { user in
@@ -212,7 +212,8 @@ package struct RegistryState: Sendable {
             .sorted { ($0.id, $0.subject, $0.version) < ($1.id, $1.subject, $1.version) }
     }
 
-    /// Records that give a key another value, in whatever bytes the key has been written so far.
+    /// Returns the records that set a key's value, with tombstones for its alternative
+    /// serializations.
     func records(_ key: RecordKey, _ value: [UInt8]?) -> [RegistryRecord] {
         let others = (otherKeys[key] ?? []).sorted { $0.lexicographicallyPrecedes($1) }
         return others.map { RegistryRecord(key: $0, value: nil) }

@@ -1,16 +1,16 @@
 import KafkaText
 
-/// What schemas are registered under: a name in a context, of which each has its own ids.
+/// A subject: a name within a context. Each context has its own schema IDs.
 ///
 /// `orders-value` is in the default context, `:.staging:orders-value` in the context `.staging`,
 /// and `:.staging:` is that context itself.
 package struct SubjectName: Sendable, Hashable {
-    /// With the dot before it; `.` is the default.
+    /// The context, including its leading dot; `.` is the default.
     package let context: String
     package let name: String
 
     static let defaultContext = "."
-    /// Where settings are that hold for all contexts.
+    /// The context whose settings apply to all contexts.
     static let globalContext = ".__GLOBAL"
 
     package init(context: String = defaultContext, name: String) {
@@ -18,7 +18,7 @@ package struct SubjectName: Sendable, Hashable {
         self.name = name
     }
 
-    /// Reads a subject as it stands in URLs and records.
+    /// Parses a subject as written in URLs and records.
     package init(_ text: String) {
         guard text.hasPrefix(":.") else {
             self.init(name: text)
@@ -29,7 +29,7 @@ package struct SubjectName: Sendable, Hashable {
         self.init(context: String(rest[..<end]), name: String(rest[end...].dropFirst()))
     }
 
-    /// A subject that a schema of this one refers to: it is in the same context unless it says
+    /// Resolves a subject referenced from this one. It is in the same context unless it names
     /// another.
     func reference(_ text: String) -> SubjectName {
         let other = SubjectName(text)
@@ -40,16 +40,16 @@ package struct SubjectName: Sendable, Hashable {
     /// Whether it stands for all subjects of its context.
     var isContext: Bool { name.isEmpty }
 
-    /// The context as a subject: empty for the default one.
+    /// The context as a subject prefix; empty for the default context.
     var contextText: String { context == Self.defaultContext ? "" : ":\(context):" }
 
-    /// Whether `subject` is this one, or in the context that this one is.
+    /// Returns whether `subject` is this subject or, if this is a context, belongs to it.
     func covers(_ subject: SubjectName) -> Bool {
         guard isContext else { return self == subject }
         return context == Self.globalContext || context.hasSameBytes(as: subject.context)
     }
 
-    /// - Parameter isSetting: whether it is for a setting, which contexts have too.
+    /// - Parameter isSetting: whether the name is used for a setting, which contexts can have too.
     func isValid(isSetting: Bool) -> Bool {
         let isPrintable = text.unicodeScalars.allSatisfy {
             $0.value >= 0x20 && !(0x7f...0x9f).contains($0.value)
