@@ -3,45 +3,46 @@ import Logging
 import MartletClient
 import Synchronization
 
-/// Fetches new records once for all readers of one user who are at the ends of partitions, and
-/// keeps the latest for them. It has a consumer for as long as it has readers.
+/// Fetches new records once for all of a user's readers that are at the end of a partition, and
+/// caches the latest batches for them. Its consumer exists only while it has readers.
 package final class SharedFetch: Sendable {
-    /// What there is for a reader.
+    /// The result of a read.
     enum Found {
         case batch(ConsumerBatch, isLast: Bool)
         case nothingYet
-        /// The reader is too far behind, or the partition cannot be read: it has to fetch itself.
+        /// The reader is too far behind, or the partition is unreadable. The reader must fetch on
+        /// its own.
         case gone
     }
 
-    /// The end of a partition.
+    /// The cached tail of a partition.
     private struct Tail {
-        /// The offset after what has been fetched.
+        /// The offset after the last fetched record.
         var end: Offset
         var batches: [ConsumerBatch] = []
         var readers: [ObjectIdentifier: (reader: SharingConsumer, position: Offset)] = [:]
-        /// Whether anybody has asked to join since the last sweep.
+        /// Whether a reader has tried to join since the last sweep.
         var isWanted = true
     }
 
     private struct State {
         var consumer: Consumer?
         var tails: [TopicPartition: Tail] = [:]
-        /// The batches of all tails, the oldest first.
+        /// The batches of all tails, oldest first.
         var kept: [(id: TopicPartition, bytes: Int)] = []
         var keptBytes = 0
     }
 
-    /// How soon it finds out that nobody reads a partition any more.
+    /// The interval at which partitions without readers are dropped.
     private static let sweepInterval = Duration.seconds(5)
-    /// Of all tails together.
+    /// The limits for all tails combined.
     static let (mostBytes, mostBatches) = (2 << 20, 1000)
 
     private let settings: @Sendable () throws(ClientError) -> ConsumerSettings
     private let log: Logger
     private let state = Mutex(State())
 
-    /// - Parameter settings: those of the readers, as far as they decide what can be read.
+    /// - Parameter settings: the readers' settings that determine which records are visible.
     package init(
         log: Logger, settings: @escaping @Sendable () throws(ClientError) -> ConsumerSettings
     ) {
@@ -51,9 +52,10 @@ package final class SharedFetch: Sendable {
 
     // MARK: Readers
 
-    /// Has a reader woken whenever a partition has records at `position` or after.
+    /// Registers a reader to be woken whenever the partition has records at or after `position`.
     ///
-    /// - Returns: `false` where it is ahead of the reader, or only begins to fetch the partition.
+    /// - Returns: `false` if the shared fetch is ahead of the reader or has only just started on
+    ///   the partition.
     func join(
         _ reader: SharingConsumer, _ id: TopicPartition, at position: Offset
     ) throws(ClientError) -> Bool {
@@ -77,7 +79,7 @@ package final class SharedFetch: Sendable {
         state.withLock { $0.tails[id]?.readers[ObjectIdentifier(reader)] = nil }
     }
 
-    /// The next batch that a reader has not had.
+    /// Returns the reader's next unread batch.
     func next(for reader: SharingConsumer, _ id: TopicPartition) -> Found {
         state.withLock { state in
             let name = ObjectIdentifier(reader)
@@ -118,7 +120,7 @@ package final class SharedFetch: Sendable {
                 }
             } while try dropUnused(consumer)
         } catch {
-            // Each finds out by itself whether it is concerned.
+            // Each reader finds out on its own whether the error affects it.
             log.debug("readers fetch by themselves again: \(error)")
             let tails = state.withLock { state in
                 defer { state = State() }
@@ -130,7 +132,7 @@ package final class SharedFetch: Sendable {
         }
     }
 
-    /// Adds a batch to its tail, and makes room for it; tells who waits for it.
+    /// Appends a batch to its tail and evicts old batches. Returns the readers to wake.
     private func keep(_ batch: ConsumerBatch) -> [SharingConsumer] {
         let bytes = batch.records.reduce(0) { $0 + ($1.keySize ?? 0) + ($1.valueSize ?? 0) + 64 }
         return state.withLock { state in
@@ -146,7 +148,8 @@ package final class SharedFetch: Sendable {
                 state.keptBytes -= oldest.bytes
                 guard var tail = state.tails.removeValue(forKey: oldest.id) else { continue }
                 let start = tail.batches.removeFirst().nextOffset
-                // They were woken for it, and learn that it is gone when they ask.
+                // These readers were already woken for the batch, and get `gone` on their next
+                // read.
                 for (name, one) in tail.readers where one.position < start {
                     tail.readers[name] = nil
                 }
@@ -156,7 +159,7 @@ package final class SharedFetch: Sendable {
         }
     }
 
-    /// Fetches no more what nobody reads; tells whether anything is left.
+    /// Stops fetching partitions without readers. Returns whether any partition remains.
     private func dropUnused(_ consumer: Consumer) throws(ClientError) -> Bool {
         try state.withLock { state throws(ClientError) in
             let used = state.tails.filter { $1.isWanted || !$1.readers.isEmpty }

@@ -2,25 +2,25 @@ import KafkaWire
 import MartletClient
 import Synchronization
 
-/// A consumer that has its records from a `SharedFetch` where it is at the end of a partition, and
-/// fetches by itself where it is behind.
+/// A consumer that reads from a `SharedFetch` while it is at the end of a partition, and fetches on
+/// its own while it lags.
 ///
-/// A shared partition is paused, and the consumer's own position in it stands still.
+/// A shared partition is paused, so the underlying consumer's position does not advance.
 package final class SharingConsumer: Sendable {
     private struct State {
-        /// Where shared partitions go on, and whether they are among the ready ones.
+        /// The next offset of each shared partition, and whether it is in `ready`.
         var shared: [TopicPartition: (position: Offset, isReady: Bool)] = [:]
-        /// Those that may have records, in the order of their turns.
+        /// The shared partitions that may have records, in round-robin order.
         var ready: [TopicPartition] = []
         var isSharedFirst = false
         var nextJoin = ContinuousClock.now + joinInterval
         var isClosed = false
     }
 
-    /// How often it looks for partitions that can be shared.
+    /// The interval between checks for partitions that can be shared.
     private static let joinInterval = Duration.seconds(1)
 
-    /// Its positions and its assignment are changed by `move`.
+    /// The underlying consumer. Change its positions and assignment only through `move`.
     package let consumer: Consumer
     private let fetch: SharedFetch
     private let state = Mutex(State())
@@ -30,20 +30,20 @@ package final class SharingConsumer: Sendable {
         self.fetch = fetch
     }
 
-    /// Has the consumer fetch all by itself from where it has read to, then calls `body`. It is due
-    /// when a group changes the assignment, too.
+    /// Stops sharing all partitions, restores the consumer's own positions, then calls `body`. Also
+    /// call it when the group changes the assignment.
     package func move(
         _ body: (Consumer) throws(ClientError) -> Void = { _ in }
     ) throws(ClientError) {
         try state.withLock { state throws(ClientError) in
-            // A wait without an end in sight gets one.
+            // Interrupt a pending poll, which could otherwise wait indefinitely.
             consumer.interrupt()
             for id in Array(state.shared.keys) { try leave(id, &state) }
             try body(consumer)
         }
     }
 
-    /// Reads these partitions and no others, each from an offset on.
+    /// Assigns exactly these partitions and seeks to the given offsets.
     package func assign(from positions: [TopicPartition: Offset]) throws(ClientError) {
         try move { consumer throws(ClientError) in
             try consumer.assign(Array(positions.keys))
@@ -61,10 +61,10 @@ package final class SharingConsumer: Sendable {
 
     // MARK: Reading
 
-    /// As `Consumer.poll`.
+    /// Polls like `Consumer.poll`.
     package func poll(timeout: Duration) async throws(ClientError) -> ConsumerBatch? {
         let end = ContinuousClock.now + timeout
-        // By turns, so that neither kind of partition starves the other.
+        // Alternate, so that neither kind of partition starves the other.
         let isSharedFirst = state.withLock { state in
             state.isSharedFirst.toggle()
             return state.isSharedFirst
@@ -77,7 +77,7 @@ package final class SharingConsumer: Sendable {
             guard !Task.isCancelled, !state.withLock({ $0.isClosed }) else { return nil }
             let nextJoin = try join(now)
             guard now < end else { return nil }
-            // A shared partition that gets records interrupts it.
+            // New records in a shared partition interrupt this wait.
             let wait = min(end, nextJoin ?? end) - now
             if let batch = try await consumer.poll(timeout: wait) { return batch }
         }
@@ -88,7 +88,7 @@ package final class SharingConsumer: Sendable {
             while !state.ready.isEmpty {
                 let id = state.ready.removeFirst()
                 state.shared[id]?.isReady = false
-                // The group may have taken it away.
+                // The group may have revoked the partition.
                 switch consumer.lag(of: id) == nil ? .gone : fetch.next(for: self, id) {
                 case .nothingYet: break
                 case .gone: try leave(id, &state)
@@ -102,7 +102,7 @@ package final class SharingConsumer: Sendable {
         }
     }
 
-    /// A shared partition has news.
+    /// Signals that a shared partition has changed.
     func wake(_ id: TopicPartition) {
         state.withLock { state in
             guard state.shared[id]?.isReady == false else { return }
@@ -114,11 +114,12 @@ package final class SharingConsumer: Sendable {
 
     // MARK: Joining and leaving
 
-    /// The partitions that it does not fetch by itself now.
+    /// The partitions that are currently read through the shared fetch.
     var shared: Set<TopicPartition> { state.withLock { Set($0.shared.keys) } }
 
-    /// Shares the partitions that are read to their ends; tells when to look again, if any are
-    /// left. The consumer must have no batch out: its position would be before that.
+    /// Starts sharing the partitions that have been read to the end. Returns when to check again,
+    /// or nil if all are shared. No batch may be outstanding, or the consumer's position would
+    /// precede it.
     private func join(_ now: ContinuousClock.Instant) throws(ClientError) -> ContinuousClock
         .Instant?
     {
@@ -150,7 +151,7 @@ package final class SharingConsumer: Sendable {
         }
     }
 
-    /// Does something with a partition that the group may take away at any moment.
+    /// Runs an operation on a partition, ignoring the error if the group has just revoked it.
     private func whileAssigned(_ body: () throws(ClientError) -> Void) throws(ClientError) {
         do { try body() } catch {
             guard case .invalidState = error else { throw error }
