@@ -4,37 +4,38 @@ public import KafkaRecords
 ///
 /// Times are in milliseconds, sizes in bytes.
 public struct LogConfig: Sendable, Equatable {
-    /// `segment.bytes`: a segment is not made larger, but for a single append that alone is.
+    /// `segment.bytes`: the maximum segment size, exceeded only by a single larger append.
     public var segmentBytes = 1 << 30
-    /// `segment.ms`: a segment takes records for so long, counted by record timestamps.
+    /// `segment.ms`: how long a segment accepts records, measured by record timestamps.
     public var segmentMs: Int64 = 604_800_000
-    /// `segment.jitter.ms`: at most so much is taken off `segmentMs`, to spread the rolls.
+    /// `segment.jitter.ms`: the maximum amount subtracted from `segmentMs` to stagger segment
+    /// rolls.
     public var segmentJitterMs: Int64 = 0
-    /// `segment.index.bytes`: a segment whose index is this large is not written to any more.
+    /// `segment.index.bytes`: the index size at which a segment is rolled.
     public var segmentIndexBytes = 10 << 20
-    /// `index.interval.bytes`: bytes of log between two index entries, about.
+    /// `index.interval.bytes`: the approximate number of log bytes between index entries.
     public var indexIntervalBytes = 4096
     /// `retention.ms`; -1 for no limit.
     public var retentionMs: Int64 = 604_800_000
     /// `retention.bytes`; -1 for no limit.
     public var retentionBytes = -1
-    /// `cleanup.policy` has `compact`.
+    /// Whether `cleanup.policy` includes `compact`.
     public var compact = false
-    /// `cleanup.policy` has `delete`.
+    /// Whether `cleanup.policy` includes `delete`.
     public var delete = true
-    /// `min.insync.replicas`: fewer in sync, and nothing is committed.
+    /// `min.insync.replicas`: no record is committed while the ISR is smaller than this.
     public var minInSyncReplicas = 1
-    /// `leader.replication.throttled.replicas`, `follower.replication.throttled.replicas`: whose
-    /// traffic the throttled rate of a broker bounds.
+    /// `leader.replication.throttled.replicas`, `follower.replication.throttled.replicas`: the
+    /// replicas that the broker's throttled rate applies to.
     public var leaderThrottled = ThrottledReplicas.none
     public var followerThrottled = ThrottledReplicas.none
-    /// `max.message.bytes`: the largest batch that is taken.
+    /// `max.message.bytes`: the maximum size of a batch.
     public var maxMessageBytes = 1_048_588
     /// `min.cleanable.dirty.ratio`, 0 to 1.
     public var minCleanableDirtyRatio = 0.5
     /// `delete.retention.ms`: how long the cleaner keeps tombstones.
     public var deleteRetentionMs: Int64 = 86_400_000
-    /// `file.delete.delay.ms`: how long a segment given up stays on disk.
+    /// `file.delete.delay.ms`: how long a deleted segment stays on disk.
     public var fileDeleteDelayMs: Int64 = 60_000
     /// `min.compaction.lag.ms`.
     public var minCompactionLagMs: Int64 = 0
@@ -50,14 +51,14 @@ public struct LogConfig: Sendable, Equatable {
     public var compressionType: CompressionType?
     /// The level of `compressionType`; `nil` for the codec's default.
     public var compressionLevel: Int?
-    /// `flush.messages`: a flush is due after so many records.
+    /// `flush.messages`: the number of records after which a flush is due.
     public var flushMessages = Int64.max
-    /// `flush.ms`: a flush is due after so long.
+    /// `flush.ms`: the time after which a flush is due.
     public var flushMs = Int64.max
-    /// `producer.id.expiration.ms` (a broker config): a producer not heard of for so long is
-    /// forgotten.
+    /// `producer.id.expiration.ms` (a broker config): the idle time after which a producer's state
+    /// expires.
     public var producerIDExpirationMs: Int64 = 86_400_000
-    /// Most bytes that the records of one batch may take when the broker decompresses them.
+    /// The maximum size of one batch's records when the broker decompresses them.
     public var maxDecompressedBatchBytes = 64 << 20
 
     /// Kafka's defaults.
@@ -75,8 +76,8 @@ public enum ThrottledReplicas: Sendable, Equatable {
         public let broker: Int32
     }
 
-    /// Takes the entries of a list: `*`, or `partition:broker` each. What is neither is passed
-    /// over, as it was refused when it was set.
+    /// Parses list entries of the form `*` or `partition:broker`. Other entries are ignored,
+    /// because they are rejected when the config is set.
     public init(_ entries: [String]) {
         if entries.contains("*") {
             self = .all
@@ -91,7 +92,7 @@ public enum ThrottledReplicas: Sendable, Equatable {
         self = replicas.isEmpty ? .none : .some(replicas)
     }
 
-    /// Whether the replica of a partition on a broker is among them.
+    /// Returns whether the replica of `partition` on `broker` is throttled.
     public func contains(partition: Int32, broker: Int32) -> Bool {
         switch self {
         case .none: false

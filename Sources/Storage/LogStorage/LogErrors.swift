@@ -2,14 +2,12 @@ public import KafkaWire
 
 /// Why a log could not be opened, read or changed.
 public enum LogError: Error, Sendable, Equatable {
-    /// The offset asked for is not one that the log has; the log reaches from `start` to `end`
-    /// (exclusive).
+    /// The requested offset is outside the log, which spans `start` to `end` (exclusive).
     case offsetOutOfRange(requested: Offset, start: Offset, end: Offset)
-    /// A call to the file system failed. When it was a write or a sync the log is failed from now
-    /// on.
+    /// A file system call failed. A failed write or sync also marks the log as failed.
     case io(FileError)
-    /// What is on disk makes no sense, and recovery cannot tell what it was.
+    /// The data on disk is corrupt and cannot be recovered.
     case corrupt(String)
-    /// An earlier write or sync failed; nothing is written any more until the log is opened again.
+    /// An earlier write or sync failed. The log rejects writes until it is reopened.
     case failed(FileError)
 }

@@ -1,21 +1,22 @@
 public import KafkaWire
 
-/// What one flush makes durable: made under the log's lock, run off it, completed under it.
+/// The work of one flush. It is created under the log's lock, run without the lock, and completed
+/// under it.
 public final class FlushTicket: Sendable {
-    /// Everything below is durable once `run` has returned.
+    /// All lower offsets are durable once `run` has succeeded.
     public let endOffset: Offset
     let generation: Int
     private let log: LogIdentity
-    /// The base offsets of the rolled segments that are synced, and the snapshots.
+    /// The offsets of the rolled segments and the snapshots that this flush syncs.
     let segments: [Offset]
     let snapshots: [Offset]
-    /// How many names the log had made.
+    /// The log's count of directory entry changes when the ticket was created.
     let nameCount: Int
     let files: [any StorageFile]
     let epochs: (path: String, text: String)?
     let directories: [String]
     let fileSystem: any FileSystem
-    /// Set when the files to sync could not even be found.
+    /// Set if the files to sync could not be collected.
     let failure: FileError?
 
     init(
@@ -36,16 +37,17 @@ public final class FlushTicket: Sendable {
         self.fileSystem = fileSystem
     }
 
-    /// Whether it is a flush of that log.
+    /// Returns whether this ticket belongs to `log`.
     func isFlush(of log: LogIdentity) -> Bool { self.log === log }
 
-    /// Has the system begin to write what `run` will wait for; a hint, whose failure shows there.
+    /// Starts writeback of the data that `run` will wait for. This is a hint; any failure surfaces
+    /// in `run`.
     public func startWriting() {
         for file in files { file.startWriting() }
     }
 
-    /// Syncs; blocks, and needs no lock. What came of it is for `PartitionLog.completeFlush`,
-    /// whatever it is.
+    /// Syncs the files. Blocks, and needs no lock. Always pass the result to
+    /// `PartitionLog.completeFlush`, even after a failure.
     public func run() -> FlushResult {
         do throws(FileError) {
             try sync()
@@ -68,20 +70,21 @@ public final class FlushTicket: Sendable {
     }
 }
 
-/// What came of a flush. After a failure nobody can tell what is on disk, and a later sync that
-/// succeeds would say nothing about it.
+/// The result of a flush. After a failure the state on disk is unknown, even if a later sync
+/// succeeds.
 public struct FlushResult: Sendable {
     let ticket: FlushTicket
     let failure: FileError?
 }
 
 extension PartitionLog {
-    /// Notes what is to be synced for all that the log holds now; `nil` when all is on disk.
+    /// Returns a ticket that makes the log's current contents durable, or `nil` if they already
+    /// are.
     ///
-    /// A log that never held a record has nothing to lose: its files are made anew when they are
-    /// gone.
+    /// A log that never held a record needs no flush, because its files are recreated if they are
+    /// lost.
     ///
-    /// The ticket of a failed log fails when it is run. There is none for a retired one.
+    /// The ticket of a failed log fails when it is run. A retired log returns `nil`.
     public func beginFlush() -> FlushTicket? {
         if isRetired { return nil }
         let isClean =
@@ -105,7 +108,8 @@ extension PartitionLog {
             directories: directoriesToSync, fileSystem: fileSystem, failure: failure)
     }
 
-    /// Oldest first, so that what is on disk after a power cut is a prefix of the log.
+    /// Returns the files to sync, oldest first, so that a power failure leaves a prefix of the log
+    /// on disk.
     private func filesToSync() throws(FileError) -> [any StorageFile] {
         var files: [any StorageFile] = []
         if unsynced.metadata {
@@ -144,9 +148,8 @@ extension PartitionLog {
         return directories
     }
 
-    /// Takes over what a ticket has made durable. A failed one fails the log for good: its owner
-    /// takes the directory offline. What a ticket of a log did that this one has replaced is of no
-    /// interest.
+    /// Applies the result of a flush. A failure permanently fails the log, and its owner takes the
+    /// directory offline. Results from a log that this one has replaced are ignored.
     public func completeFlush(_ result: FlushResult) throws(FileError) {
         guard result.ticket.isFlush(of: identity) else { return }
         if let error = result.failure {
@@ -155,7 +158,8 @@ extension PartitionLog {
             throw error
         }
         let ticket = result.ticket
-        // A truncation since then may have put other records below the ticket's end.
+        // A truncation since the flush started may have replaced records below the ticket's end
+        // offset.
         guard ticket.generation == unsynced.generation else {
             return
         }
@@ -178,7 +182,7 @@ extension PartitionLog {
         moving?.heldFlush = max(held, end)
     }
 
-    /// Flushes at once, on the caller's thread.
+    /// Flushes synchronously on the caller's thread.
     public func flush() throws(LogError) {
         guard let ticket = beginFlush() else { return }
         let result = ticket.run()

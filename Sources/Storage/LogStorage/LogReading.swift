@@ -1,11 +1,11 @@
 public import KafkaWire
 
-/// A stretch of a `.log` file, of whole batches. The file stays readable for as long as the slice
-/// is held, even when its segment is deleted meanwhile.
+/// A range of complete batches in a `.log` file. The file stays readable while the slice is held,
+/// even if its segment is deleted.
 public struct FileSlice: Sendable {
     public let file: any StorageFile
     public let position: Int
-    /// Bytes.
+    /// The length in bytes.
     public let count: Int
 
     public init(file: any StorageFile, position: Int, count: Int) {
@@ -14,29 +14,30 @@ public struct FileSlice: Sendable {
         self.count = count
     }
 
-    /// Whether the file still has all of the bytes: a log may be cut off meanwhile.
+    /// Whether the file still contains the whole slice. The log may have been truncated since the
+    /// read.
     public var isWhole: Bool {
         do throws(FileError) { return try file.size >= position + count } catch { return false }
     }
 
-    /// The bytes themselves, as many of them as the file still has.
+    /// Reads the slice's bytes, or as many as the file still contains.
     public func bytes() throws(FileError) -> [UInt8] {
         try file.readBytes(at: position, count: count)
     }
 
-    /// Brings the bytes into memory; blocks.
+    /// Loads the bytes into the page cache. Blocks.
     public func prefetch() throws(FileError) { try file.prefetch(at: position, count: count) }
 }
 
-/// What a read found.
+/// The result of a read.
 public struct LogRead: Sendable {
-    /// The batches; `nil` when there are none to give.
+    /// The batches; `nil` if there are none to return.
     public var slice: FileSlice?
-    /// Where to read on: after the last batch of the slice, or where this read began.
+    /// The offset for the next read: after the last batch of the slice, or where this read started.
     public var nextOffset: Offset
-    /// What has to be prefetched before this can be read without waiting for the disk.
+    /// The range to prefetch before this read can be served without waiting for the disk.
     public var cold: FileSlice?
-    /// Where they were asked for: the aborted transactions whose records may be in the slice.
+    /// The aborted transactions whose records may be in the slice, if requested.
     public var aborted: [AbortedTransaction] = []
 
     public init(slice: FileSlice?, nextOffset: Offset, cold: FileSlice? = nil) {
@@ -47,13 +48,13 @@ public struct LogRead: Sendable {
 }
 
 extension PartitionLog {
-    /// The batches from the one that holds `offset` on, as many as lie in one segment, below
-    /// `upTo`, and within `maxBytes`.
+    /// Reads batches, starting with the one that contains `offset`. The result is limited to one
+    /// segment, to offsets below `upTo`, and to `maxBytes`.
     ///
-    /// The first batch may begin below `offset`. With `atLeastOneBatch` it is given whatever its
-    /// size. With `cachedOnly` nothing waits for the disk: what is not in memory is named in the
-    /// answer (`cold`), to be prefetched off the lock.
-    /// - Throws: `offsetOutOfRange` below the log start or above the log end.
+    /// The first batch may start below `offset`. With `atLeastOneBatch`, it is returned regardless
+    /// of its size. With `cachedOnly`, the call never waits for the disk: uncached data is returned
+    /// in `cold`, for the caller to prefetch without the lock.
+    /// - Throws: `offsetOutOfRange` below the log start offset or above the log end offset.
     public func read(
         from offset: Offset, maxBytes: Int, upTo: Offset, atLeastOneBatch: Bool,
         listingAborted: Bool = false, cachedOnly: Bool = false
@@ -94,7 +95,7 @@ extension PartitionLog {
         while index < segments.count {
             let segment = segments[index]
             guard let first = try segment.extent(holding: offset) else {
-                // Nothing at or above `offset` is left in this segment (the cleaner was here).
+                // Compaction removed all records at or above `offset` from this segment.
                 index += 1
                 continue
             }
@@ -130,8 +131,8 @@ extension PartitionLog {
         return LogRead(slice: slice, nextOffset: nextOffset)
     }
 
-    /// The transactions that a reader of committed data must skip records of, when it reads from
-    /// `from` up to `upTo` (exclusive): those aborted whose records may lie in between.
+    /// Returns the aborted transactions that may have records between `from` and `upTo`
+    /// (exclusive). A `read_committed` consumer must skip those records.
     public func abortedTransactions(
         from: Offset, upTo: Offset
     ) throws(LogError) -> [AbortedTransaction] {
@@ -149,11 +150,11 @@ extension PartitionLog {
         }
     }
 
-    /// The epoch of the record at `offset`; none when the log does not know.
+    /// Returns the epoch of the record at `offset`, or `.none` if unknown.
     public func epoch(of offset: Offset) -> LeaderEpoch { epochs.epoch(of: offset) }
 
-    /// The largest epoch at most `epoch`, and where it ends; (-1, -1) when the log knows none.
-    /// `current` begins at the log's end, unless it has begun before.
+    /// Returns the largest epoch not above `epoch` and its end offset, or (-1, -1) if unknown.
+    /// `current` is treated as starting at the log end offset, unless it started earlier.
     public func endOffset(
         forEpoch epoch: LeaderEpoch, leading current: LeaderEpoch = .none
     ) -> (LeaderEpoch, Offset) {

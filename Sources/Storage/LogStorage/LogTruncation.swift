@@ -1,16 +1,16 @@
 public import KafkaWire
 
 extension PartitionLog {
-    /// Cuts off everything from `offset` on, as a follower does that has other records than the
+    /// Removes all records at or above `offset`, as a follower does when it has diverged from the
     /// leader.
     ///
-    /// A batch that holds `offset` goes as a whole, so that the log may end before it. What is cut
-    /// off is gone durably on return, so that it cannot seem to continue what is appended next.
-    /// The owner has lowered the checkpointed recovery point to where the log will end, or below,
-    /// before (`prepareTruncation`), for recovery takes what lies below it without looking.
+    /// The batch that contains `offset` is removed entirely, so the log may end below `offset`. The
+    /// truncation is durable on return, so removed data cannot appear to continue later appends.
+    /// The owner must first lower the checkpointed recovery point to at most the new log end offset
+    /// (`prepareTruncation`), because recovery trusts everything below it.
     ///
-    /// At the log's end nothing is cut off but the note of an epoch that began there and that no
-    /// record was written in.
+    /// Truncating to the log end offset only removes an epoch that started there and has no
+    /// records.
     public func truncate(to offset: Offset) throws(LogError) {
         guard offset < logEndOffset else {
             guard epochs.truncate(fromEnd: offset) else { return }
@@ -37,9 +37,9 @@ extension PartitionLog {
         }
     }
 
-    /// Offsets are missing before the log's end, for compaction was there: an empty segment keeps
-    /// the end where it is. A follower that found its end further down at the next start would not
-    /// reach its leader's before something is written.
+    /// Rolls an empty segment to preserve the log end offset when compaction has removed the
+    /// offsets just below it. Otherwise a follower would restart with a lower end offset and not
+    /// catch up with its leader until the next write.
     private func endInGap(at end: Offset) throws(FileError) {
         sometimes(.truncationEndsInGap)
         if gapLimit != nil { try setGapLimit(end) }
@@ -47,8 +47,8 @@ extension PartitionLog {
         try fileSystem.syncDirectory(directory)
     }
 
-    /// Counts nothing of what a truncation to `offset` cuts off as being on disk, not even what a
-    /// flush that is under way reports; whether something did.
+    /// Stops counting the records that a truncation to `offset` will remove as flushed, even if a
+    /// flush in progress covers them. Returns whether `flushedOffset` was lowered.
     public func prepareTruncation(to offset: Offset) throws(LogError) -> Bool {
         let end = try reading { () throws(FileError) in try self.end(cutAt: offset) }
         unsynced.generation += 1
@@ -58,7 +58,7 @@ extension PartitionLog {
         return true
     }
 
-    /// Where the log ends when it is cut off at `offset`: a batch goes as a whole.
+    /// Returns the log end offset after a truncation to `offset`, which removes whole batches only.
     private func end(cutAt offset: Offset) throws(FileError) -> Offset {
         guard offset >= segments[0].baseOffset, offset < logEndOffset,
             let batch = try segments[segmentIndex(of: offset)].batch(holding: offset)
@@ -80,12 +80,12 @@ extension PartitionLog {
         }
     }
 
-    /// What is written anew from `end` on has no gaps.
+    /// Lowers the gap limit to `end`, because the records written from there have no gaps.
     private func lowerGapLimit(to end: Offset) throws(FileError) {
         if let gapLimit, gapLimit > end { try setGapLimit(end) }
     }
 
-    /// Notes that what lies at or above `end` is not what it was.
+    /// Invalidates the flush and move state for offsets at or above `end`.
     private func changedBelowEnd(_ end: Offset) {
         flushedOffset = min(flushedOffset, end)
         moving?.truncated(to: end)
@@ -98,7 +98,7 @@ extension PartitionLog {
         }
     }
 
-    /// Drops everything and begins anew, empty, at `offset`.
+    /// Deletes all records and restarts the log, empty, at `offset`.
     public func truncateFullyAndStart(at offset: Offset) throws(LogError) {
         try failingLog { () throws(FileError) in
             sometimes(.logBegunAnew)
@@ -121,10 +121,10 @@ extension PartitionLog {
         }
     }
 
-    /// Makes `offset` the log's start: what is below is not readable any more. Retention removes
-    /// the segments that are all below. Never goes back.
-    /// The caller sees to it that `offset` is not above the high watermark.
-    /// - Throws: `offsetOutOfRange` above the log's end.
+    /// Advances the log start offset to `offset`, making lower offsets unreadable. Retention later
+    /// deletes the segments entirely below it. The start offset never decreases. The caller must
+    /// ensure that `offset` is not above the high watermark.
+    /// - Throws: `offsetOutOfRange` above the log end offset.
     public func deleteRecords(before offset: Offset) throws(LogError) {
         guard offset > logStartOffset else { return }
         guard offset <= logEndOffset else {

@@ -3,45 +3,45 @@ public import KafkaWire
 /// The log of one partition: segments of record batches on disk in Kafka's formats, the state of
 /// its producers and transactions, and the history of its leader epochs.
 ///
-/// Not for several threads at once: whoever owns it holds one lock for each log. Off the lock run
-/// only `FlushTicket.run()` and reads of a `FileSlice`.
+/// Not thread-safe: the owner holds one lock per log. Only `FlushTicket.run()` and reads of a
+/// `FileSlice` run without the lock.
 ///
-/// Offsets: `logStartOffset` ≤ `logEndOffset`; `flushedOffset` ≤ `logEndOffset`, and a power cut
-/// loses nothing below it. After a failed write that could not be undone, or a failed sync, the log
-/// is failed for good: it takes and gives nothing until it is opened again and recovered.
+/// Invariants: `logStartOffset` ≤ `logEndOffset`, and `flushedOffset` ≤ `logEndOffset`. A power
+/// failure loses nothing below `flushedOffset`. After a failed sync, or a failed write that could
+/// not be rolled back, the log rejects all reads and writes until it is reopened and recovered.
 public final class PartitionLog {
     public let topicPartition: TopicPartition
     /// The id of the topic; `nil` only for a log that has no `partition.metadata`.
     public internal(set) var topicID: KafkaUUID?
     public internal(set) var directory: String
-    /// Takes effect with the next call.
+    /// The log's configuration. Changes take effect with the next call.
     public var config: LogConfig { didSet { appendConfig = AppendConfig(config) } }
     private(set) var appendConfig: AppendConfig
     /// The earliest offset that can be read.
     public internal(set) var logStartOffset: Offset
-    /// The offset that the next record gets.
+    /// The offset of the next record to be appended.
     public internal(set) var logEndOffset: Offset
-    /// Everything below is on disk, and the recovery of a crashed log begins here.
+    /// All lower offsets are durable. Crash recovery starts here.
     public internal(set) var flushedOffset: Offset
     /// Bytes appended since the log was opened.
     public internal(set) var appendedBytes = 0
-    /// The failure after which the log is closed to everything.
+    /// The error that failed the log, after which it rejects all operations.
     public internal(set) var failure: FileError?
     /// Set while the log is being moved to another log directory (`LogMove`).
     var moving: MovingState?
-    /// Its topic is gone (`retire`).
+    /// Whether the log's topic was deleted (`retire`).
     public internal(set) var isRetired = false
-    /// What recovery moved out of the log's way when it was opened.
+    /// The data that recovery set aside when the log was opened.
     public let setAside: SetAside?
-    /// Below it the log may have gaps between segments; `nil` when nothing is known (`GapLimit`).
+    /// The log may have gaps between segments below this offset; `nil` if unknown (`GapLimit`).
     var gapLimit: Offset?
-    /// Tells the flushes of this log from those of another one of the same partition.
+    /// Distinguishes this log's flushes from those of another log of the same partition.
     let identity = LogIdentity()
 
     let fileSystem: any FileSystem
-    /// The latest time that the log was told, in milliseconds since the epoch.
+    /// The latest time passed to the log, in milliseconds since the epoch.
     var now: Int64
-    /// By base offset; the last one is active. Never empty.
+    /// The segments, sorted by base offset. The last one is active. Never empty.
     var segments: [LogSegment] { didSet { shareAccess() } }
     let access = ReadAccess()
     var producers: ProducerTable
@@ -50,25 +50,26 @@ public final class PartitionLog {
     var epochs: LeaderEpochCache
     var unsynced: Unsynced
 
-    /// What a flush is to make durable besides the active segment.
+    /// The state that the next flush must make durable, in addition to the active segment.
     struct Unsynced {
-        /// Segments that were rolled since, oldest first.
+        /// The segments rolled since the last flush, oldest first.
         var segments: [LogSegment] = []
         var snapshots: [Offset] = []
         /// The epoch history is newer than its file.
         var epochs = false
-        /// How often names were made or removed in the partition's directory, and how many of those
-        /// changes are durable.
+        /// The number of changes to the partition directory's entries, and how many of them are
+        /// durable.
         var nameCount = 0
         var syncedNameCount = 0
         var names: Bool {
             get { nameCount > syncedNameCount }
             set { if newValue { nameCount += 1 } }
         }
-        /// The partition's directory was made; its `partition.metadata` was written.
+        /// Whether the creation of the partition directory, and the write of its
+        /// `partition.metadata`, are unsynced.
         var directory = false
         var metadata = false
-        /// Counts truncations, so that a flush begun before one does not count after it.
+        /// Counts truncations, so that a flush started before a truncation is ignored after it.
         var generation = 0
     }
 
@@ -101,24 +102,27 @@ public final class PartitionLog {
 
     var active: LogSegment { segments[segments.count - 1] }
 
-    /// The newest leader epoch in the log; none when it is empty or of old formats only.
+    /// The latest leader epoch in the log; `.none` if the log is empty or has only legacy-format
+    /// batches.
     public var latestEpoch: LeaderEpoch { epochs.latest }
-    /// Bytes of all `.log` files.
+    /// The total size of all `.log` files.
     public var sizeInBytes: Int { segments.reduce(0) { $0 + $1.size } }
     public var segmentCount: Int { segments.count }
-    /// The base offset of the segment that is written to.
+    /// The base offset of the active segment.
     public var activeSegmentBaseOffset: Offset { active.baseOffset }
 
-    /// Notes that `epoch` begins at the log's end, unless it has begun before.
+    /// Records that `epoch` starts at the log end offset, unless it started earlier.
     ///
-    /// A leader does so before it writes: it may be asked about an epoch that its log never had.
+    /// A leader calls this before it writes, because it may be queried about an epoch that has no
+    /// records in its log.
     public func begin(epoch: LeaderEpoch) {
         guard epoch > latestEpoch, epochs.assign(epoch, at: logEndOffset) else { return }
         unsynced.epochs = true
     }
 
-    /// Where readers of committed data stop: the begin of the earliest transaction that is not
-    /// known to have ended below the high watermark, or the high watermark.
+    /// Returns the offset at which `read_committed` consumers stop: the first offset of the
+    /// earliest transaction not known to have ended below the high watermark, or else the high
+    /// watermark.
     public func lastStableOffset(highWatermark: Offset) -> Offset {
         producers.forgetEnded(below: highWatermark)
         if PlantedBug.unstableOffset.isPlanted { return highWatermark }
@@ -128,29 +132,29 @@ public final class PartitionLog {
         return min(first, highWatermark)
     }
 
-    /// What the log remembers of its idempotent and transactional producers, by id.
+    /// Returns the state of the log's idempotent and transactional producers, sorted by ID.
     public func activeProducers() -> [ProducerState] { producers.sorted }
-    /// What it remembers of one.
+    /// Returns the state of one producer.
     public func producer(_ id: ProducerID) -> ProducerState? { producers[id] }
 
-    /// Forgets producers that have been silent for `producer.id.expiration.ms`.
+    /// Removes the producers that have been idle for `producer.id.expiration.ms`.
     public func expireProducers(now: Int64) {
         self.now = max(self.now, now)
         producers.expire(now: now, after: config.producerIDExpirationMs)
     }
 
-    /// Closes the log to everything: the disk has failed it.
+    /// Marks the log as failed after a disk error, so that it rejects all operations.
     public func markFailed(_ error: FileError) { failure = failure ?? error }
 
-    /// Closes the log to everything: its directory may be gone at any moment, or be that of a new
-    /// topic with the same name. What is under way off the lock is to end.
+    /// Makes the log reject all operations, because its directory may be deleted at any time or
+    /// reused by a new topic with the same name. Work in progress outside the lock must stop.
     public func retire() {
         isRetired = true
         markFailed(
             FileError(operation: "use", path: directory, code: 9, message: "the log is deleted"))
     }
 
-    /// Lets go of all file descriptors; they are opened again when they are needed.
+    /// Releases all file descriptors. Files are reopened on demand.
     public func closeIdleFiles() { for segment in segments { segment.closeFiles() } }
 
     func segmentIndex(of offset: Offset) -> Int {
@@ -163,7 +167,7 @@ public final class PartitionLog {
         return low
     }
 
-    /// Runs what must not fail half-way: a failure in it fails the log.
+    /// Runs an operation that must not fail midway. Any error marks the log as failed.
     func failingLog<T>(_ body: () throws(FileError) -> T) throws(LogError) -> T {
         if let failure { throw .failed(failure) }
         do throws(FileError) {
@@ -174,7 +178,7 @@ public final class PartitionLog {
         }
     }
 
-    /// Runs a read, whose failure leaves the log as it is.
+    /// Runs a read. An error does not mark the log as failed.
     func reading<T>(_ body: () throws(FileError) -> T) throws(LogError) -> T {
         if let failure { throw .failed(failure) }
         do throws(FileError) { return try body() } catch { throw .io(error) }

@@ -3,7 +3,7 @@ public import KafkaWire
 
 /// A record found by its timestamp.
 public struct TimestampedOffset: Equatable, Sendable {
-    /// Milliseconds since the epoch; -1 when it was not looked at.
+    /// Milliseconds since the epoch; -1 if the timestamp was not read.
     public var timestamp: Int64
     public var offset: Offset
     public var leaderEpoch: LeaderEpoch
@@ -16,11 +16,11 @@ public struct TimestampedOffset: Equatable, Sendable {
 }
 
 extension PartitionLog {
-    /// Where the first segment begins: at or below `logStartOffset`.
+    /// The base offset of the first segment, which is at or below `logStartOffset`.
     public var firstSegmentOffset: Offset { segments.first?.baseOffset ?? logStartOffset }
 
-    /// The first record below `end` whose timestamp is at least `timestamp` (KIP-79); markers of
-    /// transactions count, as with Apache Kafka.
+    /// Returns the first record below `end` whose timestamp is at least `timestamp` (KIP-79).
+    /// Transaction markers are included, as in Apache Kafka.
     public func offset(
         forTimestamp timestamp: Int64, upTo end: Offset
     ) throws(LogError) -> TimestampedOffset? {
@@ -35,8 +35,8 @@ extension PartitionLog {
         }
     }
 
-    /// The first of the records with the largest timestamp of all (KIP-734), which may be a marker;
-    /// `nil` in an empty log.
+    /// Returns the first record with the log's largest timestamp (KIP-734), which may be a marker,
+    /// or `nil` if the log is empty.
     public func maxTimestampOffset() throws(LogError) -> TimestampedOffset? {
         try reading { () throws(FileError) in
             var largest: (segment: LogSegment, timestamp: Int64)?
@@ -54,15 +54,16 @@ extension PartitionLog {
         }
     }
 
-    /// The first record of `segment` in or after the batch that holds `near` whose timestamp is at
-    /// least `timestamp`; batches that are all earlier by their headers are passed over.
+    /// Returns the first record of `segment` whose timestamp is at least `timestamp`, starting at
+    /// the batch that contains `near`. Batches whose headers show only earlier timestamps are
+    /// skipped.
     private func record(
         in segment: LogSegment, from near: Offset, notBefore timestamp: Int64
     ) throws(FileError) -> TimestampedOffset? {
         guard let start = try segment.batch(holding: max(near, logStartOffset)) else { return nil }
         var found: TimestampedOffset?
-        // Of a batch whose header is silent only the begin is known: it is looked into once the
-        // batch after it begins too late.
+        // If a header has no maximum timestamp, only the batch's first timestamp is known. Its
+        // records are read once the next batch reaches the target timestamp.
         var silent: LogSegment.Found?
         try segment.walk(from: start.position, to: segment.size) {
             (header, position) throws(FileError) in
@@ -93,7 +94,7 @@ extension PartitionLog {
             let span = unsafe bytes.span.bytes
             records = try BatchReader.records(span, limit: config.maxDecompressedBatchBytes)
         } catch {
-            // What cannot be unpacked is found by its header.
+            // Fall back to the header if the batch cannot be decompressed.
             return TimestampedOffset(
                 timestamp: header.latestKnownTimestamp, offset: header.baseOffset,
                 leaderEpoch: header.partitionLeaderEpoch)

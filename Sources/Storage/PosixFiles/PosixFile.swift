@@ -3,10 +3,10 @@ import Glibc
 import LogStorage
 import Synchronization
 
-/// Reads what is in the page cache, as `mf_read_cached` does; a seam for tests.
+/// Reads from the page cache, as `mf_read_cached` does. Tests can replace it.
 typealias CachedRead = @Sendable (Int32, Int64, UnsafeMutableRawPointer, Int) -> Int
 
-/// An open file of the operating system; closes with its last reference.
+/// An open operating system file. It closes when its last reference is released.
 final class PosixFile: StorageFile {
     private let path: String
     private let cachedRead: CachedRead
@@ -56,13 +56,14 @@ final class PosixFile: StorageFile {
         let count = retrying { cachedRead(descriptor, Int64(position), target, buffer.count) }
         if count == buffer.count { return count }
         if count < 0 { return errno == EAGAIN ? nil : try read(at: position, into: buffer) }
-        // Here ends the file, or what is cached: Linux 5.9 and 5.10 say 0 where others say EAGAIN.
+        // A short read means the end of either the file or the cached data: Linux 5.9 and 5.10
+        // return 0 instead of EAGAIN.
         return try position + count >= size ? count : nil
     }
 
     func isCached(at position: Int, count: Int) throws(FileError) -> Bool {
         let answer = mf_is_cached(number.load(ordering: .relaxed), Int64(position), count)
-        // Either the file system cannot tell, or the disk has failed.
+        // Either the file system does not support the check, or the disk has failed.
         if answer < 0 { _ = try readBytes(at: position, count: 1) }
         return answer != 0
     }
@@ -70,7 +71,7 @@ final class PosixFile: StorageFile {
     func prefetch(at position: Int, count: Int) throws(FileError) {
         var done = mf_bring_in(number.load(ordering: .relaxed), Int64(position), count)
         guard done < count else { return }
-        // A read of the rest shows whether the file has ended or failed.
+        // Read the remainder to distinguish the end of the file from an I/O error.
         let scratch = UnsafeMutableRawBufferPointer.allocate(
             byteCount: min(count - done, Self.scratchBytes), alignment: 64)
         defer { scratch.deallocate() }
@@ -131,7 +132,7 @@ final class PosixFile: StorageFile {
     }
 }
 
-/// A whole-file lock of `fcntl`'s open-file kind, the kind that Java's `FileLock` respects too.
+/// A whole-file `fcntl` open file description lock, which Java's `FileLock` also respects.
 final class PosixFileLock: FileLock {
     private let number: Atomic<Int32>
 
@@ -141,7 +142,8 @@ final class PosixFileLock: FileLock {
         var range = Glibc.flock()
         range.l_type = Int16(F_WRLCK)
         range.l_whence = Int16(SEEK_SET)
-        // F_OFD_SETLK: unlike F_SETLK not given up when another descriptor of the file is closed.
+        // F_OFD_SETLK: unlike F_SETLK, the lock is not released when another descriptor of the file
+        // is closed.
         let result = retrying { fcntl(descriptor, 37, &range) }
         guard result == -1 else { return }
         let failure = FileError.current("lock", path)

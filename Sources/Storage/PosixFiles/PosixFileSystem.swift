@@ -107,7 +107,7 @@ public struct PosixFileSystem: FileSystem {
 }
 
 extension FileError {
-    /// The failure that `errno` tells of.
+    /// Returns an error for the current `errno`.
     static func current(_ operation: String, _ path: String) -> FileError {
         let code = errno
         return FileError(
@@ -115,7 +115,7 @@ extension FileError {
     }
 }
 
-/// Calls again for as long as a signal interrupts the call.
+/// Retries `call` while it fails with EINTR.
 func retrying<T: SignedInteger>(_ call: () -> T) -> T {
     while true {
         let result = call()

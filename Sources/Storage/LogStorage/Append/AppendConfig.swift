@@ -1,7 +1,6 @@
 import KafkaRecords
 
-/// What every append looks at of a log's configuration. It has no references to count, as
-/// `LogConfig` has.
+/// The log settings that every append reads. Unlike `LogConfig`, it needs no reference counting.
 struct AppendConfig {
     let segmentBytes: Int
     let segmentMs: Int64

@@ -2,7 +2,7 @@ public import KafkaProtocol
 public import KafkaRecords
 public import KafkaWire
 
-/// Who appends, and so how much is checked.
+/// The source of an append, which determines how much is validated.
 public enum AppendOrigin: Sendable, Equatable {
     /// A producer: all checks.
     case client
@@ -11,16 +11,16 @@ public enum AppendOrigin: Sendable, Equatable {
     case coordinator
 }
 
-/// What an append did.
+/// The result of an append.
 public struct AppendInfo: Sendable, Equatable {
     /// The offset of the first record; for a duplicate, that of the original.
     public var baseOffset: Offset
     public var lastOffset: Offset
-    /// Milliseconds since the epoch; -1 when the topic keeps the producers' timestamps.
+    /// Milliseconds since the epoch; -1 when the topic uses the producers' timestamps.
     public var logAppendTime: Int64
-    /// The batch had been appended before: nothing was written.
+    /// Whether the batch duplicates an earlier one, in which case nothing was written.
     public var isDuplicate: Bool
-    /// A new segment was begun for it.
+    /// Whether the append rolled a new segment.
     public var rolled: Bool
 
     public init(
@@ -35,18 +35,18 @@ public struct AppendInfo: Sendable, Equatable {
     }
 }
 
-/// Why nothing was appended.
+/// The reason an append failed.
 public enum AppendError: Error, Sendable, Equatable {
-    /// The batch is refused: the error for the client, and what is wrong.
+    /// The batch was rejected, with the error code for the client and a message.
     case kafka(KafkaError, String)
-    /// The batch is refused for some of its records.
+    /// The batch was rejected because some of its records are invalid.
     case invalidRecords(KafkaError, [RecordRejection])
     /// The disk failed.
     case io(FileError)
 }
 
 extension LogError {
-    /// What a client is told.
+    /// The error code to return to the client.
     public var kafkaError: KafkaError {
         switch self {
         case .offsetOutOfRange: .offsetOutOfRange

@@ -2,7 +2,7 @@ import KafkaProtocol
 import KafkaRecords
 import KafkaWire
 
-/// What is checked of a batch before it is appended.
+/// Validates a batch before it is appended.
 enum BatchCheck {
     static func header(
         _ bytes: RawSpan, at position: Int
@@ -19,7 +19,7 @@ enum BatchCheck {
         }
     }
 
-    /// What a leader checks: all that the header tells but the timestamps, and the CRC.
+    /// Performs the leader's validation: the CRC, and all header fields except the timestamps.
     static func check(
         _ header: RecordBatchHeader, _ bytes: RawSpan, at position: Int,
         _ origin: AppendOrigin, _ config: AppendConfig
@@ -29,7 +29,7 @@ enum BatchCheck {
                 .invalidRecord,
                 "batches of message format \(header.magic) are not taken any more, only of 2")
         }
-        // What a coordinator decides is one batch, however large.
+        // A coordinator writes each decision as one batch, so the size limit does not apply to it.
         guard origin != .client || header.sizeInBytes <= config.maxMessageBytes else {
             throw .kafka(
                 .messageTooLarge,
@@ -72,7 +72,8 @@ enum BatchCheck {
         }
     }
 
-    /// The next batch that the leader sent, checked; `nil` when no whole one is left.
+    /// Validates the next batch from the leader and returns its header, or `nil` if no complete
+    /// batch remains.
     static func replicated(
         _ bytes: RawSpan, at position: Int
     ) throws(AppendError) -> RecordBatchHeader? {

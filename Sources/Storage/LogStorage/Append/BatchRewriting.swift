@@ -2,7 +2,7 @@ import KafkaProtocol
 import KafkaRecords
 import KafkaWire
 
-/// Writes a producer's batches anew where the topic's `compression.type` asks for another codec.
+/// Recompresses a producer's batches when the topic's `compression.type` requires another codec.
 struct BatchRewriting {
     let records: RecordCheck
     let compression: CompressionType
@@ -13,8 +13,8 @@ struct BatchRewriting {
         self.compression = compression
     }
 
-    /// The batches as they are to be appended, every record checked; `nil` when all are compressed
-    /// so already.
+    /// Validates every record and returns the recompressed batches, or `nil` if all batches already
+    /// use the required codec.
     func rewritten(_ batches: RawSpan) throws(AppendError) -> [UInt8]? {
         guard try needsRewriting(batches) else { return nil }
         var output: [UInt8] = []

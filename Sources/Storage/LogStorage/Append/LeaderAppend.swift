@@ -2,40 +2,39 @@ import KafkaProtocol
 import KafkaRecords
 public import KafkaWire
 
-/// What one pass over the batches of an append found.
+/// The result of validating the batches of an append.
 struct StagedAppend {
     var nextOffset: Offset
     var maxTimestamp: Int64 = -1
     var producers = ProducerStaging()
-    /// The batch had been appended before.
+    /// The original batch, if this append is a duplicate.
     var duplicate: ProducerBatch?
 }
 
-/// How an append is checked.
+/// The validation rules for an append.
 private struct AppendRules {
     let config: AppendConfig
     var origin: AppendOrigin
     var check: TransactionCheck
     var transactionVersion: Int16
     var mayDeferWrite: Bool
-    /// `nil` when the records have been checked, or are a coordinator's.
+    /// `nil` if the records are already validated or were written by a coordinator.
     var records: RecordCheck?
 }
 
 extension PartitionLog {
-    /// Appends as the leader: checks the batches, gives them offsets and the leader epoch where
-    /// they lie, and writes all of them at once, or none.
+    /// Appends as the leader: validates the batches, assigns offsets and the leader epoch in place,
+    /// and writes either all of them or none.
     ///
-    /// `batches` holds one or more whole batches; what it holds after a failure is undefined. A
-    /// batch that an idempotent producer sent before gives the offsets of the original,
-    /// `isDuplicate`. Nothing is durable before the next flush. Only what clients send may not be
-    /// larger than `segment.bytes`.
+    /// `batches` holds one or more complete batches; its contents are undefined after a failure. A
+    /// retry by an idempotent producer returns the original offsets with `isDuplicate` set. Nothing
+    /// is durable until the next flush. Only client appends are limited to `segment.bytes`.
     /// - Parameters:
     ///   - now: milliseconds since the epoch.
-    ///   - check: what transactional records have to show.
-    ///   - transactionVersion: of the coordinator that writes markers (KIP-890).
-    ///   - mayDeferWrite: small batches may stay in memory until `writeDeferred`, a read, a flush
-    ///     or another write: the end of the process loses them before that.
+    ///   - check: the verification that transactional records must pass.
+    ///   - transactionVersion: the version used by the coordinator that writes markers (KIP-890).
+    ///   - mayDeferWrite: whether small batches may stay in memory until `writeDeferred`, a read, a
+    ///     flush or another write. They are lost if the process exits first.
     public func append(
         _ batches: inout MutableRawSpan, origin: AppendOrigin, leaderEpoch: LeaderEpoch,
         now: Int64, check: TransactionCheck = .none, transactionVersion: Int16 = 0,
@@ -59,10 +58,10 @@ extension PartitionLog {
         return try appendInPlace(&batches, leaderEpoch, now, rules)
     }
 
-    /// Whether batches were appended that the file does not have yet.
+    /// Whether any appended batches have not yet been written to the file.
     public var hasDeferredWrite: Bool { active.hasUnwritten }
 
-    /// Writes those. After a failure they still count as appended.
+    /// Writes the deferred batches. They still count as appended if the write fails.
     public func writeDeferred() throws(FileError) {
         if !isRetired { try active.writeDeferred() }
     }
@@ -84,7 +83,8 @@ extension PartitionLog {
                         ? duplicate.timestamp : -1, isDuplicate: true)
             }
         } while position < batches.byteCount
-        // What a coordinator or a leader has written must be taken, in a segment of its own.
+        // Oversized writes from a coordinator or a leader must be accepted; they get their own
+        // segment.
         guard rules.origin != .client || batches.byteCount <= config.segmentBytes else {
             throw .kafka(
                 .recordListTooLarge,
@@ -99,7 +99,7 @@ extension PartitionLog {
         return info
     }
 
-    /// Checks the batch at `position` and gives it its offset; its size.
+    /// Validates the batch at `position` and assigns its offset. Returns its size.
     private func stage(
         _ batches: inout MutableRawSpan, at position: Int, _ leaderEpoch: LeaderEpoch,
         _ now: Int64, _ rules: AppendRules, _ staged: inout StagedAppend
@@ -160,13 +160,13 @@ extension PartitionLog {
             transactionVersion: rules?.transactionVersion ?? 0, producers)
     }
 
-    /// Appends batches that have their offsets and epochs already, as a follower or the metadata
-    /// log does; all of them or none, unless a gap wider than a segment lies between two.
+    /// Appends batches that already have offsets and epochs, for a follower or the metadata log.
+    /// The append is atomic unless two batches are separated by a gap wider than a segment.
     ///
-    /// Offsets may have gaps (the leader's log may be compacted), but never go back. A batch that
-    /// is cut off at the end is left out. With `lastEpoch`, as for a follower that asks again for
-    /// what is missing, so is all from the first batch on that is of a later epoch, or that does
-    /// not fit into one segment along with those before it.
+    /// Offsets may have gaps (the leader's log may be compacted) but never decrease. A partial
+    /// batch at the end is ignored. With `lastEpoch`, as used by a follower that refetches the
+    /// remainder, the append also stops at the first batch that has a later epoch or does not fit
+    /// into one segment with the preceding batches.
     public func appendReplicated(
         _ batches: RawSpan, upToEpoch lastEpoch: LeaderEpoch? = nil
     ) throws(AppendError) -> AppendInfo {
@@ -183,8 +183,8 @@ extension PartitionLog {
         return info
     }
 
-    /// Appends the batches up to the first that is out of reach of a segment for those before it.
-    /// How many bytes they have.
+    /// Appends batches until one exceeds the offset range of the segment that holds the earlier
+    /// ones. Returns the result and the number of bytes appended.
     private func appendToOneSegment(
         _ batches: RawSpan, upToEpoch lastEpoch: LeaderEpoch?
     ) throws(AppendError) -> (AppendInfo, size: Int) {
@@ -237,8 +237,8 @@ extension PartitionLog {
         )
     }
 
-    /// Writes checked batches and takes over what they change. Whether a segment was begun for
-    /// them.
+    /// Writes validated batches and applies their state changes. Returns whether a new segment was
+    /// rolled.
     private func write(
         _ bytes: RawSpan, from first: Offset, _ staged: borrowing StagedAppend, _ now: Int64,
         mayDefer: Bool = false

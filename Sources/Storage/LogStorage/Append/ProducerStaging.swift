@@ -2,13 +2,13 @@ import KafkaProtocol
 import KafkaRecords
 import KafkaWire
 
-/// What an append will change of the producers, kept apart until the batches are written.
+/// The producer state changes of an append, staged until the batches are written.
 struct ProducerStaging {
-    /// Nearly every append is of one producer; more need an array.
+    /// Stored inline because nearly every append has one producer; others go into `rest`.
     private var first: ProducerState?
     private var rest: [ProducerState] = []
     private var completed: [CompletedTransaction] = []
-    /// Producers that are not being verified any more; with the epoch of the marker that says so.
+    /// Producers whose verification has ended, with the epoch of the marker that ended it, if any.
     private var ended: [(ProducerID, markerEpoch: Int16?)] = []
 
     /// Whether a staged marker aborts a transaction.
@@ -33,11 +33,11 @@ struct ProducerStaging {
         staged(id) ?? table[id] ?? ProducerState(producerID: id)
     }
 
-    /// Takes a batch of records that will get its header's offsets.
+    /// Stages a data batch that will be assigned offsets from `baseOffset`.
     ///
-    /// `origin` is `nil` when the batch was checked before (by the leader, or before a restart).
-    /// `now`, in milliseconds since the epoch, is when the producer was heard of, if that is known:
-    /// its records may be of any time.
+    /// `origin` is `nil` if the batch was already validated (by the leader, or before a restart).
+    /// `now` is when the producer was last active, in milliseconds since the epoch, if known; its
+    /// record timestamps can be arbitrary.
     mutating func add(
         _ header: RecordBatchHeader, baseOffset: Offset, origin: AppendOrigin?,
         check: TransactionCheck = .none, now: Int64 = -1, _ table: ProducerTable
@@ -71,7 +71,7 @@ struct ProducerStaging {
         stage(state)
     }
 
-    /// Takes the marker of a control batch at `offset`.
+    /// Stages the marker of the control batch at `offset`.
     mutating func add(
         _ marker: TransactionEnd, _ header: RecordBatchHeader, at offset: Offset,
         origin: AppendOrigin?, transactionVersion: Int16, _ table: ProducerTable
@@ -94,7 +94,7 @@ struct ProducerStaging {
         stage(state)
     }
 
-    /// Hands all over to `table`; the transactions that were aborted.
+    /// Applies the staged changes to `table`. Returns the aborted transactions.
     func commit(to table: inout ProducerTable) -> [AbortedTransaction] {
         if let first { table.store(first) }
         for state in rest { table.store(state) }
@@ -122,8 +122,8 @@ struct ProducerStaging {
         return aborted
     }
 
-    /// For each transaction that is completed, where the earliest of those begins that end later in
-    /// the same append; the table does not have those that begin in it, too.
+    /// Returns, for each completed transaction, the lowest first offset of the transactions that
+    /// complete later in the same append. The table lacks those that also started in this append.
     private func laterBegins() -> [Offset] {
         var begins: [Offset] = []
         var earliest = Offset(.max)
@@ -148,7 +148,8 @@ struct ProducerStaging {
         }
     }
 
-    /// The first records of a transaction need the guard of a verification that still counts.
+    /// Checks that the first records of a transaction carry a verification guard that is still
+    /// valid.
     private static func checkVerified(
         _ header: RecordBatchHeader, _ state: ProducerState, _ check: TransactionCheck,
         _ table: ProducerTable
@@ -169,7 +170,7 @@ struct ProducerStaging {
         _ header: RecordBatchHeader, _ state: ProducerState, _ verification: VerificationEntry?
     ) throws(AppendError) {
         if let verification {
-            // With an epoch for each transaction, nothing that is missing can have expired.
+            // With one epoch per transaction, a missing sequence cannot be explained by expiration.
             let mustBegin = verification.raisesEpochs && state.isEmpty && header.baseSequence != 0
             guard !mustBegin, header.baseSequence <= verification.lowestSequence else {
                 throw .kafka(
@@ -178,7 +179,8 @@ struct ProducerStaging {
                         + "first, expected is \(mustBegin ? 0 : verification.lowestSequence)")
             }
         }
-        // Nothing is known of it (new, expired, or its records are deleted): any sequence will do.
+        // Any sequence is accepted from an unknown producer (new, expired, or with its records
+        // deleted).
         if state.producerEpoch == -1 || PlantedBug.appendedRetry.isPlanted { return }
         let expected: Int32
         if header.producerEpoch != state.producerEpoch || state.lastSequence == .max {
@@ -201,8 +203,9 @@ struct ProducerStaging {
         _ transactionVersion: Int16
     ) throws(AppendError) {
         let epoch = header.producerEpoch
-        // From transaction version 2 on each transaction has an epoch of its own, so that a marker
-        // of the current one is late, unless it repeats the one that ended it (KIP-890).
+        // From transaction version 2, each transaction has its own epoch. A marker with the current
+        // epoch is therefore late, unless it is a retry of the marker that ended the transaction
+        // (KIP-890).
         let isRepeat =
             epoch == state.producerEpoch
             && (state.currentTxnFirstOffset == nil || epoch == Int16.max)

@@ -2,26 +2,28 @@ import KafkaProtocol
 import KafkaRecords
 import KafkaWire
 
-/// Finds out the largest timestamp of a producer's batch, which its header may tell wrongly, and
-/// checks the records where the topic's configuration asks for it.
+/// Determines the largest timestamp of a producer's batch, and validates the records if the topic's
+/// configuration requires it.
 ///
-/// The header's is a client's word: some leave it at -1, or put the first or the last record's
-/// there. Retention and look-ups by time go by it, so the leader writes what the records say. An
-/// uncompressed batch is walked over. A compressed one is unpacked when a wrong header could do
-/// harm, or when that costs next to nothing (ADR 14).
+/// The header's value is unreliable: some clients leave it at -1 or use the first or last record's
+/// timestamp. Retention and timestamp lookups depend on it, so the leader derives it from the
+/// records. An uncompressed batch is scanned. A compressed batch is decompressed if a wrong header
+/// could do harm, or if the cost is negligible (ADR 14).
 struct RecordCheck {
     let config: AppendConfig
     /// Milliseconds since the epoch.
     let now: Int64
 
-    /// How far from the leader's clock the largest timestamp may lie that is believed unseen.
+    /// The maximum distance from the leader's clock at which the header's largest timestamp is
+    /// trusted without reading the records.
     static let credibleMs: Int64 = 60_000
-    /// Up to this size a batch of several records is unpacked whatever its header says.
+    /// Batches with several records are always decompressed up to this size, regardless of the
+    /// header.
     static let smallBytes = 1024
 
     private static let defaultAfterMaxMs = LogConfig().timestampAfterMaxMs
 
-    /// What the header is to say of the batch at `position`.
+    /// Returns the maximum timestamp to store in the header of the batch at `position`.
     func largestTimestamp(
         _ header: RecordBatchHeader, _ batches: RawSpan, at position: Int
     ) throws(AppendError) -> Int64 {
@@ -39,11 +41,11 @@ struct RecordCheck {
                 return header.maxTimestamp
             }
         }
-        // Unpacks it, and names the records that are refused.
+        // Decompresses the batch and identifies any rejected records.
         return try validate(header, batches, at: position)
     }
 
-    /// Checks every record; the largest timestamp.
+    /// Validates every record. Returns the largest timestamp.
     func validate(
         _ header: RecordBatchHeader, _ batches: RawSpan, at position: Int
     ) throws(AppendError) -> Int64 {
@@ -58,17 +60,17 @@ struct RecordCheck {
         }
     }
 
-    /// Whether the topic asks for something that only the records tell: keys, or bounds on
-    /// timestamps that somebody has set.
+    /// Whether the topic's configuration requires reading every record, to check keys or explicitly
+    /// configured timestamp bounds.
     private var looksAtEveryRecord: Bool {
         config.compact || config.timestampBeforeMaxMs < .max
             || config.timestampAfterMaxMs < Self.defaultAfterMaxMs
     }
 
-    /// The latest timestamp that the topic takes.
+    /// The latest timestamp that the topic accepts.
     private var latest: Int64 { now.saturatingSum(max(0, config.timestampAfterMaxMs)) }
 
-    /// Whether a compressed batch's header is taken at its word.
+    /// Returns whether the header of a compressed batch can be trusted without decompressing it.
     private func isCredible(_ header: RecordBatchHeader) -> Bool {
         let largest = header.maxTimestamp
         guard header.baseTimestamp >= 0, header.baseTimestamp <= largest, largest <= latest,
@@ -89,7 +91,7 @@ struct RecordCheck {
 }
 
 extension AppendError {
-    /// What a producer is told of a batch that is refused.
+    /// Creates the error that the producer receives for a rejected batch.
     init(_ rejection: BatchRejection) {
         switch rejection {
         case .invalidBatch(let reason): self = .kafka(.invalidRecord, reason)

@@ -1,16 +1,16 @@
 import KafkaWire
 
 extension PartitionLog {
-    /// Where a segment begins that is made for the offsets from `first` to `last`.
+    /// Returns the base offset for a new segment that holds the offsets from `first` to `last`.
     ///
-    /// At the log's end even when the leader's offsets have a gap there: a segment that does not
-    /// begin where the one before ends looks as if a crash had lost something. Only a gap wider
-    /// than a segment can't be had in one.
+    /// This is the log end offset even if the leader's offsets have a gap there, because a gap
+    /// between segments looks like data lost in a crash. The only exception is a gap too wide for
+    /// one segment.
     func baseOfSegment(from first: Offset, to last: Offset) -> Offset {
         last - logEndOffset <= LogSegment.maxOffsetSpan ? logEndOffset : first
     }
 
-    /// Begins a new segment at `base` if the next append needs one. Whether it did.
+    /// Rolls a new segment at `base` if the next append needs one. Returns whether it rolled.
     func rollIfNeeded(
         _ byteCount: Int, at base: Offset, _ last: Offset, _ maxTimestamp: Int64, _ now: Int64
     ) throws(FileError) -> Bool {
@@ -23,8 +23,8 @@ extension PartitionLog {
         return true
     }
 
-    /// How much earlier than `segment.ms` the active segment rolls: drawn from its name, so that
-    /// partitions do not roll all at once.
+    /// How much earlier than `segment.ms` the active segment rolls. Derived from its base offset
+    /// and partition so that partitions do not all roll at once.
     private var rollJitterMs: Int64 {
         guard config.segmentJitterMs > 0 else { return 0 }
         let seed =
@@ -34,7 +34,7 @@ extension PartitionLog {
         return Int64.random(in: 0...config.segmentJitterMs, using: &generator)
     }
 
-    /// Begins a new segment at `baseOffset`. Nothing is synced here: the next flush does that.
+    /// Rolls a new segment at `baseOffset`. Syncing is left to the next flush.
     func rollSegment(at baseOffset: Offset, now: Int64) throws(FileError) {
         precondition(
             baseOffset > active.baseOffset || active.size > 0, "a segment of that name exists")
@@ -53,7 +53,7 @@ extension PartitionLog {
         segments.append(segment)
     }
 
-    /// Writes the producers' state as of `offset`, not durably.
+    /// Writes a snapshot of the producer state at `offset`, without syncing it.
     func writeSnapshot(at offset: Offset) throws(FileError) {
         guard offset > snapshots.last ?? logStartOffset else { return }
         let file = try fileSystem.open(snapshotPath(offset), .create)

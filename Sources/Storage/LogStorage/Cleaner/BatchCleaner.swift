@@ -1,67 +1,67 @@
 import KafkaRecords
 import KafkaWire
 
-/// Decides for one batch after the other what compaction leaves of it.
+/// Decides, batch by batch, which records compaction retains.
 ///
-/// Offsets never change; a batch that loses records keeps its first and last offset and with them
+/// Offsets never change. A batch that loses records keeps its first and last offset, and therefore
 /// its producer's sequence numbers.
 struct BatchCleaner {
-    /// What of a producer must outlive compaction.
+    /// The producer state that must survive compaction.
     struct LastRecord: Sendable, Equatable {
-        /// The last offset of its data; `nil` when only a marker tells of it.
+        /// The offset of the producer's last data record; `nil` if it is known only from a marker.
         var lastDataOffset: Offset?
         var producerEpoch: Int16
     }
 
-    /// What holds for the whole cleaning.
+    /// Parameters that are constant for a whole cleaning pass.
     struct Rules: Sendable {
         /// Milliseconds since the epoch.
         var now: Int64
         /// `delete.retention.ms`.
         var deleteRetentionMs: Int64
-        /// Most bytes that the records of one batch may decompress to.
+        /// The maximum decompressed size of one batch's records, in bytes.
         var decompressionLimit: Int
         var highWatermark: Offset
-        /// Producers that are active, whose last batch stays even if nothing is left in it.
+        /// The active producers. The last batch of each is retained even if it becomes empty.
         var lastRecords: [ProducerID: LastRecord]
     }
 
-    /// What becomes of a batch.
+    /// The result of cleaning a batch.
     enum Outcome: Equatable {
         case dropped
         /// Copied byte for byte.
         case kept
-        /// Written anew; records are left unless `count` is 0.
+        /// Rebuilt with `count` remaining records, which may be 0.
         case rewritten([UInt8], count: Int)
     }
 
     let rules: Rules
     var transactions = CleanedTransactions()
-    /// Batches of the formats 0 and 1 have no room for a delete horizon: whether their tombstones
-    /// stay is decided for a whole segment, by its age.
+    /// Batches in message formats 0 and 1 cannot store a delete horizon, so tombstone retention is
+    /// decided per segment, by its age.
     var keepsLegacyTombstones = true
-    /// Transactions that the index of the cleaned segment must list; taken by the owner.
+    /// Aborted transactions to add to the cleaned segment's index. The owner drains this array.
     var listed: [AbortedTransaction] = []
-    /// Records without a key, which do not belong into a compacted log and are dropped.
+    /// The number of records dropped for having no key, which is invalid in a compacted log.
     private(set) var keylessRecords = 0
 
     init(rules: Rules) { self.rules = rules }
 
-    /// Decides about the batch that `bytes` are.
+    /// Cleans the batch in `bytes` and returns the outcome.
     mutating func clean(
         _ bytes: RawSpan, _ header: RecordBatchHeader, _ map: OffsetMap
     ) throws(BatchError) -> Outcome {
         let batch = try classify(bytes, header)
         let stays = isNeededEmpty(header)
         if batch.isDoomed && !stays { return .dropped }
-        // Beyond what the map knows nothing is touched.
+        // Batches beyond the range of the offset map are kept unchanged.
         if !batch.isDoomed && header.magic == 2 && header.baseOffset > map.latestOffset {
             return .kept
         }
         let kept: Kept =
             batch.isDoomed ? Kept(changed: true) : try filter(bytes, header, batch, map)
         guard kept.records.isEmpty else { return try rewrite(header, batch, kept) }
-        // An old format has no producers, and no header that could stand alone.
+        // The legacy formats have no producer IDs and cannot represent an empty batch.
         guard stays, header.magic == 2 else { return .dropped }
         return header.recordCount == 0
             ? .kept : .rewritten(RecordBatchBuilder.emptyBatch(like: header), count: 0)
@@ -70,9 +70,9 @@ struct BatchCleaner {
     // MARK: Transactions
 
     private struct Class {
-        /// All records go: aborted data, or a marker whose time has come.
+        /// Whether all records are dropped: aborted data, or a marker past its delete horizon.
         var isDoomed: Bool
-        /// A marker without data, whose delete horizon begins to run.
+        /// Whether this is a marker with no remaining data, which starts its delete horizon.
         var isEmptyMarker = false
     }
 
@@ -87,7 +87,8 @@ struct BatchCleaner {
         return Class(isDoomed: marker.isEmpty && isOver, isEmptyMarker: marker.isEmpty)
     }
 
-    /// What the marker in a control batch is; `nil` for an emptied batch and an unknown type.
+    /// Returns the marker type of a control batch, or `nil` for an emptied batch or an unknown
+    /// type.
     static func controlType(
         _ bytes: RawSpan, _ header: RecordBatchHeader
     ) throws(BatchError) -> ControlRecordType? {
@@ -96,11 +97,11 @@ struct BatchCleaner {
         guard let first = records.first else { return nil }
         return try ControlRecordType.parse(first)
     }
-    /// Most bytes of a control batch, which is a few dozen long.
+    /// The maximum size of a control batch in bytes. Real ones are a few dozen bytes long.
     private static let controlBatchLimit = 1 << 20
 
-    /// Whether the batch stays even without records: it tells a producer's last sequence or epoch,
-    /// or where the log ended at the high watermark.
+    /// Returns whether the batch must be retained even if empty, because it preserves a producer's
+    /// last sequence or epoch, or ends at the high watermark.
     private func isNeededEmpty(_ header: RecordBatchHeader) -> Bool {
         if header.nextOffset == rules.highWatermark { return true }
         guard header.hasProducerID, let last = rules.lastRecords[header.producerID] else {
@@ -114,7 +115,7 @@ struct BatchCleaner {
 
     private struct Kept {
         var records: [Record] = []
-        /// Some were dropped, or the format is an old one.
+        /// Whether records were dropped or the batch uses a legacy format.
         var changed: Bool
         var hasTombstone = false
     }
@@ -158,8 +159,8 @@ struct BatchCleaner {
         return isKept
     }
 
-    /// The batch with the records that are left. Tombstones and empty markers get their delete
-    /// horizon at the first cleaning that sees them (KIP-534).
+    /// Rebuilds the batch with the retained records. Tombstones and empty markers get their delete
+    /// horizon in the first cleaning pass that sees them (KIP-534).
     private func rewrite(
         _ header: RecordBatchHeader, _ batch: Class, _ kept: Kept
     ) throws(BatchError) -> Outcome {

@@ -1,15 +1,15 @@
 import KafkaWire
 
-/// What the choice of the next log to clean needs to know of one log.
+/// The state of one log that is needed to select the next log to clean.
 public struct CleanableLog: Sendable {
     /// All segments, oldest first, the active one last. There is always an active one.
     public var segments: [SegmentSummary]
-    /// The timestamp of the first batch of each segment, where known; milliseconds since the epoch.
-    /// Only asked for when `max.compaction.lag.ms` is set.
+    /// The timestamp of each segment's first batch, if known, in milliseconds since the epoch. Only
+    /// read when `max.compaction.lag.ms` is set.
     public var firstTimestamps: [Int64?]
     public var logStartOffset: Offset
     public var logEndOffset: Offset
-    /// No open transaction begins below, and it is not above the high watermark.
+    /// At most the high watermark. No open transaction starts below this offset.
     public var lastStableOffset: Offset
 
     public init(
@@ -24,32 +24,33 @@ public struct CleanableLog: Sendable {
     }
 }
 
-/// The part of a log that can be compacted now, and how much there is to gain.
+/// The part of a log that can be compacted now, and the expected gain.
 ///
-/// From the log's start: what is clean, what is dirty and can be cleaned, what cannot be cleaned
-/// yet because it is too young (`min.compaction.lag.ms`), undecided (the last stable offset), or
-/// active.
+/// A log consists of a clean section, a dirty section that can be cleaned, and an uncleanable
+/// section. The last is too recent (`min.compaction.lag.ms`), beyond the last stable offset, or in
+/// the active segment.
 public struct CleanableRange: Sendable, Equatable {
-    /// Everything below has been cleaned before.
+    /// All lower offsets have already been cleaned.
     public let firstDirtyOffset: Offset
-    /// The base offset of the first segment that is left alone.
+    /// The base offset of the first segment that cannot be cleaned yet.
     public let firstUncleanableOffset: Offset
     /// Bytes below the first dirty offset.
     public let cleanBytes: Int
     /// Bytes of dirty segments that can be cleaned.
     public let dirtyBytes: Int
-    /// How long ago `max.compaction.lag.ms` ran out, in milliseconds; 0 if it has not.
+    /// The time since `max.compaction.lag.ms` expired, in milliseconds; 0 if it has not.
     public let compactionDelayMs: Int64
-    /// The checkpoint lies outside of the log: it is to be set to `firstDirtyOffset`.
+    /// Whether the checkpoint is outside the log and must be reset to `firstDirtyOffset`.
     public let checkpointIsInvalid: Bool
 
-    /// Part of the bytes that is dirty, 0 to 1.
+    /// The fraction of bytes that are dirty, from 0 to 1.
     public var dirtyRatio: Double {
         let total = cleanBytes + dirtyBytes
         return total == 0 ? 0 : Double(dirtyBytes) / Double(total)
     }
 
-    /// Whether the log is to be cleaned: it is dirty enough, or its oldest dirty record too old.
+    /// Returns whether the log needs cleaning: it is dirty enough, or its oldest dirty record is
+    /// too old.
     public func isDue(minCleanableDirtyRatio: Double) -> Bool {
         dirtyBytes > 0 && (compactionDelayMs > 0 || dirtyRatio > minCleanableDirtyRatio)
     }
@@ -65,7 +66,8 @@ public struct CleanableRange: Sendable, Equatable {
         firstDirtyOffset = firstDirty
 
         let bound = Self.bound(log, firstDirty, config, now)
-        // Whole segments only: the first that reaches past the bound is left alone.
+        // Only whole segments are cleaned, so the first one that extends past the bound is
+        // excluded.
         let uncleanable = Self.segmentIndex(log.segments, of: max(firstDirty, bound))
         firstUncleanableOffset = log.segments[uncleanable].baseOffset
         let dirty = Self.segmentIndex(log.segments, of: firstDirty)
@@ -76,7 +78,7 @@ public struct CleanableRange: Sendable, Equatable {
         compactionDelayMs = Self.delay(log, from: dirty, config, now)
     }
 
-    /// Nothing at or above may be cleaned.
+    /// Returns the exclusive upper bound of the offsets that may be cleaned.
     private static func bound(
         _ log: CleanableLog, _ firstDirty: Offset, _ config: LogConfig, _ now: Int64
     ) -> Offset {
@@ -91,7 +93,7 @@ public struct CleanableRange: Sendable, Equatable {
         return bound
     }
 
-    /// The segment that holds `offset`.
+    /// Returns the index of the segment that contains `offset`.
     private static func segmentIndex(_ segments: [SegmentSummary], of offset: Offset) -> Int {
         max(0, (segments.firstIndex { $0.baseOffset > offset } ?? segments.count) - 1)
     }

@@ -1,17 +1,17 @@
 import KafkaRecords
 import KafkaWire
 
-/// Writes the segment that takes the place of a group: files in the state `cleaned`, which recovery
-/// removes, and then, once they are complete and on disk, in the state `swap`, which recovery puts
-/// into place.
+/// Writes the segment that replaces a group of segments. Its files start in the `cleaned` state,
+/// which recovery deletes. Once complete and durable they move to the `swap` state, which recovery
+/// installs.
 final class CleanedSegmentWriter {
     private let segment: LogSegment
     private let fileSystem: any FileSystem
-    /// Whole batches that are not in the file yet.
+    /// Complete batches that have not been written to the file yet.
     private var pending: [UInt8] = []
     private static let pendingLimit = 1 << 20
 
-    /// Begins the segment; what an earlier attempt left is emptied.
+    /// Creates the segment, truncating any files left by an earlier attempt.
     init(
         _ baseOffset: Offset, in directory: String, config: LogConfig,
         fileSystem: any FileSystem, now: Int64
@@ -23,7 +23,7 @@ final class CleanedSegmentWriter {
     }
 
     var baseOffset: Offset { segment.baseOffset }
-    /// Bytes of log so far.
+    /// The size of the log data so far, in bytes.
     var count: Int { segment.size + pending.count }
 
     /// Appends one batch.
@@ -33,37 +33,37 @@ final class CleanedSegmentWriter {
         if pending.count >= Self.pendingLimit { try writePending() }
     }
 
-    /// Lists an aborted transaction of which data is left.
+    /// Adds an aborted transaction that still has data to the transaction index.
     func list(_ aborted: AbortedTransaction) throws(FileError) { try segment.note(aborted) }
 
     private func writePending() throws(FileError) {
         guard !pending.isEmpty else { return }
         let batches = pending
-        // Whether the file could be cut back does not matter: after an error all of it is removed.
+        // A failed truncation does not matter here: all files are deleted after an error.
         var isIntact = true
         // Bytes have no padding; the array outlives the call.
         try segment.append(unsafe batches.span.bytes, isIntact: &isIntact)
         pending.removeAll()
     }
 
-    /// Writes the rest and makes all files durable in the state `swap`: from here on recovery
-    /// finishes the replacement.
+    /// Writes the pending batches and makes all files durable in the `swap` state. From then on,
+    /// recovery completes the replacement.
     ///
-    /// As long as one file is in the state `cleaned`, recovery removes the files of both states.
+    /// While any file is still in the `cleaned` state, recovery deletes the files of both states.
     func seal() throws(FileError) {
         try writePending()
         for index in try segment.finishIndexes() { try index.sync() }
         try segment.file().sync()
-        // Every name is on disk before the first one changes; else a power cut could leave only
-        // some of the `swap` files, and nothing that says so.
+        // All directory entries must be durable before the first rename. Otherwise a power failure
+        // could leave an incomplete set of `swap` files that recovery cannot detect.
         try fileSystem.syncDirectory(segment.directory)
         try segment.rename(to: .swap)
         try fileSystem.syncDirectory(segment.directory)
         segment.closeFiles()
     }
 
-    /// The segment for the log to take over: sealed, in the state `swap`. `modified` is when the
-    /// youngest of the segments that it replaces was changed.
+    /// Returns the sealed segment, in the `swap` state, for the log to adopt. `modified` is the
+    /// modification time of the newest segment that it replaces.
     func replacement(modified: Int64, now: Int64) -> LogSegment {
         precondition(segment.state == .swap, "only a sealed segment can replace others")
         return LogSegment(
@@ -72,11 +72,11 @@ final class CleanedSegmentWriter {
             indexIntervalBytes: segment.indexIntervalBytes, fileSystem: fileSystem, now: now)
     }
 
-    /// Removes what has been written; the segments that it was made from are what counts.
+    /// Deletes the files written so far. The source segments remain authoritative.
     func discard() throws(FileError) {
         segment.closeFiles()
-        // The log first loses its name, durably: no crash from here on may put a lone index into
-        // place.
+        // Durably rename the log file first, so that recovery after a crash cannot install an index
+        // without its log.
         let log = path(.log, .swap)
         if try fileSystem.status(log) != nil {
             try fileSystem.rename(log, to: path(.log, .cleaned))

@@ -1,35 +1,36 @@
 import KafkaRecords
 import KafkaWire
 
-/// What the cleaner knows of transactions while it walks a log from front to back (KIP-98).
+/// Tracks transactions while the cleaner scans a log in offset order (KIP-98).
 ///
-/// Aborted transactions come from the transaction index, since an abort marker stands after the
-/// data that it condemns. A transaction counts as seen when a batch of it is still there: as long
-/// as that is so its marker must stay, or readers would take the data for undecided or committed.
+/// Aborted transactions are read from the transaction index, because an abort marker follows the
+/// data that it aborts. A transaction counts as seen while any of its batches remains. Its marker
+/// must be retained for that long, or consumers would treat the data as undecided or committed.
 struct CleanedTransactions {
     private struct Aborted {
         var entry: AbortedTransaction
         var isSeen = false
     }
 
-    /// Aborted transactions that begin further on, the next one last.
+    /// Aborted transactions that start later in the log, in reverse order.
     private var upcoming: [AbortedTransaction] = []
     private var aborted: [ProducerID: Aborted] = [:]
-    /// Producers with an open transaction that is not in the index: it is to be committed.
+    /// Producers with an open transaction that is not in the index and will therefore commit.
     private var committed: Set<ProducerID> = []
 
-    /// Adds what the transaction index says about a part of the log that will be walked next. What
-    /// has been added before may be added again.
+    /// Adds the transaction index entries for the part of the log that is scanned next. Duplicate
+    /// entries are allowed.
     mutating func add(_ transactions: [AbortedTransaction]) {
         upcoming += transactions.filter { aborted[$0.producerID]?.entry != $0 }
         upcoming.sort { ($0.firstOffset, $0.producerID) > ($1.firstOffset, $1.producerID) }
     }
 
-    /// Takes in a data batch; true if it belongs to an aborted transaction and is to be dropped.
+    /// Processes a data batch. Returns true if it belongs to an aborted transaction and must be
+    /// dropped.
     mutating func isAborted(_ batch: RecordBatchHeader) -> Bool {
         begin(upTo: batch.lastOffset)
         guard batch.isTransactional, !PlantedBug.revivedAbort.isPlanted else { return false }
-        // Where a walk begins further on, the index also knows of transactions that have ended.
+        // If the scan starts mid-log, the index also lists transactions that have already ended.
         if let found = aborted[batch.producerID], found.entry.lastOffset > batch.lastOffset {
             aborted[batch.producerID]?.isSeen = true
             return true
@@ -38,15 +39,15 @@ struct CleanedTransactions {
         return false
     }
 
-    /// What is to become of a marker.
+    /// How the cleaner handles a transaction marker.
     struct Marker: Equatable {
-        /// No data of its transaction is left: it may go once its delete horizon has passed.
+        /// Whether its transaction has no data left, so it can be removed after its delete horizon.
         var isEmpty: Bool
         /// The transaction to be listed in the index of the cleaned segment.
         var listed: AbortedTransaction?
     }
 
-    /// Takes in a control batch; `type` is `nil` for one that was emptied before.
+    /// Processes a control batch. `type` is `nil` for a batch that was emptied earlier.
     mutating func end(_ batch: RecordBatchHeader, type: ControlRecordType?) -> Marker {
         begin(upTo: batch.lastOffset)
         switch type {

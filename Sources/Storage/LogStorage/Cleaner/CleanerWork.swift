@@ -1,39 +1,39 @@
 import KafkaRecords
 import KafkaWire
 
-/// What a cleaning starts from, taken under the partition's lock (`PartitionLog.cleanerInput`).
+/// The input of a cleaning pass, captured under the partition's lock (`PartitionLog.cleanerInput`).
 public struct CleanerInput: Sendable {
     let directory: String
     let fileSystem: any FileSystem
     let config: LogConfig
-    /// Counts the log's truncations, after which its segments may hold something else.
+    /// The log's truncation count. Segment contents may differ after a truncation.
     let generation: Int
     let gapLimit: Offset?
     let flushedOffset: Offset
     /// All closed segments below `range.firstUncleanableOffset`, oldest first.
     let segments: [CleanerSegment]
-    /// What the transaction indexes say about them.
+    /// The aborted transactions in the transaction indexes of `segments`.
     let aborted: [AbortedTransaction]
     let lastRecords: [ProducerID: BatchCleaner.LastRecord]
     let highWatermark: Offset
     let range: CleanableRange
 }
 
-/// One cleaning of one log, in steps that each do a bounded amount of I/O.
+/// One cleaning pass of one log, in steps that each do a bounded amount of I/O.
 ///
-/// States: mapping (the dirty segments are read, the last offset of each key noted) → cleaning
-/// (group after group is copied without what is superseded) → waiting for the lock (the new segment
-/// is complete on disk) → swapping → swapped → cleaning the next group … → done. Only the swap
-/// touches the log, and only it needs the partition's lock; each group is swapped by itself, from
-/// the oldest on, so that a cleaning may end after any of them without harm.
+/// States: mapping (reads the dirty segments and records each key's last offset) → cleaning (copies
+/// a group without its superseded records) → waiting for the lock (the new segment is complete on
+/// disk) → swapping → swapped → cleaning the next group … → done. Only the swap modifies the log
+/// and needs the partition's lock. Groups are swapped one at a time, oldest first, so a pass can
+/// safely stop after any group.
 public final class CleanerWork {
-    /// What is to be done next.
+    /// The caller's next action.
     public enum Step: Sendable, Equatable {
-        /// Call `step` again; `bytes` were read or written, by which a throttle can count.
+        /// Call `step` again. `bytes` is the amount read or written, for throttling.
         case again(bytes: Int)
         /// Call `PartitionLog.swap` with this work under the partition's lock, then `step`.
         case needsLock
-        /// All is done.
+        /// The pass is complete.
         case done(CleaningResult)
     }
 
@@ -56,15 +56,15 @@ public final class CleanerWork {
     /// Ranges of `input.segments`.
     private(set) var groups: [Range<Int>] = []
     private(set) var writer: CleanedSegmentWriter?
-    /// Below it the log may have gaps between segments (`GapLimit`).
+    /// The log may have gaps between segments below this offset (`GapLimit`).
     private(set) var gapLimit: Offset?
-    /// The group is not what it was before.
+    /// Whether cleaning has changed the current group.
     private var isChanged = false
     private var result: CleaningResult
 
     /// - Parameters:
     ///   - now: milliseconds since the epoch.
-    ///   - generator: gives the secret of the hash of keys.
+    ///   - generator: generates the secret for hashing keys.
     public init(
         _ input: CleanerInput, settings: CleanerSettings, now: Int64,
         using generator: inout some RandomNumberGenerator
@@ -88,9 +88,9 @@ public final class CleanerWork {
         state = .mapping(index: first ?? 0, walk: nil)
     }
 
-    /// Does some of the work, on an I/O thread and without the partition's lock.
+    /// Performs one step. Call it on an I/O thread, without the partition's lock.
     ///
-    /// After an error, call `cancel`; the log is as it was or cleaned up to some group.
+    /// After an error, call `cancel`. The log is then unchanged or cleaned up to some group.
     public func step() throws(CleanerError) -> Step {
         switch state {
         case .mapping(let index, let walk): return try mapSome(index, walk)
@@ -103,8 +103,8 @@ public final class CleanerWork {
         }
     }
 
-    /// Gives up, and removes the segment that was being written. One whose swap failed half way
-    /// stays, for what it was made from may be given up already: recovery puts it in place.
+    /// Aborts the pass and deletes the segment being written. A segment whose swap failed midway is
+    /// kept for recovery to install, because its source segments may already be marked as deleted.
     public func cancel() throws(CleanerError) {
         var isInUse = PlantedBug.discardedSwap.isPlanted ? false : isSwapping
         switch state {
@@ -121,7 +121,7 @@ public final class CleanerWork {
 
     private var isSwapping: Bool { if case .swapping = state { true } else { false } }
 
-    /// Notes that names begin to change.
+    /// Records that the swap is about to rename files.
     func willSwap() {
         guard case .waiting(let group) = state else {
             preconditionFailure("nothing waits to be swapped")
@@ -129,7 +129,7 @@ public final class CleanerWork {
         state = .swapping(group: group)
     }
 
-    /// Notes that the log has taken over the group's segment.
+    /// Records that the log has adopted the group's segment.
     func didSwap() {
         guard case .swapping(let group) = state else {
             preconditionFailure("nothing is being swapped")
@@ -138,7 +138,7 @@ public final class CleanerWork {
         state = .swapped(group: group)
     }
 
-    /// The group's segment that waits for its swap, and what it was made from.
+    /// The cleaned segment that is ready to be swapped in, and the segments that it replaces.
     var readySegment: (writer: CleanedSegmentWriter, replaced: ArraySlice<CleanerSegment>) {
         guard case .waiting(let group) = state, let writer else {
             preconditionFailure("nothing waits to be swapped")
@@ -178,13 +178,14 @@ public final class CleanerWork {
             return .again(bytes: bytes)
         }
         walk.close()
-        // Offsets that are missing at a segment's end were cleaned away before.
+        // Any offsets missing at the end of a segment were removed by an earlier pass.
         map.advance(to: end(of: index) + -1)
         state = .mapping(index: index + 1, walk: nil)
         return .again(bytes: bytes)
     }
 
-    /// False when the map is full and the batch not all in it.
+    /// Adds a batch's keys to the offset map. Returns false if the map fills up before the batch
+    /// ends.
     private func map(
         _ bytes: RawSpan, _ header: RecordBatchHeader, _ path: String
     ) throws(CleanerError) -> Bool {
@@ -224,7 +225,7 @@ public final class CleanerWork {
             input.segments[index], in: input.directory, fileSystem: input.fileSystem)
     }
 
-    /// The base offset of the segment that follows.
+    /// Returns the base offset of the next segment.
     private func end(of index: Int) -> Offset {
         index + 1 < input.segments.count
             ? input.segments[index + 1].baseOffset : input.range.firstUncleanableOffset
@@ -314,7 +315,8 @@ public final class CleanerWork {
         return made
     }
 
-    /// Tombstones of the old formats go once the last clean segment is old enough.
+    /// Decides whether to keep legacy-format tombstones, by the segment's age relative to the last
+    /// clean segment.
     private func keepLegacyTombstones(in index: Int) {
         let clean = input.segments.prefix { $0.baseOffset < input.range.firstDirtyOffset }
         let modified = clean.last?.modified ?? .min
@@ -353,7 +355,7 @@ public final class CleanerWork {
     private func seal(_ group: Int) throws(CleanerError) -> Step {
         guard let writer else { preconditionFailure("a group is sealed that was not begun") }
         if !isChanged, groups[group].count == 1 {
-            // Nothing to gain: the segment stays as it is.
+            // Nothing was removed, so keep the original segment.
             try Self.io { () throws(FileError) in try writer.discard() }
             begin(group: group + 1)
             return .again(bytes: 0)
@@ -367,8 +369,8 @@ public final class CleanerWork {
         return .needsLock
     }
 
-    /// Nothing may be swapped before recovery can tell from a loss the gaps that this leaves. The
-    /// writer syncs the directory next.
+    /// Raises the gap limit before a swap, so that recovery can distinguish compaction gaps from
+    /// data loss. The writer syncs the directory next.
     private func raiseGapLimit() throws(FileError) {
         let limit = max(input.range.firstUncleanableOffset, gapLimit ?? input.flushedOffset)
         guard limit != gapLimit else { return }

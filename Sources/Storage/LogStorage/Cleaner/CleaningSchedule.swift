@@ -1,14 +1,14 @@
 import KafkaWire
 
-/// Which logs are being cleaned, which must not be, and which is to be cleaned next.
+/// Tracks which logs are being cleaned or are paused, and selects the next log to clean.
 ///
-/// A log is idle, being cleaned, or paused; one that is being cleaned may be told to stop, and is
-/// then paused once its cleaner has noticed (`finish`). A value that its owner guards; cleaner
-/// threads ask it between two steps of their work.
+/// A log is idle, being cleaned, or paused. If a stop is requested during cleaning, the log becomes
+/// paused when its cleaner calls `finish`. The owner synchronizes access to this value; cleaner
+/// threads check it between steps.
 public struct CleaningSchedule: Sendable {
     private enum State: Sendable, Equatable {
         case cleaning
-        /// Told to stop; then paused for that many.
+        /// A stop was requested. The log is then paused with a count of `pauses`.
         case stopping(pauses: Int)
         case paused(Int)
     }
@@ -34,18 +34,18 @@ public struct CleaningSchedule: Sendable {
         }
     }
 
-    /// Whether the log may be looked at: it is idle, and no cleaning of it has failed.
+    /// Returns whether the log is eligible for cleaning: it is idle and not marked uncleanable.
     public func isIdle(_ partition: TopicPartition) -> Bool {
         states[partition] == nil && uncleanable[partition] == nil
     }
 
-    /// The dirtiest of the logs that are due; it counts as being cleaned from now until `finish`.
+    /// Returns the dirtiest log that is due, and marks it as being cleaned until `finish`.
     public mutating func begin(_ candidates: [Candidate]) -> Candidate? {
         let due = candidates.filter {
             isIdle($0.topicPartition)
                 && $0.range.isDue(minCleanableDirtyRatio: $0.minCleanableDirtyRatio)
         }
-        // Of equal ones the first by name, whatever the order of the candidates.
+        // Break ties by name, so that the order of the candidates does not matter.
         let chosen = due.min {
             ($1.range.dirtyRatio, $0.topicPartition) < ($0.range.dirtyRatio, $1.topicPartition)
         }
@@ -53,16 +53,16 @@ public struct CleaningSchedule: Sendable {
         return chosen
     }
 
-    /// Whether the cleaner of this log is to give up its work.
+    /// Returns whether the cleaner of this log must abort its work.
     public func isStopping(_ partition: TopicPartition) -> Bool {
         guard case .stopping = states[partition] else { return false }
         return true
     }
 
-    /// The cleaner is done with the log, or has given up.
+    /// Records that the cleaner has completed or aborted its work on the log.
     ///
-    /// True if what it has done counts, and the checkpoint is to be moved; false if it was told to
-    /// stop.
+    /// Returns true if the result is valid and the checkpoint should advance, or false if a stop
+    /// was requested.
     @discardableResult
     public mutating func finish(_ partition: TopicPartition) -> Bool {
         switch states[partition] {
@@ -77,10 +77,10 @@ public struct CleaningSchedule: Sendable {
         }
     }
 
-    /// Keeps cleaners off the log until as many calls of `resume`; for truncation, removal, and
-    /// moves.
+    /// Pauses cleaning of the log until a matching call of `resume`. Used for truncation, deletion
+    /// and moves.
     ///
-    /// True if the log is paused now; false if a cleaner must call `finish` first.
+    /// Returns true if the log is now paused, or false if a cleaner must call `finish` first.
     @discardableResult
     public mutating func pause(_ partition: TopicPartition) -> Bool {
         switch states[partition] {
@@ -92,7 +92,7 @@ public struct CleaningSchedule: Sendable {
         return !isStopping(partition)
     }
 
-    /// Takes back one `pause`.
+    /// Reverts one call of `pause`.
     public mutating func resume(_ partition: TopicPartition) {
         switch states[partition] {
         case .paused(let count): states[partition] = count == 1 ? nil : .paused(count - 1)
@@ -105,14 +105,15 @@ public struct CleaningSchedule: Sendable {
 
     // MARK: Logs that cannot be cleaned
 
-    /// Leaves the log alone from now on: a cleaning has failed for a reason that will not go away.
+    /// Excludes the log from cleaning after a permanent failure.
     public mutating func markUncleanable(_ partition: TopicPartition, reason: String) {
         uncleanable[partition] = reason
     }
-    /// Logs that are left alone, with the reason, sorted by partition.
+    /// The logs marked uncleanable, with the reason, sorted by partition.
     public var uncleanableLogs: [(partition: TopicPartition, reason: String)] {
         uncleanable.sorted { $0.key < $1.key }.map { ($0.key, $0.value) }
     }
-    /// The log is no longer there; a new one of the same name starts afresh.
+    /// Clears the uncleanable mark of a removed log, so that a new log with the same name is
+    /// unaffected.
     public mutating func forget(_ partition: TopicPartition) { uncleanable[partition] = nil }
 }

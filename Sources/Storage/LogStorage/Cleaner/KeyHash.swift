@@ -1,13 +1,12 @@
-/// 128 bits that stand for a record's key in the cleaner's map: SipHash-2-4 with 128 bits of
-/// output.
+/// The hash of a record key in the cleaner's offset map: SipHash-2-4 with a 128-bit output.
 ///
-/// Two keys that hash alike would make the cleaner drop a live record. The hash is therefore a
-/// keyed one: whoever writes records does not know the secret and cannot look for collisions.
+/// A collision would make the cleaner drop a live record. The hash is keyed so that producers,
+/// which do not know the secret, cannot search for collisions.
 struct KeyHash: Equatable, Sendable {
     var high: UInt64
     var low: UInt64
 
-    /// The secret of one cleaning.
+    /// The hash key for one cleaning pass.
     struct Secret: Sendable {
         let k0: UInt64
         let k1: UInt64
@@ -40,7 +39,7 @@ struct KeyHash: Equatable, Sendable {
     }
 }
 
-/// The four words that SipHash stirs.
+/// SipHash's four words of internal state.
 private struct SipState {
     var v0: UInt64
     var v1: UInt64

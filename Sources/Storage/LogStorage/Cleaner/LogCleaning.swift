@@ -1,8 +1,9 @@
 public import KafkaWire
 
-/// What a cleaner does with a log under its lock: look at it, and put cleaned segments into place.
+/// Cleaner operations that need the log's lock: inspecting the log and swapping in cleaned
+/// segments.
 extension PartitionLog {
-    /// Which part of the log can be compacted now: no more than is flushed.
+    /// Returns the range of the log that can be compacted now, which is limited to flushed data.
     ///
     /// - Parameters:
     ///   - checkpoint: the log's entry in `cleaner-offset-checkpoint`.
@@ -34,7 +35,7 @@ extension PartitionLog {
         return CleanableRange(log, checkpoint: checkpoint, config: config, now: now)
     }
 
-    /// What a cleaning of that range starts from.
+    /// Returns the input for cleaning `range`.
     public func cleanerInput(
         _ range: CleanableRange, highWatermark: Offset
     ) throws(LogError) -> CleanerInput {
@@ -57,12 +58,12 @@ extension PartitionLog {
             range: range)
     }
 
-    /// Puts the segment that `work` has ready in the place of those that it was made from.
+    /// Replaces a group of segments with the cleaned segment that `work` has ready.
     ///
-    /// Only names change. Returns the files that are out of use, which are to be removed once
-    /// `file.delete.delay.ms` has passed.
-    /// - Throws: `superseded` when the log is not any more what the work began with, is being moved
-    ///   to another directory, or is retired; cancel it then. `io` when the log has failed.
+    /// This only renames files. Returns the obsolete files, which the caller must delete after
+    /// `file.delete.delay.ms`.
+    /// - Throws: `superseded` if the log has changed since the work started, is being moved to
+    ///   another directory, or is retired; cancel the work then. `io` if the log has failed.
     public func swap(_ work: CleanerWork, now: Int64) throws(CleanerError) -> [String] {
         let ready = work.readySegment
         let first = segments.firstIndex { $0.baseOffset == ready.replaced.first?.baseOffset }
@@ -108,7 +109,7 @@ extension PartitionLog {
         segments.replaceSubrange(range, with: [segment])
         unsynced.segments.removeAll { old in replaced.contains { $0 === old } }
         unsynced.names = true
-        // Snapshots are of use where a segment begins, and the last one anywhere.
+        // Keep only the snapshots at segment base offsets, and the latest one.
         let last = snapshots.last
         let strays = snapshots.filter { snapshot in
             snapshot != last && replaced.dropFirst().contains { $0.baseOffset == snapshot }

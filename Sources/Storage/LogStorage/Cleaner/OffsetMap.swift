@@ -1,34 +1,34 @@
 import KafkaWire
 
-/// For each key of the dirty part of a log, the offset of its last record.
+/// Maps each key in the dirty part of a log to the offset of its last record.
 ///
-/// Open addressing with linear probing over 24 bytes an entry: the key's hash and the offset.
-/// Nothing is ever removed. The memory is taken once, as much as the dirty part can need and never
-/// more than `log.cleaner.dedupe.buffer.size`; past the load factor the map is full, and the
-/// cleaning stops there.
+/// Uses open addressing with linear probing and 24-byte entries: the key's hash and the offset.
+/// Entries are never removed. Memory is allocated once, sized for the dirty part and capped at
+/// `log.cleaner.dedupe.buffer.size`. The map is full at the load factor, and the cleaning pass ends
+/// at that offset.
 struct OffsetMap {
-    /// Bytes of one entry.
+    /// The size of one entry.
     static let bytesPerEntry = 24
 
     /// The offset up to which the dirty part has been read; -1 when nothing has been.
     private(set) var latestOffset = Offset(-1)
-    /// Keys in the map.
+    /// The number of keys in the map.
     private(set) var count = 0
-    /// Most keys that it takes.
+    /// The maximum number of keys.
     let capacity: Int
     private let secret: KeyHash.Secret
     private let slots: Int
-    /// Three words a slot: hash, hash, offset + 1 (zero: the slot is free).
+    /// Three words per slot: two for the hash, then offset + 1 (zero marks a free slot).
     private var words: [UInt64]
 
     /// - Parameters:
-    ///   - memoryLimit: bytes; at least two entries' worth, so that every cleaning gets on.
-    ///   - loadFactor: part of the slots that may be used, above 0 and below 1.
-    ///   - keys: how many keys can come at most; fewer make a smaller map.
+    ///   - memoryLimit: in bytes. At least two entries are allocated, so every pass makes progress.
+    ///   - loadFactor: the fraction of slots that may be used, above 0 and below 1.
+    ///   - keys: the maximum number of keys expected; fewer keys make a smaller map.
     init(memoryLimit: Int, loadFactor: Double, keys: Int, secret: KeyHash.Secret) {
         precondition(loadFactor > 0 && loadFactor < 1, "a load factor lies between 0 and 1")
         let most = max(2, memoryLimit / Self.bytesPerEntry)
-        // One slot stays free at least: a search ends at a free slot.
+        // At least one slot stays free, because probing stops at a free slot.
         let wanted = Double(max(1, keys)) / loadFactor + 2
         slots = wanted < Double(most) ? Int(wanted) : most
         capacity = min(slots - 1, max(1, Int(Double(slots) * loadFactor)))
@@ -36,12 +36,12 @@ struct OffsetMap {
         words = [UInt64](repeating: 0, count: 3 * slots)
     }
 
-    /// Whether a new key would be refused.
+    /// Whether a new key would be rejected.
     var isFull: Bool { count >= capacity }
-    /// Part of the slots in use.
+    /// The fraction of slots in use.
     var utilization: Double { Double(count) / Double(slots) }
 
-    /// Sets the key's offset; false, and nothing is changed, when the key is new and the map is
+    /// Sets the key's offset. Returns false, changing nothing, if the key is new and the map is
     /// full.
     mutating func put(_ key: [UInt8], _ offset: Offset) -> Bool {
         precondition(offset >= .zero, "records have no negative offsets")
@@ -58,17 +58,18 @@ struct OffsetMap {
         return true
     }
 
-    /// The last offset of the key; `nil` when the dirty part has no record of it.
+    /// Returns the key's last offset, or `nil` if the dirty part has no record with that key.
     func get(_ key: [UInt8]) -> Offset? {
         let slot = find(KeyHash(key, secret))
         let stored = words[slot + 2]
         return stored == 0 ? nil : Offset(Int64(stored - 1))
     }
 
-    /// Notes that the dirty part has been read up to and including `offset`.
+    /// Records that the dirty part has been read up to and including `offset`.
     mutating func advance(to offset: Offset) { latestOffset = max(latestOffset, offset) }
 
-    /// The first word of the slot that holds the hash, or that is free for it.
+    /// Returns the index of the first word of the slot that holds `hash`, or of the free slot for
+    /// it.
     private func find(_ hash: KeyHash) -> Int {
         var slot = Int(hash.low % UInt64(slots))
         while true {

@@ -1,6 +1,6 @@
 import KafkaWire
 
-/// What the grouping needs to know of one segment.
+/// The properties of a segment that determine its grouping.
 struct GroupableSegment: Sendable, Equatable {
     var baseOffset: Offset
     var logBytes: Int
@@ -8,11 +8,10 @@ struct GroupableSegment: Sendable, Equatable {
     var timeIndexBytes: Int
 }
 
-/// Puts neighbouring segments together that fit into one, so that compaction does not leave ever
-/// smaller ones.
+/// Groups adjacent segments that fit into one, so that compaction does not produce ever smaller
+/// segments.
 enum SegmentGrouping {
-    /// Ranges of `segments`, each of which becomes one segment; they follow each other without
-    /// gaps.
+    /// Returns contiguous ranges of `segments`, each of which becomes one segment.
     ///
     /// - Parameters:
     ///   - end: the base offset of the segment that follows the last one.
@@ -30,7 +29,7 @@ enum SegmentGrouping {
                 sum.logBytes += candidate.logBytes
                 sum.offsetIndexBytes += candidate.offsetIndexBytes
                 sum.timeIndexBytes += candidate.timeIndexBytes
-                // An empty segment has no offset that could be too far away.
+                // An empty segment has no offsets that could overflow the relative offset range.
                 let reaches = candidate.logBytes > 0 ? following - sum.baseOffset - 1 : 0
                 guard sum.logBytes <= maxLogBytes, sum.offsetIndexBytes <= maxIndexBytes,
                     sum.timeIndexBytes <= maxIndexBytes, reaches <= LogSegment.maxOffsetSpan

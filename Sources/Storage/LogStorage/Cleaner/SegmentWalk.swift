@@ -1,16 +1,16 @@
 import KafkaRecords
 import KafkaWire
 
-/// One closed segment as the cleaner found it under the partition's lock.
+/// The state of a closed segment, captured by the cleaner under the partition's lock.
 struct CleanerSegment: Sendable, Equatable {
     var baseOffset: Offset
-    /// Bytes of log; a closed segment has no more.
+    /// The size of the log file in bytes, which is fixed for a closed segment.
     var logBytes: Int
     /// When the file last changed, in milliseconds since the epoch.
     var modified: Int64
 }
 
-/// Reads a closed segment from front to back, some whole batches at a time.
+/// Reads a closed segment sequentially, several complete batches at a time.
 struct SegmentWalk {
     let path: String
     let size: Int
@@ -29,14 +29,14 @@ struct SegmentWalk {
 
     var isAtEnd: Bool { position >= size }
 
-    /// Calls `body` with each batch in the next `count` bytes, at least one, until it answers
-    /// false; such a batch counts as read. Checksums have been verified.
+    /// Calls `body` with each batch in the next `count` bytes (at least one batch) until it returns
+    /// false. That last batch counts as read. Checksums are verified first.
     ///
-    /// Returns the bytes read.
+    /// Returns the number of bytes read.
     mutating func next(
         _ count: Int, _ body: (RawSpan, RecordBatchHeader) throws(CleanerError) -> Bool
     ) throws(CleanerError) -> Int {
-        // As much as tells the size of the first.
+        // Read at least enough to get the size of the first batch.
         var bytes = try read(max(count, RecordBatchHeader.logOverhead))
         let first = batchSize(bytes)
         if let first, first > bytes.count { bytes = try read(first) }
@@ -56,7 +56,7 @@ struct SegmentWalk {
         }
     }
 
-    /// What the first batch claims to take, if that can be.
+    /// Returns the size declared by the first batch, or `nil` if it is missing or impossible.
     private func batchSize(_ bytes: [UInt8]) -> Int? {
         guard bytes.count >= 12 else { return nil }
         let length = bytes[8..<12].reduce(0) { $0 << 8 | Int($1) }

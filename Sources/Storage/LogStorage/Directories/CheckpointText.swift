@@ -1,18 +1,18 @@
 import KafkaText
 
-/// The form that the checkpoints of a log directory and of a partition share: a line with the
-/// version 0, one with the number of entries, and a line for each entry, its fields between blanks.
+/// The file format shared by log directory and partition checkpoints: a line with the version (0),
+/// a line with the entry count, and one line of whitespace-separated fields per entry.
 ///
-/// Kafka on Windows ends lines with CR LF. Blanks and empty lines at the end mean nothing.
+/// Kafka on Windows ends lines with CR LF. Trailing whitespace and empty lines are ignored.
 enum CheckpointText {
     /// The format version that is written and read.
     static let version = 0
 
-    /// The entries in the order of the file; none when it is empty, as after a power cut.
+    /// Returns the entries in file order. An empty file, as left by a power failure, has none.
     ///
-    /// `entry` makes one of a line's fields, or `nil` when they are not what `form` says.
+    /// `entry` parses the fields of one line, and returns `nil` if they do not match `form`.
     ///
-    /// - Throws: `corrupt` with the line that cannot be read.
+    /// - Throws: `corrupt` with the line that cannot be parsed.
     static func entries<Entry>(
         _ bytes: [UInt8], path: String, form: String, _ entry: ([Substring]) -> Entry?
     ) throws(LogDirectoryError) -> [Entry] {
@@ -42,7 +42,7 @@ enum CheckpointText {
         return entries
     }
 
-    /// The text of a file with these entries.
+    /// Returns the contents of a file with these entries.
     static func text(_ entries: [String]) -> String {
         "\(version)\n\(entries.count)\n" + entries.map { $0 + "\n" }.joined()
     }
@@ -53,7 +53,7 @@ enum CheckpointText {
         line.utf8.split(whereSeparator: isBlank).map(Substring.init)
     }
 
-    /// The only field of a line.
+    /// Returns the line's only field, or an empty string unless it has exactly one.
     private static func field(_ line: Substring) -> Substring {
         let all = fields(line)
         return all.count == 1 ? all[0] : ""

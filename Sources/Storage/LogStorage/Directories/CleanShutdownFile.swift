@@ -1,16 +1,16 @@
 import KafkaText
 
-/// The marker of an orderly stop, `.kafka_cleanshutdown`: `{"version":0,"brokerEpoch":N}`.
+/// The clean shutdown marker, `.kafka_cleanshutdown`: `{"version":0,"brokerEpoch":N}`.
 ///
-/// With it, the logs need no recovery, and the node may prove to the controller that it lost
-/// nothing since that broker epoch (KIP-966).
+/// If it exists, the logs need no recovery, and the node can prove to the controller that it lost
+/// no data since that broker epoch (KIP-966).
 public struct CleanShutdownFile: Sendable {
     /// The marker's name in the log directory.
     public static let fileName = ".kafka_cleanshutdown"
 
-    /// What the marker says.
+    /// The contents of the marker.
     public struct Content: Equatable, Sendable {
-        /// The broker epoch at the stop; `nil` when the file does not say (older versions, damage).
+        /// The broker epoch at shutdown; `nil` if the file has none (older version, or corrupt).
         public var brokerEpoch: Int64?
     }
 
@@ -18,19 +18,20 @@ public struct CleanShutdownFile: Sendable {
     private let fileSystem: any FileSystem
     private var path: String { SmallFile.path(directory, Self.fileName) }
 
-    /// The marker of `directory`, whether it is there or not.
+    /// Creates a handle for the marker in `directory`. The file need not exist.
     public init(in directory: String, fileSystem: any FileSystem) {
         self.directory = directory
         self.fileSystem = fileSystem
     }
 
-    /// What the marker says; `nil` when it is not there: the last stop was a crash.
+    /// Returns the marker's contents, or `nil` if it is missing because the last shutdown was
+    /// unclean.
     public func read() throws(LogDirectoryError) -> Content? {
         guard let bytes = try SmallFile.read(path, in: fileSystem) else { return nil }
         return Content(brokerEpoch: Self.brokerEpoch(in: bytes))
     }
 
-    /// Reads the marker and removes it durably, so that a crash from now on is seen as one.
+    /// Reads the marker and durably deletes it, so that a later crash is detected.
     public func take() throws(LogDirectoryError) -> Content? {
         guard let content = try read() else { return nil }
         do throws(FileError) {
@@ -42,13 +43,14 @@ public struct CleanShutdownFile: Sendable {
         return content
     }
 
-    /// Writes the marker durably; the last thing done in a directory before its lock is released.
+    /// Writes the marker durably. This is the last operation in a directory before its lock is
+    /// released.
     public func write(brokerEpoch: Int64) throws(FileError) {
         let text = "{\"version\":0,\"brokerEpoch\":\(brokerEpoch)}"
         try SmallFile.replace(path, with: Array(text.utf8), in: fileSystem)
     }
 
-    /// The number after `"brokerEpoch":`; all that is of interest in the JSON object.
+    /// Returns the number after `"brokerEpoch":`, the only field needed from the JSON object.
     private static func brokerEpoch(in bytes: [UInt8]) -> Int64? {
         let text = String(fileBytes: bytes)
         let packed = text.filter { !$0.isWhitespace }

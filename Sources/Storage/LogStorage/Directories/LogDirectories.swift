@@ -1,18 +1,18 @@
 import KafkaWire
 
-/// All log directories of a node, in the order of the configuration.
+/// All log directories of a node, in configuration order.
 ///
-/// A value that its owner guards. A directory goes from online to offline once, at its first
-/// failure, and never back; the others serve on.
+/// The owner synchronizes access to this value. A directory goes offline permanently at its first
+/// failure; the others stay in service.
 public struct LogDirectories: Sendable {
     /// Every directory, online or not.
     public private(set) var all: [LogDirectory]
 
-    /// Creates what is missing and locks every directory.
+    /// Creates any missing directories and locks all of them.
     ///
-    /// A directory that the operating system refuses starts offline. Throws `locked` when another
-    /// node uses one, and `inconsistent` when one is given twice or none can be used; locks taken
-    /// so far are then released.
+    /// A directory that fails with an I/O error starts offline. Throws `locked` if another node
+    /// uses a directory, and `inconsistent` if one is listed twice or none is usable. In both cases
+    /// the locks acquired so far are released.
     public static func open(
         _ paths: [String], in fileSystem: any FileSystem
     ) throws(LogDirectoryError) -> LogDirectories {
@@ -52,8 +52,8 @@ public struct LogDirectories: Sendable {
         return LogDirectory(path: path, state: .online, lock: lock)
     }
 
-    /// Makes the directory and those on its path, durably: a node that had formatted and filled it
-    /// would lose everything with its name.
+    /// Durably creates the directory and its missing parents. Otherwise a power failure could drop
+    /// the directory entry, and with it all data stored there.
     private static func create(_ path: String, _ fileSystem: any FileSystem) throws(FileError) {
         var missing: [String] = []
         var next = path
@@ -73,7 +73,7 @@ public struct LogDirectories: Sendable {
         return path
     }
 
-    /// Takes over the ids that `meta.properties` gives; a directory whose file cannot be read goes
+    /// Adopts the directory IDs from `meta.properties`. A directory whose file cannot be read goes
     /// offline.
     public mutating func adopt(_ ensemble: MetaPropertiesEnsemble) {
         for index in all.indices {
@@ -86,19 +86,19 @@ public struct LogDirectories: Sendable {
 
     // MARK: State
 
-    /// Directories that serve.
+    /// The online directories.
     public var online: [LogDirectory] { all.filter(\.isOnline) }
-    /// Directories that do not, with the reason.
+    /// The offline directories, with the reason.
     public var offline: [(directory: String, reason: String)] {
         all.compactMap { directory in
             guard case .offline(let reason) = directory.state else { return nil }
             return (directory.path, reason)
         }
     }
-    /// The directory with that path.
+    /// Returns the directory with the given path.
     public func directory(at path: String) -> LogDirectory? { all.first { $0.path == path } }
 
-    /// Takes a directory offline and gives up its lock; false when it was offline already.
+    /// Takes a directory offline and releases its lock. Returns false if it was already offline.
     @discardableResult
     public mutating func fail(_ path: String, reason: String) -> Bool {
         guard let index = all.firstIndex(where: { $0.path == path }), all[index].isOnline else {
@@ -115,23 +115,24 @@ public struct LogDirectories: Sendable {
         for index in all.indices { all[index].isCordoned = paths.contains(all[index].path) }
     }
 
-    /// Notes that the directory holds `change` replicas more (or, if negative, fewer).
+    /// Adjusts the directory's replica count by `change`, which may be negative.
     public mutating func countPartitions(_ change: Int, in path: String) {
         guard let index = all.firstIndex(where: { $0.path == path }) else { return }
         all[index].partitionCount += change
         precondition(all[index].partitionCount >= 0, "\(path) holds a negative number of replicas")
     }
 
-    /// Where to put a new replica, best first: the one that was asked for, else those with the
-    /// fewest replicas; none when no directory is online.
+    /// Returns the candidate directories for a new replica, best first: the requested one if it is
+    /// online, otherwise those with the fewest replicas. The result is empty if no directory is
+    /// online.
     ///
-    /// Cordoned directories are passed over as long as there are others.
+    /// Cordoned directories are skipped unless there are no others.
     public func choices(preferring id: KafkaUUID? = nil) -> [LogDirectory] {
         let online = self.online
         if let id, let asked = online.first(where: { $0.id == id }) { return [asked] }
         let open = online.filter { !$0.isCordoned }
         guard !open.isEmpty else { return Array(online.prefix(1)) }
-        // Equal counts keep the order of the configuration.
+        // Ties keep the configuration order.
         return open.enumerated()
             .sorted {
                 ($0.element.partitionCount, $0.offset) < ($1.element.partitionCount, $1.offset)
@@ -139,7 +140,7 @@ public struct LogDirectories: Sendable {
             .map(\.element)
     }
 
-    /// Releases every lock; the last thing that a node does with its directories.
+    /// Releases every lock. This is a node's last operation on its directories.
     public mutating func releaseLocks() {
         for index in all.indices {
             all[index].lock?.unlock()

@@ -1,37 +1,38 @@
 import KafkaWire
 
-/// One directory of `log.dirs`: where it is, whose it is, and whether it can be used.
+/// One directory of `log.dirs`: its path, ID and state.
 public struct LogDirectory: Sendable {
-    /// Whether the directory serves. Once offline, it stays so until the node restarts.
+    /// Whether the directory is in service. An offline directory stays offline until the node
+    /// restarts.
     public enum State: Sendable, Equatable {
         case online
-        /// With the first failure, in words for an operator.
+        /// Offline, with a description of the first failure for operators.
         case offline(reason: String)
     }
 
-    /// Name of the file whose lock keeps a second node out.
+    /// The name of the lock file that prevents a second node from using the directory.
     public static let lockFileName = ".lock"
 
-    /// As the configuration gives it.
+    /// The configured path.
     public let path: String
-    /// `directory.id` of `meta.properties`; `nil` as long as the directory is not formatted.
+    /// The `directory.id` from `meta.properties`; `nil` until the directory is formatted.
     public internal(set) var id: KafkaUUID?
     public internal(set) var state: State
-    /// Takes no new partitions (`cordoned.log.dirs`, KIP-1066).
+    /// Whether the directory is excluded from new partitions (`cordoned.log.dirs`, KIP-1066).
     public var isCordoned = false
-    /// Replicas in it, without those that are being moved there.
+    /// The number of replicas in the directory, excluding those being moved into it.
     public internal(set) var partitionCount = 0
     var lock: (any FileLock)?
 
-    /// Whether it serves.
+    /// Whether the directory is in service.
     public var isOnline: Bool { state == .online }
 
-    /// Its marker of an orderly stop.
+    /// Returns the directory's clean shutdown marker.
     public func cleanShutdownFile(in fileSystem: any FileSystem) -> CleanShutdownFile {
         CleanShutdownFile(in: path, fileSystem: fileSystem)
     }
 
-    /// The path of a partition's directory in it.
+    /// Returns the path of a partition directory within this log directory.
     public func path(of name: PartitionDirectoryName) -> String { SmallFile.path(path, name.name) }
 
     /// Renames a partition's directory durably: to delete it later, to set it aside as a stray, or

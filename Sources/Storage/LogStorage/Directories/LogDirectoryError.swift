@@ -1,14 +1,14 @@
-/// Why a log directory, or one of the small files at its top, cannot be used.
+/// The reason a log directory, or one of its top-level files, cannot be used.
 ///
-/// Every case names the path, so that the text alone tells an operator where to look.
+/// Every case includes the path, so that an operator can locate the problem from the message alone.
 public enum LogDirectoryError: Error, Sendable {
-    /// The operating system refused; the directory is to be taken offline.
+    /// A file system call failed. The caller must take the directory offline.
     case io(FileError)
-    /// A file is there and does not have the form that it must have.
+    /// A file exists but is malformed.
     case corrupt(path: String, reason: String)
     /// Another process, or another node of this process, holds the directory's lock.
     case locked(directory: String)
-    /// Directories that do not belong together, or not to this node.
+    /// The directories are inconsistent with each other or with this node.
     case inconsistent(String)
 }
 

@@ -1,27 +1,29 @@
 import KafkaWire
 
-/// Which partitions to open in one log directory, and how: read before any log is touched.
+/// Describes which partitions to open in one log directory, and how. It is built before any log is
+/// accessed.
 ///
-/// The owner then opens the partitions of the plan on as many threads as it likes
-/// (`num.recovery.threads.per.data.dir`); they do not depend on each other.
+/// The partitions are independent, so the owner can open them on any number of threads
+/// (`num.recovery.threads.per.data.dir`).
 public struct LogDirectoryPlan: Sendable {
     /// One partition to open with `PartitionLog.open`.
     public struct Load: Sendable, Equatable {
         /// The partition's directory.
         public let path: String
         public let name: PartitionDirectoryName
-        /// Recovery reads from here when the stop was not an orderly one.
+        /// The offset at which recovery starts after an unclean shutdown.
         public let recoveryPoint: Offset
-        /// From the checkpoint; zero when it is not there: the first segment's base offset counts.
+        /// The checkpointed log start offset. Zero if absent, in which case the first segment's
+        /// base offset applies.
         public let logStartOffset: Offset
-        /// Below it the log has been compacted; from the checkpoint, zero when it is not there.
+        /// The checkpointed offset below which the log has been compacted; zero if absent.
         public let cleanedOffset: Offset
-        /// The high watermark before the stop, from the checkpoint; zero when it is not there.
+        /// The high watermark checkpointed before shutdown; zero if absent.
         public let highWatermark: Offset
-        /// No recovery is needed.
+        /// Whether the shutdown was clean, so that no recovery is needed.
         public let cleanShutdown: Bool
 
-        /// The same directory under another name, with nothing known of how it was closed.
+        /// Returns the same load under another directory name, treated as an unclean shutdown.
         public func renamed(to name: PartitionDirectoryName, in directory: String) -> Load {
             Load(
                 path: SmallFile.path(directory, name.name), name: name,
@@ -32,37 +34,37 @@ public struct LogDirectoryPlan: Sendable {
 
     /// The log directory.
     public let directory: String
-    /// Whether the last stop was an orderly one.
+    /// Whether the last shutdown was clean.
     public let wasClean: Bool
-    /// The broker epoch at that stop, if known (KIP-966).
+    /// The broker epoch at that shutdown, if known (KIP-966).
     public let brokerEpoch: Int64?
     /// Current replicas, sorted by name.
     public let current: [Load]
     /// Replicas that are being moved here from another directory.
     public let future: [Load]
-    /// Directories whose removal was begun; remove them after `file.delete.delay.ms`.
+    /// Directories marked for deletion. Remove them after `file.delete.delay.ms`.
     public let deleted: [String]
-    /// Replicas set aside earlier; left alone.
+    /// Replicas previously marked as stray. They are not touched.
     public let stray: [String]
-    /// Whether the metadata log is here, which the quorum opens itself.
+    /// Whether the directory holds the metadata log, which the quorum opens itself.
     public let holdsMetadataLog: Bool
-    /// Directories that are no partition's; left alone.
+    /// Subdirectories that do not belong to a partition. They are not touched.
     public let unknown: [String]
-    /// Partitions that a checkpoint names, be there a log of them or not.
+    /// The partitions listed in any checkpoint, whether or not their log exists.
     public let checkpointed: Set<TopicPartition>
-    /// Checkpoints that could not be read, and were taken for empty.
+    /// The errors of corrupt checkpoints, which were treated as empty.
     public let damage: [LogDirectoryError]
 }
 
-/// Reads a log directory and says what to open.
+/// Scans a log directory to determine which logs to open.
 public enum LogDirectoryLoader {
     /// The topic of the metadata log.
     public static let metadataTopic = "__cluster_metadata"
-    /// A cache of tiered storage, which is no partition.
+    /// The name of the tiered storage cache directory, which is not a partition.
     static let remoteIndexCache = "remote-log-index-cache"
 
-    /// Makes the plan, and removes the marker of an orderly stop: should the node crash while it
-    /// opens the logs, then the next start recovers them.
+    /// Builds the plan and deletes the clean shutdown marker, so that the next start recovers the
+    /// logs if the node crashes while opening them.
     public static func plan(
         _ directory: String, in fileSystem: any FileSystem
     ) throws(LogDirectoryError) -> LogDirectoryPlan {
@@ -90,8 +92,8 @@ public enum LogDirectoryLoader {
             checkpointed: checkpoints.names, damage: checkpoints.damage)
     }
 
-    /// The broker epoch that proves an orderly stop of the whole node: all directories are there
-    /// and agree on it; else `nil` (KIP-966).
+    /// Returns the broker epoch that proves a clean shutdown of the whole node, or `nil` unless all
+    /// directories are present and agree on it (KIP-966).
     public static func provenBrokerEpoch(
         _ plans: [LogDirectoryPlan], configuredDirectories: Int
     ) -> Int64? {

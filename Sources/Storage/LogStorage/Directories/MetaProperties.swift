@@ -1,10 +1,11 @@
 import KafkaText
 import KafkaWire
 
-/// What `meta.properties` at the top of a log directory says: to which cluster and node it belongs.
+/// The contents of a log directory's `meta.properties`, which identifies its cluster and node.
 ///
-/// Version 1 is KRaft's and has `cluster.id` and `node.id`; version 0 is older, names the node
-/// `broker.id` and may lack everything. `directory.id` (KIP-858) is optional in both.
+/// Version 1 is used by KRaft and has `cluster.id` and `node.id`. The older version 0 uses
+/// `broker.id` for the node, and all of its keys are optional. `directory.id` (KIP-858) is optional
+/// in both.
 public struct MetaProperties: Equatable, Sendable {
     /// The format of the file.
     public enum Version: Int, Sendable {
@@ -20,7 +21,7 @@ public struct MetaProperties: Equatable, Sendable {
     public var nodeID: BrokerID?
     public var directoryID: KafkaUUID?
 
-    /// What a formatted directory of a KRaft node holds.
+    /// Creates the properties of a formatted directory on a KRaft node.
     public init(clusterID: String, nodeID: BrokerID, directoryID: KafkaUUID?) {
         self.version = .v1
         self.clusterID = clusterID
@@ -28,10 +29,9 @@ public struct MetaProperties: Equatable, Sendable {
         self.directoryID = directoryID
     }
 
-    /// Reads the file's bytes; `path` is only used to name the file in an error.
+    /// Parses the file's bytes. `path` is used only in error messages.
     ///
-    /// Throws `corrupt` for an unknown version, an id that is not one, and a required key that is
-    /// not there.
+    /// Throws `corrupt` for an unknown version, an invalid ID, or a missing required key.
     public init(parsing bytes: [UInt8], path: String) throws(LogDirectoryError) {
         let values: [String: String]
         do throws(PropertiesError) {
@@ -71,7 +71,7 @@ public struct MetaProperties: Equatable, Sendable {
         return version
     }
 
-    /// The file's bytes, which Kafka reads as well.
+    /// Returns the file's bytes, in a format that Kafka can also read.
     public func encoded() -> [UInt8] {
         var entries: [PropertiesFile.Entry] = []
         if let clusterID { entries.append(.init(key: "cluster.id", value: clusterID)) }
@@ -83,12 +83,12 @@ public struct MetaProperties: Equatable, Sendable {
             entries.append(.init(key: key, value: String(nodeID.rawValue)))
         }
         entries.append(.init(key: "version", value: String(version.rawValue)))
-        // A comment begins what Java writes.
+        // Java starts a properties file with a comment line.
         return Array(("#\n" + PropertiesFile.write(entries)).utf8)
     }
 
-    /// What `directory` holds; `nil` when the file is not there, which is so before it is
-    /// formatted.
+    /// Reads the file in `directory`. Returns `nil` if it does not exist, as in an unformatted
+    /// directory.
     public static func read(
         from directory: String, in fileSystem: any FileSystem
     ) throws(LogDirectoryError) -> MetaProperties? {
@@ -97,7 +97,7 @@ public struct MetaProperties: Equatable, Sendable {
         return try MetaProperties(parsing: bytes, path: path)
     }
 
-    /// Replaces the file in `directory`, durably and as a whole.
+    /// Replaces the file in `directory` atomically and durably.
     public func write(
         to directory: String, in fileSystem: any FileSystem
     ) throws(LogDirectoryError) {

@@ -1,16 +1,16 @@
 import KafkaWire
 
-/// The `meta.properties` of all log directories of one node, and whether they fit together.
+/// The `meta.properties` of all log directories of one node, with consistency checks.
 public struct MetaPropertiesEnsemble: Sendable {
-    /// What was found in one directory.
+    /// The result of reading one directory.
     public enum Found: Sendable {
         /// No `meta.properties`: not formatted, or replaced by an empty disk.
         case empty
         case valid(MetaProperties)
-        /// The file could not be read or makes no sense; the directory starts offline.
+        /// The file is unreadable or malformed. The directory starts offline.
         case failed(LogDirectoryError)
     }
-    /// One directory with what was found in it.
+    /// A directory and the result of reading it.
     public struct Entry: Sendable {
         public var directory: String
         public var found: Found
@@ -21,7 +21,8 @@ public struct MetaPropertiesEnsemble: Sendable {
     /// The directory of the metadata log, which must be readable; one of `entries`.
     public let metadataDirectory: String?
 
-    /// Reads what each directory holds. A directory that fails is an entry, not an error.
+    /// Reads each directory's `meta.properties`. A failure is recorded in the entry instead of
+    /// being thrown.
     public static func load(
         directories: [String], metadataDirectory: String?, from fileSystem: any FileSystem
     ) -> MetaPropertiesEnsemble {
@@ -64,20 +65,20 @@ public struct MetaPropertiesEnsemble: Sendable {
             return (entry.directory, error)
         }
     }
-    /// The cluster that the directories belong to, if one of them says so.
+    /// The cluster ID, if any directory specifies one.
     public var clusterID: String? { valid.lazy.compactMap(\.properties.clusterID).first }
-    /// The node that the directories belong to, if one of them says so.
+    /// The node ID, if any directory specifies one.
     public var nodeID: BrokerID? { valid.lazy.compactMap(\.properties.nodeID).first }
-    /// The id of one directory, if it has one.
+    /// Returns the ID of a directory, if it has one.
     public func directoryID(of directory: String) -> KafkaUUID? {
         valid.first { $0.directory == directory }?.properties.directoryID
     }
 
-    /// Checks that all directories belong to one cluster and one node, that no directory id is
-    /// reserved or used twice, and that the metadata directory can be read.
+    /// Checks that all directories belong to one cluster and one node, that no directory ID is
+    /// reserved or duplicated, and that the metadata directory is readable.
     ///
-    /// `clusterID` and `nodeID` are what the configuration expects; `nil` where it does not know
-    /// yet.
+    /// `clusterID` and `nodeID` are the values expected by the configuration, or `nil` if not yet
+    /// known.
     public func verify(
         clusterID expectedClusterID: String? = nil, nodeID expectedNodeID: BrokerID? = nil,
         requireValid: Bool = false
@@ -126,10 +127,11 @@ public struct MetaPropertiesEnsemble: Sendable {
         }
     }
 
-    /// Gives every readable directory an id and formats the empty ones, then writes what changed.
+    /// Assigns an ID to every readable directory that lacks one, formats the empty directories, and
+    /// writes the changes.
     ///
-    /// Directories that cannot be written become `failed`. Empty ones are left alone unless both
-    /// ids are known from the arguments or from another directory.
+    /// Directories that cannot be written become `failed`. Empty ones are skipped unless both IDs
+    /// are known from the arguments or from another directory.
     public mutating func complete(
         clusterID: String?, nodeID: BrokerID?, in fileSystem: any FileSystem,
         using generator: inout some RandomNumberGenerator

@@ -1,13 +1,13 @@
 import KafkaWire
 
-/// The text files at the top of a log directory that hold one offset for each partition.
+/// A top-level text file in a log directory that stores one offset per partition.
 ///
-/// Version line (`0`), count, then `topic partition offset` a line. All are caches: without them
-/// recovery reads more, and nothing else changes.
+/// The format is a version line (`0`), a count, then one `topic partition offset` line per entry.
+/// All checkpoints are caches: without them, recovery only has to read more.
 public struct OffsetCheckpoint: Sendable {
     /// Which offset a file holds.
     public enum Kind: String, Sendable, CaseIterable {
-        /// Everything below is on disk; recovery after a crash begins here.
+        /// All lower offsets are durable. Crash recovery starts here.
         case recoveryPoint = "recovery-point-offset-checkpoint"
         /// The high watermark when it was last written.
         case highWatermark = "replication-offset-checkpoint"
@@ -17,20 +17,20 @@ public struct OffsetCheckpoint: Sendable {
         case cleaner = "cleaner-offset-checkpoint"
     }
 
-    /// The file, in its log directory.
+    /// The path of the checkpoint file.
     public let path: String
     private let fileSystem: any FileSystem
 
-    /// The file of that kind in `directory`; it need not be there yet.
+    /// Creates a handle for the checkpoint of `kind` in `directory`. The file need not exist.
     public init(_ kind: Kind, in directory: String, fileSystem: any FileSystem) {
         path = SmallFile.path(directory, kind.rawValue)
         self.fileSystem = fileSystem
     }
 
-    /// All offsets; none when the file is not there or empty.
+    /// Returns all offsets, or none if the file is missing or empty.
     ///
-    /// Throws `corrupt` when a line cannot be read, when the count is wrong or the version unknown;
-    /// the caller then goes on as if the file held nothing, and reports it.
+    /// Throws `corrupt` for a malformed line, a wrong count or an unknown version. The caller then
+    /// reports the error and treats the file as empty.
     public func read() throws(LogDirectoryError) -> [TopicPartition: Offset] {
         guard let bytes = try SmallFile.read(path, in: fileSystem) else { return [:] }
         let entries = try CheckpointText.entries(
@@ -38,7 +38,7 @@ public struct OffsetCheckpoint: Sendable {
         return Dictionary(entries, uniquingKeysWith: { $1 })
     }
 
-    /// Replaces the file with these offsets, durably and as a whole, sorted by partition.
+    /// Replaces the file atomically and durably with these offsets, sorted by partition.
     public func write(_ offsets: [TopicPartition: Offset]) throws(FileError) {
         let lines = offsets.sorted { $0.key < $1.key }.map { partition, offset in
             "\(partition.topic) \(partition.partition) \(offset)"
@@ -46,8 +46,7 @@ public struct OffsetCheckpoint: Sendable {
         try SmallFile.replace(path, with: Array(CheckpointText.text(lines).utf8), in: fileSystem)
     }
 
-    /// Takes these partitions out of the file, durably. A file that cannot be read says nothing of
-    /// any.
+    /// Durably removes these partitions from the file. A corrupt file is treated as empty.
     public func remove(_ partitions: Set<TopicPartition>) throws(FileError) {
         let offsets: [TopicPartition: Offset]
         do throws(LogDirectoryError) {

@@ -3,21 +3,21 @@ import KafkaWire
 /// The name of a partition's directory: `topic-0`, or `topic-0.<32 hex digits>-delete` and the
 /// like.
 public struct PartitionDirectoryName: Hashable, Sendable {
-    /// What the directory is for.
+    /// The purpose of a partition directory.
     public enum Role: String, Sendable, CaseIterable {
         case current = ""
         /// To be removed once `file.delete.delay.ms` has passed.
         case delete = "-delete"
         /// A replica that is being copied from another log directory (KIP-113).
         case future = "-future"
-        /// Set aside: the metadata does not know this replica.
+        /// A replica that was set aside because the metadata does not list it.
         case stray = "-stray"
     }
 
-    /// Longest file name that is made, in bytes.
+    /// The maximum length of a generated file name, in bytes.
     public static let byteLimit = 255
 
-    /// The partition. Of a deleted or stray one with a long topic name, the topic may be cut short.
+    /// The partition. A long topic name may be truncated for a deleted or stray directory.
     public let topicPartition: TopicPartition
     public let role: Role
     /// The file name.
@@ -28,10 +28,9 @@ public struct PartitionDirectoryName: Hashable, Sendable {
         self.init(topicPartition, role: .current, name: topicPartition.description)
     }
 
-    /// A new name to rename the partition's directory to; `uniqueID` makes it differ from all
-    /// others.
+    /// Creates a name to rename the partition's directory to, made unique by `uniqueID`.
     ///
-    /// For `delete` and `stray` the topic is cut where the name would be longer than `byteLimit`.
+    /// For `delete` and `stray`, the topic is truncated if the name would exceed `byteLimit`.
     public init(_ topicPartition: TopicPartition, role: Role, uniqueID: KafkaUUID) {
         guard role != .current else {
             self.init(topicPartition)

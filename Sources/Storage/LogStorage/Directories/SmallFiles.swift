@@ -1,20 +1,21 @@
-/// Whole files at the top of a log directory: checkpoints, `meta.properties`, markers.
+/// Whole-file I/O for the top-level files of a log directory: checkpoints, `meta.properties` and
+/// markers.
 enum SmallFile {
-    /// Most bytes that such a file may have; a checkpoint of a million partitions stays below it.
+    /// The maximum file size in bytes, which is enough for a checkpoint of a million partitions.
     static let byteLimit = 256 << 20
 
-    /// The path of `name` in `directory`.
+    /// Returns the path of `name` in `directory`.
     static func path(_ directory: String, _ name: String) -> String {
         directory.hasSuffix("/") ? directory + name : "\(directory)/\(name)"
     }
 
-    /// The directory that holds `path`.
+    /// Returns the directory that contains `path`.
     static func parent(of path: String) -> String {
         guard let slash = path.utf8.lastIndex(of: UInt8(ascii: "/")) else { return "." }
         return slash == path.startIndex ? "/" : String(path[..<slash])
     }
 
-    /// The file's bytes, or `nil` when there is no such file.
+    /// Returns the file's bytes, or `nil` if it does not exist.
     static func read(
         _ path: String, in fileSystem: any FileSystem
     ) throws(LogDirectoryError) -> [UInt8]? {
@@ -31,7 +32,7 @@ enum SmallFile {
         throw .corrupt(path: path, reason: "it has more than \(byteLimit) bytes")
     }
 
-    /// Replaces the file as a whole: after a power cut either the old or the new content is there.
+    /// Replaces the file atomically: a power failure leaves either the old or the new contents.
     ///
     /// Writes `path.tmp`, syncs it, renames it over `path` and syncs the directory.
     static func replace(
@@ -50,7 +51,7 @@ enum SmallFile {
 }
 
 extension StorageFile {
-    /// `count` bytes from `position` on; fewer at the end of the file.
+    /// Reads `count` bytes at `position`, or fewer at the end of the file.
     func bytes(at position: Int, count: Int) throws(FileError) -> [UInt8] {
         var bytes = [UInt8](repeating: 0, count: count)
         var span = bytes.mutableSpan

@@ -1,8 +1,9 @@
 import KafkaWire
 
-/// Where each leader epoch began in this log (KIP-101); on disk as `leader-epoch-checkpoint`.
+/// The start offset of each leader epoch in this log (KIP-101), stored in
+/// `leader-epoch-checkpoint`.
 ///
-/// Both epochs and start offsets grow from entry to entry.
+/// Both epochs and start offsets are strictly increasing.
 package struct LeaderEpochCache: Equatable, Sendable {
     package struct Entry: Equatable, Sendable {
         package var epoch: LeaderEpoch
@@ -16,8 +17,8 @@ package struct LeaderEpochCache: Equatable, Sendable {
 
     var latest: LeaderEpoch { entries.last?.epoch ?? .none }
 
-    /// Notes that `epoch` begins at `offset`, unless it has begun before. Entries that contradict
-    /// it are dropped. Returns whether anything changed.
+    /// Records that `epoch` starts at `offset`, unless it started earlier. Conflicting entries are
+    /// removed. Returns whether anything changed.
     @discardableResult
     mutating func assign(_ epoch: LeaderEpoch, at offset: Offset) -> Bool {
         guard epoch > .none else { return false }
@@ -31,7 +32,7 @@ package struct LeaderEpochCache: Equatable, Sendable {
         return true
     }
 
-    /// Forgets epochs that begin at or after `offset`. Returns whether anything changed.
+    /// Removes the epochs that start at or after `offset`. Returns whether anything changed.
     @discardableResult
     mutating func truncate(fromEnd offset: Offset) -> Bool {
         let kept = entries.prefix { $0.startOffset < offset }.count
@@ -40,8 +41,8 @@ package struct LeaderEpochCache: Equatable, Sendable {
         return true
     }
 
-    /// Forgets epochs that ended at or before `offset`, which is where the earliest one left begins
-    /// from now on. Returns whether anything changed.
+    /// Removes the epochs that ended at or before `offset`, and moves the start of the earliest
+    /// remaining epoch to `offset`. Returns whether anything changed.
     @discardableResult
     mutating func truncate(fromStart offset: Offset) -> Bool {
         guard let index = entries.lastIndex(where: { $0.startOffset <= offset }) else {
@@ -55,31 +56,32 @@ package struct LeaderEpochCache: Equatable, Sendable {
 
     mutating func removeAll() { entries.removeAll() }
 
-    /// The epoch of the record at `offset`; none when the log knows of no epoch that early.
+    /// Returns the epoch of the record at `offset`, or `.none` if the offset precedes all known
+    /// epochs.
     package func epoch(of offset: Offset) -> LeaderEpoch {
         entries.last { $0.startOffset <= offset }?.epoch ?? .none
     }
 
-    /// The largest epoch at most `asked`, and where it ends; (-1, -1) when the log knows none.
+    /// Returns the largest epoch not above `asked` and its end offset, or (-1, -1) if unknown.
     func endOffset(for asked: LeaderEpoch, logEnd: Offset) -> (LeaderEpoch, Offset) {
         guard asked != .none else { return (.none, Offset(-1)) }
         if asked == latest { return (asked, logEnd) }
         guard let next = entries.firstIndex(where: { $0.epoch > asked }) else {
             return (.none, Offset(-1))
         }
-        // Older than the log's first epoch: it ended where that one begins.
+        // An epoch older than the log's first epoch ends where that first epoch starts.
         if next == 0 { return (asked, entries[0].startOffset) }
         return (entries[next - 1].epoch, entries[next].startOffset)
     }
 }
 
-/// The file: a checkpoint with a line `epoch offset` each.
+/// The file format: a checkpoint with one `epoch offset` line per entry.
 extension LeaderEpochCache {
     package var text: String {
         CheckpointText.text(entries.map { "\($0.epoch) \($0.startOffset)" })
     }
 
-    /// Reads the file's bytes; `path` is only used to name the file in an error.
+    /// Parses the file's bytes. `path` is used only in error messages.
     package init(parsing bytes: [UInt8], path: String) throws(LogDirectoryError) {
         let entries = try CheckpointText.entries(bytes, path: path, form: "epoch offset") {
             fields -> Entry? in
@@ -90,10 +92,10 @@ extension LeaderEpochCache {
         for entry in entries { assign(entry.epoch, at: entry.startOffset) }
     }
 
-    /// The epochs of the log in `directory`; none when there is no file.
+    /// Reads the epochs of the log in `directory`. The cache is empty if the file does not exist.
     ///
-    /// - Throws: `corrupt` with the file and the line that cannot be read. A log that forgot its
-    ///   epochs would let followers keep what no other replica has.
+    /// - Throws: `corrupt` with the file and the malformed line. A log that lost its epochs would
+    ///   let followers keep records that no other replica has.
     static func read(
         _ directory: String, _ fileSystem: any FileSystem
     ) throws(LogError) -> LeaderEpochCache {

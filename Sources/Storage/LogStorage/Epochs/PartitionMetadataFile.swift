@@ -11,7 +11,8 @@ public enum PartitionMetadataFile {
         Array("version: 0\ntopic_id: \(topicID)".utf8)
     }
 
-    /// The id that the file's bytes name. Versions after 0 are read, as Kafka does for downgrades.
+    /// Parses the topic ID from the file's bytes. Like Kafka, it accepts versions above 0 to allow
+    /// downgrades.
     private static func decode(_ bytes: [UInt8], _ path: String) throws(LogError) -> KafkaUUID {
         var values: [Substring: (text: String, line: Int)] = [:]
         for (index, line) in String(fileBytes: bytes).textLines.enumerated() {
@@ -36,7 +37,7 @@ public enum PartitionMetadataFile {
         return try value("topic_id") { text in KafkaUUID(text).flatMap { $0 == .zero ? nil : $0 } }
     }
 
-    /// The topic id of the partition in `directory`; `nil` when the file is absent.
+    /// Returns the topic ID of the partition in `directory`, or `nil` if the file is absent.
     public static func read(
         _ directory: String, _ fileSystem: any FileSystem
     ) throws(LogError) -> KafkaUUID? {
@@ -47,7 +48,7 @@ public enum PartitionMetadataFile {
         } catch {
             throw .io(error)
         }
-        // Empty after a power cut that came before the first record was made durable.
+        // The file is empty if power failed before the first record was flushed.
         guard let bytes, !bytes.isEmpty else { return nil }
         return try decode(bytes, path)
     }

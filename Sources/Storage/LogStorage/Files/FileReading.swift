@@ -1,5 +1,5 @@
 extension StorageFile {
-    /// Up to `count` bytes from `position` on, fewer at the end of the file.
+    /// Reads `count` bytes at `position`, or fewer at the end of the file.
     public func readBytes(at position: Int, count: Int) throws(FileError) -> [UInt8] {
         var failure: FileError?
         let bytes = unsafe [UInt8](unsafeUninitializedCapacity: count) { buffer, initialized in
@@ -14,12 +14,13 @@ extension StorageFile {
         return bytes
     }
 
-    /// Reads to fill `bytes`, as `access` allows; how many bytes were there.
+    /// Fills `bytes` and returns the number of bytes read, or `nil` if the read would block and
+    /// `access` forbids that.
     func read(
         at position: Int, into bytes: inout [UInt8], _ access: ReadAccess
     ) throws(FileError) -> Int? {
         var failure: FileError?
-        // The closure's result and error leave through variables: `withUnsafe...` rethrows untyped.
+        // The error is passed out in a variable because `withUnsafe...` rethrows untyped errors.
         let count = unsafe bytes.withUnsafeMutableBytes { buffer -> Int? in
             do throws(FileError) {
                 return try unsafe read(at: position, into: buffer, access)
@@ -34,7 +35,7 @@ extension StorageFile {
 }
 
 extension FileSystem {
-    /// The whole content of a file of at most `limit` bytes; `nil` when it does not exist.
+    /// Returns the contents of a file of at most `limit` bytes, or `nil` if it does not exist.
     public func readFile(_ path: String, limit: Int) throws(FileError) -> [UInt8]? {
         guard let status = try status(path), !status.isDirectory else { return nil }
         let file = try open(path, .read)
@@ -47,10 +48,10 @@ extension FileSystem {
         return try file.readBytes(at: 0, count: size)
     }
 
-    /// Replaces a small file so that a power cut leaves the old content or the new.
+    /// Replaces a small file atomically: a power failure leaves either the old or the new contents.
     ///
-    /// Writes `PATH.tmp`, syncs it and renames it. The new name is durable once the directory is
-    /// synced, which is done here if `syncingDirectory` names it.
+    /// Writes `PATH.tmp`, syncs it and renames it. The rename is durable once the directory is
+    /// synced, which this function does if `syncingDirectory` is given.
     public func replaceFile(
         _ path: String, with bytes: [UInt8], syncingDirectory directory: String? = nil
     ) throws(FileError) {

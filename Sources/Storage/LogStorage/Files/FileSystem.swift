@@ -1,11 +1,11 @@
 /// A failed call to the file system.
 public struct FileError: Error, Sendable, Equatable {
-    /// What was tried: `open`, `read`, `write`, `sync`, `rename`…
+    /// The failed operation: `open`, `read`, `write`, `sync`, `rename`…
     public var operation: String
     public var path: String
     /// `errno`.
     public var code: Int32
-    /// What the system says about `code`.
+    /// The system's description of `code`.
     public var message: String
 
     public init(operation: String, path: String, code: Int32, message: String) {
@@ -15,7 +15,7 @@ public struct FileError: Error, Sendable, Equatable {
         self.message = message
     }
 
-    /// Whether the file or a directory on its path is not there (ENOENT).
+    /// Whether the file or a parent directory does not exist (ENOENT).
     public var isNotFound: Bool { code == 2 }
     /// Whether the disk or the quota is full (ENOSPC, EDQUOT).
     public var isDiskFull: Bool { code == 28 || code == 122 }
@@ -34,14 +34,14 @@ public enum OpenMode: Sendable {
     case read
     /// Reading and writing; the file must exist.
     case readWrite
-    /// Reading and writing; an absent file is made, a present one keeps its bytes.
+    /// Reading and writing; a missing file is created, and an existing file keeps its contents.
     case create
 }
 
-/// What `stat` tells of a path.
+/// The result of `stat` for a path.
 public struct FileStatus: Sendable, Equatable {
     public var isDirectory: Bool
-    /// Bytes; meaningless for a directory.
+    /// The size in bytes; meaningless for a directory.
     public var size: Int
     /// When the content last changed, in milliseconds since the epoch.
     public var modified: Int64
@@ -53,67 +53,71 @@ public struct FileStatus: Sendable, Equatable {
     }
 }
 
-/// A lock that other processes respect; it goes with the object at the latest.
+/// An inter-process file lock. It is released on deallocation at the latest.
 public protocol FileLock: AnyObject, Sendable {
     func unlock()
 }
 
-/// The few blocking calls that storage needs. Paths are absolute, or relative to the process.
+/// The blocking file system calls that storage needs. Paths are absolute, or relative to the
+/// working directory.
 ///
-/// A name (of a file that was made, renamed or removed) survives a power cut only once its
-/// directory is synced, and bytes only once their file is.
+/// Creating, renaming or removing a file survives a power failure only once its directory is
+/// synced. Written bytes survive only once their file is synced.
 public protocol FileSystem: Sendable {
     func open(_ path: String, _ mode: OpenMode) throws(FileError) -> any StorageFile
-    /// The names in a directory, sorted, without `.` and `..`.
+    /// Returns the sorted names in a directory, without `.` and `..`.
     func list(_ directory: String) throws(FileError) -> [String]
-    /// `nil` when nothing is there.
+    /// Returns the status of `path`, or `nil` if it does not exist.
     func status(_ path: String) throws(FileError) -> FileStatus?
-    /// Makes a directory and those on its path; no error when it exists.
+    /// Creates a directory and its missing parents. Succeeds if it already exists.
     func createDirectory(_ path: String) throws(FileError)
     /// Removes a file or an empty directory.
     func remove(_ path: String) throws(FileError)
-    /// Removes a directory with all that is in it, or a file; no error when it is absent.
+    /// Removes a file, or a directory recursively. Succeeds if the path does not exist.
     func removeTree(_ path: String) throws(FileError)
-    /// Renames in one step, and replaces what has the new name.
+    /// Renames atomically, replacing any existing file at `newPath`.
     func rename(_ path: String, to newPath: String) throws(FileError)
-    /// Makes the names in a directory durable.
+    /// Makes a directory's entries durable.
     func syncDirectory(_ path: String) throws(FileError)
-    /// Locks a file, made if absent, against other processes; `nil` when another one holds it.
+    /// Locks a file against other processes, creating it if needed. Returns `nil` if another
+    /// process holds the lock.
     func lock(_ path: String) throws(FileError) -> (any FileLock)?
-    /// Bytes of the volume that holds `path`, and how many of them are free for us; `nil` when
-    /// unknown.
+    /// Returns the total and usable bytes of the volume that contains `path`, or `nil` if unknown.
     func space(of path: String) -> (total: Int64, usable: Int64)?
     /// The maximum number of files that a single operation should hold open at a time.
     var maxOpenFilesPerOperation: Int { get }
 }
 
-/// An open file. It stays readable after its name is gone, and closes with its last reference.
+/// An open file. It stays readable after being unlinked, and closes when its last reference is
+/// released.
 public protocol StorageFile: AnyObject, Sendable {
-    /// Fills the buffer from `position` on; fewer bytes than asked for only at the end of the file.
+    /// Fills the buffer from `position`. Returns the byte count, which is short only at the end of
+    /// the file.
     func read(
         at position: Int, into buffer: UnsafeMutableRawBufferPointer
     ) throws(FileError) -> Int
-    /// Reads like `read` what is in memory; `nil` when some of it would have to come from the disk.
+    /// Reads like `read`, but only from the page cache. Returns `nil` if any byte would require
+    /// disk I/O.
     func readCached(
         at position: Int, into buffer: UnsafeMutableRawBufferPointer
     ) throws(FileError) -> Int?
-    /// Whether reading these bytes would not wait for the disk.
+    /// Returns whether these bytes can be read without waiting for the disk.
     ///
-    /// - Throws: where it shows that they cannot be read at all.
+    /// - Throws: if the check reveals that they cannot be read at all.
     func isCached(at position: Int, count: Int) throws(FileError) -> Bool
-    /// Brings these bytes, as many of them as the file has, into memory; blocks.
+    /// Loads these bytes into the page cache, up to the end of the file. Blocks.
     func prefetch(at position: Int, count: Int) throws(FileError)
     /// Writes all of the bytes at `position`. After a failure any prefix may have been written.
     func write(_ bytes: RawSpan, at position: Int) throws(FileError)
     func truncate(to size: Int) throws(FileError)
-    /// Makes the bytes durable (`fdatasync`). After a failure their state is unknown for good.
+    /// Makes the bytes durable (`fdatasync`). After a failure their state is permanently unknown.
     func sync() throws(FileError)
-    /// Begins to write unsynced bytes to the disk; a hint that promises nothing.
+    /// Starts writeback of unsynced bytes. This is a hint with no durability guarantee.
     func startWriting()
     var size: Int { get throws(FileError) }
-    /// Closes at once; every later call fails.
+    /// Closes the file immediately. Every later call fails.
     func close()
-    /// For `sendfile`; `nil` when the file is not one of the operating system.
+    /// The descriptor for `sendfile`; `nil` if this is not an operating system file.
     var descriptor: Int32? { get }
 }
 

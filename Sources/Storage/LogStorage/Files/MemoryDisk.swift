@@ -1,27 +1,26 @@
 import KafkaWire
 
-/// A file or directory of a `MemoryFileSystem`: what a reader sees, what a power cut would leave,
-/// and the changes between the two, in their order.
+/// A file or directory of a `MemoryFileSystem`: its visible state, its durable state, and the
+/// ordered changes between the two.
 final class MemoryNode {
     enum Kind { case file, directory }
-    /// A change of a file's bytes that is not synced yet.
+    /// An unsynced change to a file's contents.
     enum FileChange {
         case write([UInt8], at: Int)
         case truncate(to: Int)
     }
-    /// A change of a directory's names that is not synced yet: what each name stands for from then
-    /// on.
+    /// An unsynced change to a directory's entries: the new node for each name.
     typealias NameChange = [(name: String, node: MemoryNode?)]
 
     let kind: Kind
-    /// What is in it is on the disk only, for reads that tell.
+    /// Whether the contents are absent from the simulated page cache.
     var isCold = false
     var modified: Int64 = 0
-    /// A file's bytes, as reads see them and as they are on disk.
+    /// A file's visible and durable contents.
     var bytes: [UInt8] = []
     var durableBytes: [UInt8] = []
     var changes: [FileChange] = []
-    /// A directory's names, as lookups see them and as they are on disk.
+    /// A directory's visible and durable entries.
     var names: [String: MemoryNode] = [:]
     var durableNames: [String: MemoryNode] = [:]
     var nameChanges: [NameChange] = []
@@ -54,7 +53,8 @@ final class MemoryNode {
     }
 
     func sync() {
-        // Not a copy of all: the next write would make it anew.
+        // Replay the changes instead of sharing the array, which the next write would have to copy
+        // in full.
         for change in changes { Self.apply(change, to: &durableBytes) }
         changes = []
     }
@@ -64,8 +64,8 @@ final class MemoryNode {
         nameChanges = []
     }
 
-    /// What is left of this node after a power cut in which `survival` decides what of the unsynced
-    /// changes made it to the disk.
+    /// Returns this node's state after a power failure. `survival` decides which unsynced changes
+    /// reached the disk.
     func afterPowerCut(
         _ survival: inout PowerCutSurvival, _ made: inout [ObjectIdentifier: MemoryNode]
     ) -> MemoryNode {
@@ -83,30 +83,33 @@ final class MemoryNode {
     }
 }
 
-/// Which unsynced changes survive a power cut: of a directory a prefix of its changes, of a file
-/// any of its writes, each whole, lost, or torn at a 512-byte sector.
+/// Decides which unsynced changes survive a power failure. A directory keeps a prefix of its
+/// changes. Each write to a file is independently complete, lost, or torn at a 512-byte sector
+/// boundary.
 struct PowerCutSurvival {
     enum Rule {
-        /// None of them.
+        /// No change survives.
         case nothing
-        /// What the generator says.
+        /// The generator makes each choice at random.
         case drawn(SplitMix64)
-        /// One choice after the other, each out of so many; the first where none is named.
+        /// An explicit sequence of choices, each with its number of options. Unlisted choices take
+        /// the first option.
         case listed([(chosen: Int, of: Int)])
-        /// All but what the choice with this number is about.
+        /// Everything survives except the changes of the choice with this number.
         case allBut(Int?)
-        /// What the choice with this number is about.
+        /// Only the changes of the choice with this number survive.
         case only(Int)
     }
     private enum Fate { case lost, whole, torn(at: Int) }
 
     private var rule: Rule
-    /// How many choices there were to make, by rules that count them.
+    /// The number of choices made so far, for the rules that count them.
     private(set) var choices = 0
 
     init(_ rule: Rule) { self.rule = rule }
 
-    /// Goes on to the next of the listed choices, as an odometer does. False after the last.
+    /// Advances to the next combination of listed choices, like an odometer. Returns false after
+    /// the last.
     mutating func advance() -> Bool {
         guard case .listed(var listed) = rule else { return false }
         choices = 0
@@ -156,14 +159,15 @@ struct PowerCutSurvival {
         }
     }
 
-    /// How many bytes of a write are there when it is torn between two sectors.
+    /// Returns the possible lengths of a write that is torn at a sector boundary.
     private static func tears(in change: MemoryNode.FileChange) -> [Int] {
         guard case .write(let new, let position) = change else { return [] }
         let first = 512 - position % 512
         return Array(stride(from: first, to: new.count, by: 512))
     }
 
-    /// A number from 0, with which nothing survives, to below `bound`, with which all does.
+    /// Returns a choice in `0..<bound`, where 0 means that nothing survives and `bound - 1` that
+    /// everything does.
     private mutating func choose(_ bound: Int) -> Int {
         if case .drawn(var generator) = rule {
             defer { rule = .drawn(generator) }

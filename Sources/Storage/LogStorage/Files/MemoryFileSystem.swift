@@ -1,38 +1,40 @@
 import KafkaWire
 import Synchronization
 
-/// A file system in memory that can lose its power and fail on demand, for tests and simulation.
+/// An in-memory file system with simulated power failures and fault injection, for tests and
+/// simulation.
 ///
-/// It promises no more than POSIX does: unsynced bytes and unsynced names are gone after a power
-/// cut, or some of them are. One lock guards everything, so that several threads may use it.
+/// It guarantees no more than POSIX: a power failure loses some or all unsynced bytes and directory
+/// entries. A single lock makes it thread-safe.
 public final class MemoryFileSystem: FileSystem, @unchecked Sendable {
-    // Unchecked: `root`, the nodes below it and all else are only touched under `lock`.
+    // `@unchecked Sendable` is sound because `root`, its nodes and all other state are only
+    // accessed under `lock`.
     private let lock = Mutex(())
     private var root: MemoryNode
     private var locked: Set<String> = []
-    /// The time that changes are stamped with, in milliseconds since the epoch.
+    /// The modification time for changes, in milliseconds since the epoch.
     private var time: Int64 = 0
     private var failure: Failure?
     private var waits = 0
-    /// What paths of directories led to, as long as no directory goes or gets another name.
+    /// Caches directory lookups by path, until any directory is removed or renamed.
     private var directories: [String: MemoryNode] = [:]
 
-    /// A fault to come.
+    /// A fault to inject.
     public struct Failure: Sendable {
-        /// Changes (write, truncate, sync, create, rename, remove, directory sync) that still
-        /// succeed.
+        /// The number of changes (write, truncate, sync, create, rename, remove, directory sync)
+        /// that succeed before the fault.
         public var after: Int
-        /// Only calls of this operation count, or all changes. Reads of files fail only when this
-        /// says `read`.
+        /// Restricts the fault to this operation; `nil` matches all changes. File reads fail only
+        /// if this is `read`.
         public var operation: String?
-        /// Only paths that end in this.
+        /// Restricts the fault to paths with this suffix.
         public var suffix: String
-        /// Only paths that begin with this: one disk of several.
+        /// Restricts the fault to paths with this prefix, such as one disk of several.
         public var prefix: String
         public var code: Int32
-        /// Every later change fails too, as after a power cut; else just the one.
+        /// Whether all later changes also fail, as after a power failure. Otherwise only one fails.
         public var isPermanent: Bool
-        /// Of the write that fails, so many bytes are written all the same.
+        /// The number of bytes that the failing write still writes.
         public var partialBytes: Int
         fileprivate var hasHappened = false
 
@@ -59,9 +61,10 @@ public final class MemoryFileSystem: FileSystem, @unchecked Sendable {
 
     // MARK: Faults
 
-    /// What a machine finds after a power cut at this moment; this file system stays as it is.
+    /// Returns the file system that a power failure at this moment would leave. The receiver is
+    /// unchanged.
     ///
-    /// Without a seed nothing unsynced survives; with one, a legal part of it.
+    /// Without a seed, no unsynced change survives. With a seed, a valid random subset survives.
     public func afterPowerCut(seed: UInt64? = nil) -> MemoryFileSystem {
         var survival = PowerCutSurvival(seed.map { .drawn(SplitMix64(seed: $0)) } ?? .nothing)
         return left(by: &survival)
@@ -74,7 +77,8 @@ public final class MemoryFileSystem: FileSystem, @unchecked Sendable {
         }
     }
 
-    /// Forgets what is cached of all files: each is read from the disk until it is prefetched.
+    /// Evicts all files from the simulated page cache. Each is read from disk until it is
+    /// prefetched.
     public func dropCaches() {
         lock.withLock { _ in Self.dropCache(root) }
     }
@@ -84,10 +88,10 @@ public final class MemoryFileSystem: FileSystem, @unchecked Sendable {
         for child in node.names.values { dropCache(child) }
     }
 
-    /// How many reads had to wait for the disk since the caches were dropped first.
+    /// The number of reads that had to wait for the disk since the first `dropCaches`.
     public var readsFromDisk: Int { lock.withLock { _ in waits } }
 
-    /// What another process finds after this one was killed: everything that was written.
+    /// Returns the file system as it would be after the process is killed, with all writes intact.
     public func afterKill() -> MemoryFileSystem {
         lock.withLock { _ in
             var made: [ObjectIdentifier: MemoryNode] = [:]
@@ -117,16 +121,18 @@ public final class MemoryFileSystem: FileSystem, @unchecked Sendable {
         return twin
     }
 
-    /// How many changes still succeed before the fault that was set; `nil` once it has come.
+    /// The number of changes that will succeed before the injected fault; `nil` once it has
+    /// occurred.
     public var callsToFailure: Int? {
         lock.withLock { _ in failure.flatMap { $0.hasHappened ? nil : $0.after } }
     }
     /// Sets the next fault, or none.
     public func fail(_ next: Failure?) { lock.withLock { _ in failure = next } }
-    /// Sets the time that later changes are stamped with.
+    /// Sets the modification time for later changes.
     public func setTime(_ ms: Int64) { lock.withLock { _ in time = ms } }
 
-    /// Counts a call and throws when it is the one to fail. Called under the lock.
+    /// Counts a call, and throws if the injected fault applies to it. Must be called under the
+    /// lock.
     private func willCall(_ operation: String, _ path: String) throws(FileError) {
         if var next = failure, next.operation ?? operation == operation,
             path.hasSuffix(next.suffix), path.hasPrefix(next.prefix)
@@ -346,7 +352,8 @@ public final class MemoryFileSystem: FileSystem, @unchecked Sendable {
 
 /// An open file of a `MemoryFileSystem`, whose lock guards the node.
 private final class MemoryFile: StorageFile, @unchecked Sendable {
-    // Unchecked: the node is only touched by the file system, under its lock.
+    // `@unchecked Sendable` is sound because only the file system accesses the node, under its
+    // lock.
     private let fileSystem: MemoryFileSystem
     private let node: MemoryNode
     private let path: String

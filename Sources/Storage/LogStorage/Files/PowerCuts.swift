@@ -1,12 +1,13 @@
 import KafkaWire
 
-/// What may be left of a file system after a power cut at one moment, one case after the other.
+/// The sequence of states in which a power failure at one moment could leave a file system.
 ///
-/// Every legal choice of the changes that were not synced is a case while there are no more than
-/// the limit. Else there are as many as the limit says, the same ones each time: nothing survives,
-/// all does, each change alone is lost, each alone survives, and others drawn from a seed.
+/// If the valid combinations of unsynced changes do not exceed the limit, all are enumerated.
+/// Otherwise the sequence is a deterministic sample of `limit` cases: nothing survives, everything
+/// survives, each single change is lost, each single change survives, and further cases generated
+/// from a seed.
 public struct PowerCuts: Sequence, IteratorProtocol {
-    /// Whether every legal choice is among the cases.
+    /// Whether the sequence covers every valid combination.
     public let isComplete: Bool
     private let files: MemoryFileSystem
     private var selected: ArraySlice<PowerCutSurvival>

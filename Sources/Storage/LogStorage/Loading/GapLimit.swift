@@ -1,20 +1,20 @@
 import KafkaWire
 
-/// The offset below which a compacted log may have gaps between its segments: a file of its own in
-/// the log's directory, empty for 0.
+/// The offset below which a compacted log may have gaps between segments. It is stored in its own
+/// file in the log's directory; an empty file means 0.
 ///
-/// Above it recovery takes a gap for what a power cut has left of unsynced segments. A cleaning
-/// raises the limit durably before it puts its first segment in place. The cleaners of Apache
-/// Kafka and of Martlet 0.1 leave gaps and no such file: where it is missing, any gap is taken for
-/// theirs. Both remove what is named `.deleted` when they open a log, and with it this file.
+/// Recovery treats a gap above the limit as unsynced data lost in a power failure. The cleaner
+/// durably raises the limit before it swaps in its first segment. The cleaners of Apache Kafka and
+/// Martlet 0.1 leave gaps without writing this file, so if it is missing, every gap is attributed
+/// to them. Both delete `.deleted` files, including this one, when they open a log.
 enum GapLimit {
-    /// Above all offsets, so that no segment is ever given up under this name.
+    /// Uses the maximum offset, so that no deleted segment ever has this name.
     static let name = SegmentFileName(baseOffset: Offset(.max), kind: .log, state: .deleted)
     private static let mostBytes = 64
 
     static func path(in directory: String) -> String { SmallFile.path(directory, name.text) }
 
-    /// `nil` when the file is missing or damaged.
+    /// Returns the limit, or `nil` if the file is missing or corrupt.
     static func read(
         in directory: String, _ fileSystem: any FileSystem
     ) throws(FileError) -> Offset? {
@@ -39,8 +39,8 @@ enum GapLimit {
 }
 
 extension PartitionLog {
-    /// Notes, for a compacted log that does not say it, that all gaps it may have lie below what is
-    /// flushed. For who has opened it and flushed it.
+    /// Sets the gap limit of a compacted log that has none to the flushed offset. Call this after
+    /// opening and flushing the log.
     public func noteGaps() throws(LogError) {
         guard config.compact, gapLimit == nil, flushedOffset >= active.baseOffset else { return }
         try failingLog { () throws(FileError) in try setGapLimit(flushedOffset) }

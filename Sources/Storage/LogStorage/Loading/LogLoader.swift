@@ -1,6 +1,6 @@
 import KafkaWire
 
-/// Brings the files of one partition into order and finds out what they hold.
+/// Cleans up the files of one partition and loads its state from them.
 struct LogLoader {
     let directory: String
     let config: LogConfig
@@ -11,7 +11,7 @@ struct LogLoader {
     /// See `GapLimit`.
     let gapLimit: Offset?
     let cleanShutdown: Bool
-    /// What the epochs' file says.
+    /// The contents of the leader epoch checkpoint.
     let epochs: LeaderEpochCache
     let now: Int64
 
@@ -29,7 +29,8 @@ struct LogLoader {
         if first == nil, let last = segments.last {
             let found = try last.end()
             end = found.nextOffset
-            // Records written after what is no batch would never be found again.
+            // Recover the last segment if it ends in invalid bytes. Records appended after them
+            // would be unreachable.
             if found.position < last.size { first = segments.count - 1 }
         }
         if let first {
@@ -47,7 +48,8 @@ struct LogLoader {
             end = try segments.last?.nextOffset()
         }
         if let found = end, found < logStartOffset {
-            // The files that reached the log start are gone: nothing here is readable.
+            // The segments that reached the log start offset are gone, so no remaining record is
+            // readable.
             for segment in segments { try removeFiles(of: segment) }
             for snapshot in snapshots { try remove(snapshot) }
             (segments, snapshots, producers, end) = ([], [], nil, nil)
@@ -59,7 +61,7 @@ struct LogLoader {
         }
         let logEnd = end ?? logStartOffset
         let logStart = max(logStartOffset, segments[0].baseOffset)
-        // In this order: an empty log has no epoch, as the next start finds it.
+        // The order matters: an empty log must end up with no epoch, as it would at the next start.
         var changed = epochs.truncate(fromStart: logStart)
         changed = epochs.truncate(fromEnd: logEnd) || changed
         unsynced.epochs = unsynced.epochs || changed
@@ -80,10 +82,10 @@ struct LogLoader {
 
     // MARK: Files
 
-    /// Finishes what a crash interrupted, and lists the segment files that are left.
+    /// Completes the operations that a crash interrupted, and returns the remaining segment files.
     ///
-    /// What the cleaner had not finished is dropped (`.cleaned`), what it had is put in place
-    /// (`.swap`), what was given up is removed (`.deleted`), and so are indexes without a log.
+    /// Incomplete cleaner output (`.cleaned`) is deleted and complete output (`.swap`) is
+    /// installed. `.deleted` files and indexes without a log file are deleted.
     private func settledFiles() throws(FileError) -> [SegmentFileName] {
         var files: [SegmentFileName] = []
         for name in try fileSystem.list(directory) {
@@ -101,7 +103,7 @@ struct LogLoader {
         for file in cleaned { try remove(file) }
         if let unfinished {
             sometimes(.cleanedFilesRemoved)
-            // A `.swap` at or after a `.cleaned` is of a split that was not finished either.
+            // A `.swap` file at or after a `.cleaned` file belongs to an incomplete split.
             for file in files where file.state == .swap && file.baseOffset >= unfinished {
                 try remove(file)
             }
@@ -118,7 +120,8 @@ struct LogLoader {
         file.kind != .log && file.kind != .producerSnapshot && !logs.contains(file.baseOffset)
     }
 
-    /// Removes the segments that the swap files replace, and gives those their names.
+    /// Deletes the segments that the swap files replace, and renames the swap files to their live
+    /// names.
     private func finishSwap(_ files: inout [SegmentFileName]) throws(FileError) {
         let swaps = files.filter { $0.state == .swap }
         guard let low = swaps.map(\.baseOffset).min() else { return }
@@ -127,7 +130,8 @@ struct LogLoader {
         for swap in swaps where swap.kind == .log {
             high = max(high, try openSegment(swap).nextOffset())
         }
-        // An empty one covers no offset, and replaces the segment of its name all the same.
+        // An empty swap segment covers no offsets but still replaces the segment with the same base
+        // offset.
         let bases = Set(swaps.filter { $0.kind == .log }.map(\.baseOffset))
         let isReplaced = { (file: SegmentFileName) in
             file.state == .live && file.kind != .producerSnapshot
@@ -189,20 +193,20 @@ struct LogLoader {
             indexIntervalBytes: config.indexIntervalBytes, fileSystem: fileSystem, now: now)
     }
 
-    /// Everything below is on disk, gaps and all.
+    /// The offset below which all data is durable and all gaps are legitimate.
     var trustedBelow: Offset { cleanShutdown ? Offset(.max) : recoveryPoint }
 
-    /// Whether a gap behind the segments that were found may be the work of a cleaner, above the
-    /// recovery point too. A log that is no longer compacted shows it by gaps within a segment.
+    /// Returns whether a cleaner may have caused a gap after the scanned segments, even above the
+    /// recovery point. Gaps within a segment identify a log that used to be compacted.
     func mayHaveGaps(behind found: SegmentScan.Found) -> Bool {
         if PlantedBug.unexplainedGap.isPlanted { return found.hasGaps }
         return gapLimit == nil && (config.compact || cleanedOffset > .zero || found.hasGaps)
     }
 
-    /// The first segment that cannot be trusted as it is: the one that holds the last record below
-    /// the recovery point (a flush syncs the indexes of closed segments only), or an earlier one
-    /// that has lost an index, and with it perhaps the one of aborted transactions, which not every
-    /// segment has.
+    /// Returns the index of the first segment that needs recovery. This is the segment with the
+    /// last record below the recovery point, because a flush syncs the indexes of closed segments
+    /// only. An earlier segment with a missing index takes precedence: it may also have lost its
+    /// transaction index, which is optional.
     private func firstToRecover(_ segments: [LogSegment], _ files: [SegmentFileName]) -> Int? {
         let indexed = [SegmentFileKind.offsetIndex, .timeIndex].map { kind in
             Set(files.filter { $0.kind == kind }.map(\.baseOffset))
@@ -218,7 +222,7 @@ struct LogLoader {
 
     // MARK: Producers
 
-    /// Snapshots are of use at segment boundaries, and the newest one anywhere.
+    /// Deletes all snapshots except those at segment boundaries and the newest one.
     private func removeStraySnapshots(
         _ snapshots: inout [Offset], _ segments: [LogSegment], _ logEnd: Offset
     ) throws(FileError) {
@@ -234,7 +238,7 @@ struct LogLoader {
     private func loadProducers(
         _ snapshots: inout [Offset], _ segments: [LogSegment], _ logEnd: Offset
     ) throws(FileError) -> ProducerTable {
-        // A log that was closed cleanly and has no snapshot was written before there were any.
+        // A cleanly closed log without a snapshot predates producer snapshots.
         if snapshots.isEmpty && cleanShutdown { return ProducerTable(endOffset: logEnd) }
         return try ProducerReplay(loader: self).table(
             upTo: logEnd, segments, from: segments[0].baseOffset, &snapshots)

@@ -1,6 +1,6 @@
 public import KafkaWire
 
-/// What loading a directory gives a log.
+/// The log state loaded from a partition directory.
 struct LoadedLog {
     var logStartOffset: Offset
     var logEndOffset: Offset
@@ -14,20 +14,20 @@ struct LoadedLog {
 }
 
 extension PartitionLog {
-    /// Opens the log in `directory`, or makes an empty one there.
+    /// Opens the log in `directory`, or creates an empty one there.
     ///
-    /// Touches nothing outside of the directory, so that several threads may open several logs.
-    /// After a clean shutdown what is on disk is trusted; else the segments from the one that holds
-    /// `recoveryPoint` on are read, the log ends where they are not whole and valid or do not
-    /// continue each other (`setAside` tells of what lies behind), and their indexes and the
-    /// producers' state are built anew.
+    /// Accesses nothing outside the directory, so different logs can be opened concurrently. After
+    /// a clean shutdown the files are trusted. Otherwise the segments are scanned, starting with
+    /// the one that contains `recoveryPoint`, and their indexes and the producer state are rebuilt.
+    /// The log is truncated at the first incomplete, invalid or discontiguous data; `setAside`
+    /// describes the data beyond that point.
     /// - Parameters:
-    ///   - topicID: written to `partition.metadata` when it is not there yet.
-    ///   - recoveryPoint: the log is known to be on disk up to here.
-    ///   - logStartOffset: from the checkpoint; nothing below is readable.
-    ///   - cleanedOffset: from `cleaner-offset-checkpoint`; below it the log may have gaps.
+    ///   - topicID: written to `partition.metadata` if the file does not have an ID yet.
+    ///   - recoveryPoint: the offset up to which the log is known to be durable.
+    ///   - logStartOffset: from the checkpoint; lower offsets are not readable.
+    ///   - cleanedOffset: from `cleaner-offset-checkpoint`; the log may have gaps below it.
     ///   - now: milliseconds since the epoch.
-    /// - Throws: `corrupt` when `partition.metadata` is damaged or of another topic.
+    /// - Throws: `corrupt` if `partition.metadata` is corrupt or belongs to another topic.
     public static func open(
         directory: String, topicPartition: TopicPartition, topicID: KafkaUUID?,
         config: LogConfig, fileSystem: any FileSystem, recoveryPoint: Offset,
@@ -56,8 +56,8 @@ extension PartitionLog {
         do throws(FileError) {
             var loaded = try loader.load()
             if isNew || !cleanShutdown || loaded.logEndOffset == .zero {
-                // An empty log is made without syncs, and a crash leaves in doubt which names
-                // had reached the disk: the first flush makes sure of them.
+                // An empty log is created without syncing, and after a crash it is unknown which
+                // directory entries are durable. The first flush syncs them.
                 loaded.unsynced.directory = true
                 loaded.unsynced.names = true
                 loaded.unsynced.metadata = found != nil
@@ -77,8 +77,8 @@ extension PartitionLog {
         }
     }
 
-    /// Gives the partition its topic's id. The next flush makes it durable, with or before the
-    /// first record.
+    /// Writes the topic ID to `partition.metadata`. The next flush makes it durable, no later than
+    /// the first record.
     private func writeMetadata(_ id: KafkaUUID) throws(FileError) {
         let path = directory + "/" + PartitionMetadataFile.fileName
         let file = try fileSystem.open(path, .create)
@@ -91,10 +91,11 @@ extension PartitionLog {
         unsynced.names = true
     }
 
-    /// Closes the log. With `clean`, all of it is made durable first, with a snapshot of the
-    /// producers, so that the next start after a clean shutdown can trust it.
+    /// Closes the log. With `clean`, first writes a producer snapshot and flushes everything, so
+    /// that the next start after a clean shutdown needs no recovery.
     ///
-    /// - Throws: with `clean`, when the log cannot be trusted: `failed` when it had failed before.
+    /// - Throws: with `clean`, if the log cannot be closed cleanly; `failed` if it had already
+    ///   failed.
     public func close(clean: Bool = true) throws(LogError) {
         if clean {
             if let failure { throw .failed(failure) }

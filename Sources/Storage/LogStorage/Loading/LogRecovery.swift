@@ -3,13 +3,13 @@ import KafkaWire
 
 /// Recovers the segments that may not have reached the disk before a crash.
 ///
-/// A power cut may keep a segment and lose the unsynced end of the one before. So above the
-/// recovery point a segment counts only if it begins where the one before ends; the log ends at
-/// the first hole. Gaps that are legal there: those that a cleaner may have left (`GapLimit`);
-/// below the log start, where nothing is read; and where the segment before could not have taken
-/// the first batch of the next, which nothing but a copied gap makes.
+/// A power failure may preserve a segment but lose the unsynced tail of its predecessor. Above the
+/// recovery point, a segment is therefore accepted only if it starts where the previous one ends,
+/// and the log ends at the first gap. Three kinds of gap are allowed: those a cleaner may have left
+/// (`GapLimit`), those below the log start offset, where nothing is read, and those too wide for
+/// the previous segment to hold the next batch, which only a replicated gap can cause.
 ///
-/// What lies behind the log's end may still be more than a crash has left of it: it is set aside.
+/// Data beyond the recovered log end may be more than crash debris, so it is set aside.
 struct LogRecovery {
     let loader: LogLoader
     var segments: [LogSegment]
@@ -25,11 +25,11 @@ struct LogRecovery {
         aside = AsideFiles(directory: loader.directory, fileSystem: loader.fileSystem)
     }
 
-    /// Recovers the segments from `first` on, up to the first that is not all valid or is not
-    /// continued by the next; those after it are set aside.
+    /// Recovers the segments from index `first` until one is partly invalid or is not continued by
+    /// the next. Later segments are set aside.
     ///
-    /// What is cut off is gone durably on return: were it to come back in a second power cut, it
-    /// might seem to continue what has been appended by then.
+    /// The truncation is durable on return. Otherwise a second power failure could restore the
+    /// removed data, which might appear to continue the records appended since.
     mutating func run(from first: Int) throws(FileError) {
         let base = segments[first].baseOffset
         let logStart = max(loader.logStartOffset, segments[0].baseOffset)
@@ -59,7 +59,7 @@ struct LogRecovery {
         epochs = found.epochs
     }
 
-    /// Whether the segment may follow on what was found so far.
+    /// Returns whether the segment validly follows the segments recovered so far.
     private func continues(
         _ segment: LogSegment, _ found: SegmentScan.Found, _ logStart: Offset, _ hasEarlier: Bool
     ) throws(FileError) -> Bool {
@@ -78,26 +78,27 @@ struct LogRecovery {
     }
 }
 
-/// Reads one segment from its beginning, builds its indexes anew, and cuts off what is not valid.
+/// Scans one segment from its start, rebuilds its indexes, and truncates any invalid tail.
 struct SegmentScan {
-    /// What the segments up to here hold.
+    /// The state accumulated from the segments scanned so far.
     struct Found {
         /// The offset after the last batch.
         var next: Offset
         var producers: ProducerTable
         var epochs: LeaderEpochCache
-        /// Offsets are missing in the last segment, or it has an old format, which does not tell.
+        /// Whether the last segment has offset gaps, or uses a legacy format in which they cannot
+        /// be detected.
         var hasGaps = false
     }
 
     let segment: LogSegment
-    /// Batches below are on disk for certain: their CRC is not checked.
+    /// Batches below this offset are known to be durable, so their CRC is not checked.
     let trustedBelow: Offset
     /// `max.message.bytes`
     let largestBatch: Int
     private static let chunkBytes = 1 << 20
 
-    /// Whether all of the segment was valid.
+    /// Runs the scan. Returns whether the entire segment was valid.
     func run(_ found: inout Found, _ aside: inout AsideFiles) throws(FileError) -> Bool {
         let size = segment.size
         segment.resetIndexes()
@@ -117,7 +118,7 @@ struct SegmentScan {
         return valid == size
     }
 
-    /// Whether the batch can follow in this segment.
+    /// Returns whether the batch's offsets are valid for the next batch in this segment.
     private func follows(_ header: RecordBatchHeader, _ next: Offset) -> Bool {
         let first = header.magic >= 2 ? header.baseOffset : header.lastOffset
         return first >= next && header.lastOffsetDelta >= 0
@@ -138,7 +139,7 @@ struct SegmentScan {
         if header.partitionLeaderEpoch > found.epochs.latest {
             found.epochs.assign(header.partitionLeaderEpoch, at: header.baseOffset)
         }
-        // A batch that the log start lies in still has records to read.
+        // A batch that contains the log start offset still has readable records.
         if header.hasProducerID, header.nextOffset > found.producers.endOffset {
             for aborted in ProducerReplay.take(header, bytes, at: offset, &found.producers) {
                 try segment.note(aborted)
@@ -147,7 +148,7 @@ struct SegmentScan {
         found.producers.endOffset = max(found.producers.endOffset, header.nextOffset)
     }
 
-    /// Goes over the headers of what is on disk for certain. Where it ends.
+    /// Scans the headers of the batches known to be durable. Returns the position after them.
     private func walkTrusted(_ found: inout Found) throws(FileError) -> Int {
         var walked = found
         let end = try segment.walk(from: 0, to: segment.size) {
@@ -167,7 +168,7 @@ struct SegmentScan {
         return end
     }
 
-    /// Reads and checks everything from `start` on. Where the valid batches end.
+    /// Reads and validates all batches from `start`. Returns the position after the last valid one.
     private func scan(from start: Int, _ found: inout Found) throws(FileError) -> Int {
         guard start < segment.size else { return start }
         var position = start
@@ -186,8 +187,8 @@ struct SegmentScan {
         return position
     }
 
-    /// Takes the valid batches at the beginning of `chunk`: how many bytes they have, and how many
-    /// the next one needs if it is cut off.
+    /// Processes the valid batches at the start of `chunk`. Returns their total size, and the size
+    /// of the next batch if it is incomplete.
     private func take(
         _ chunk: [UInt8], _ count: Int, at position: Int, _ found: inout Found
     ) throws(FileError) -> (used: Int, needed: Int) {
@@ -202,7 +203,8 @@ struct SegmentScan {
         return (used, needed)
     }
 
-    /// The valid batch at `offset`; `nil` when there is none, or it needs `needed` bytes to tell.
+    /// Returns the header of the batch at `offset`, or `nil` if the batch is invalid or incomplete.
+    /// For an incomplete batch, sets `needed` to its size.
     private func batch(
         _ bytes: RawSpan, _ offset: Int, _ next: Offset, _ needed: inout Int
     ) -> RecordBatchHeader? {

@@ -23,13 +23,14 @@ struct ProducerReplay {
         self.now = now
     }
 
-    /// The table as of `end`. Snapshots that lie outside of the log or are damaged are removed.
+    /// Returns the producer table as of `end`. Deletes snapshots that are corrupt or outside the
+    /// log.
     ///
-    /// Deleted records count as far as they are still there, and a snapshot at the first segment's
-    /// begin stays (Kafka removes it): it knows the producers whose records are all gone. A batch
-    /// of them that comes again must not be appended again.
+    /// Deleted records are replayed if they are still on disk. Unlike in Kafka, a snapshot at the
+    /// first segment's base offset is kept: it covers producers whose records are all gone, so that
+    /// their retries are still detected as duplicates.
     ///
-    /// - Parameter first: where the first segment begins.
+    /// - Parameter first: the base offset of the first segment.
     func table(
         upTo end: Offset, _ segments: [LogSegment], from first: Offset,
         _ snapshots: inout [Offset]
@@ -41,7 +42,7 @@ struct ProducerReplay {
         while let latest = snapshots.last {
             if let states = try read(latest) {
                 for var state in states {
-                    // Taken from a batch whose header did not tell: nobody knows how old it is.
+                    // The batch header had no timestamp, so the producer's age is unknown.
                     if state.lastTimestamp < 0 { state.lastTimestamp = now }
                     if !state.isExpired(now: now, after: expirationMs) { table.store(state) }
                 }
@@ -70,7 +71,7 @@ struct ProducerReplay {
         if try fileSystem.status(path(snapshot)) != nil { try fileSystem.remove(path(snapshot)) }
     }
 
-    /// `nil` when the snapshot is damaged.
+    /// Reads a snapshot. Returns `nil` if it is corrupt.
     private func read(_ snapshot: Offset) throws(FileError) -> [ProducerState]? {
         let limit = ProducerSnapshot.sizeLimit
         guard let bytes = try fileSystem.readFile(path(snapshot), limit: limit) else { return nil }
@@ -98,8 +99,8 @@ struct ProducerReplay {
         table = changed
     }
 
-    /// Takes a batch of the log into account; the transactions that it aborted. `bytes` holds, at
-    /// `position`, the batch if it is a control batch.
+    /// Applies a batch from the log to `table` and returns the transactions that it aborts. For a
+    /// control batch, `bytes` must contain the batch at `position`.
     static func take(
         _ header: RecordBatchHeader, _ bytes: RawSpan, at position: Int,
         _ table: inout ProducerTable

@@ -1,12 +1,12 @@
 import KafkaRecords
 public import KafkaWire
 
-/// What recovery found behind a log's end and could not explain. It is kept, in a directory within
-/// the partition's own that is no log for anybody.
+/// Unexplained data that recovery found beyond the log end. It is kept in a subdirectory of the
+/// partition directory, which is never loaded as a log.
 public struct SetAside: Sendable, Equatable {
-    /// The directory that has the files now.
+    /// The directory that now contains the files.
     public let directory: String
-    /// Where the log ends without them.
+    /// The log end offset without these files.
     public let logEndOffset: Offset
     public internal(set) var files = 0
     public internal(set) var bytes = 0
@@ -15,7 +15,7 @@ public struct SetAside: Sendable, Equatable {
     public var log: String { SmallFile.parent(of: directory) }
 }
 
-/// Moves files of a log out of the way, into a directory that is made for the first of them.
+/// Moves log files into a set-aside directory, which is created on first use.
 struct AsideFiles {
     /// The partition's directory.
     let directory: String
@@ -28,7 +28,7 @@ struct AsideFiles {
         self.fileSystem = fileSystem
     }
 
-    /// Moves all files of a segment that has any batches, and removes those of one that has none.
+    /// Moves a segment's files aside, or deletes them if the segment is empty.
     mutating func take(_ segment: LogSegment, behind end: Offset) throws(FileError) {
         segment.closeFiles()
         var target: String?
@@ -46,10 +46,10 @@ struct AsideFiles {
         if target != nil { count(segment.size) }
     }
 
-    /// Copies the end of a segment that is about to be cut off, unless it is what an interrupted
-    /// write leaves.
+    /// Copies the tail of a segment before it is truncated, unless the tail looks like an
+    /// interrupted write.
     ///
-    /// - Parameter largestBatch: bytes that a batch may have.
+    /// - Parameter largestBatch: the maximum batch size in bytes.
     mutating func copyEnd(
         of segment: LogSegment, from position: Int, behind end: Offset, largestBatch: Int
     ) throws(FileError) {
@@ -70,7 +70,7 @@ struct AsideFiles {
         count(copied)
     }
 
-    /// Makes it durable that the files are where they are now.
+    /// Makes the file moves durable.
     func sync() throws(FileError) {
         if let result { try fileSystem.syncDirectory(result.directory) }
         try fileSystem.syncDirectory(directory)
@@ -96,8 +96,8 @@ struct AsideFiles {
 }
 
 extension LogSegment {
-    /// Whether all that follows `position` is the beginning of one batch, or zeros that no write
-    /// has reached.
+    /// Returns whether the bytes after `position` are a single partial batch, or zeros that were
+    /// never overwritten.
     fileprivate func endsInPart(
         at position: Int, largestBatch: Int
     ) throws(FileError) -> Bool {

@@ -1,71 +1,73 @@
 public import KafkaWire
 
-/// Copies a log into another log directory while it is in use, and puts the copy in its place
+/// Copies a log to another log directory while it is in use, then replaces it with the copy
 /// (KIP-113).
 ///
-/// `copying`: batches go over, until the copy is near the end. `settled`: all that the original
-/// held at one moment is durable in the copy, which is still named as a future replica. `placed`:
-/// the copy's directory has the partition's name; should the node crash, then it finds two, and the
-/// one without the marker of a placed copy counts. `closed`: flushes of the original do not count
-/// any more, so that nothing is acknowledged that the copy does not have on disk. `replaced`: the
-/// original's directory has been renamed, and the copy is the log. From `placed` and `closed` it
-/// goes back to `copying` (`retreat`) when the original was truncated.
+/// `copying`: batches are copied until the copy has nearly caught up. `settled`: the original's
+/// contents at one point in time are durable in the copy, which is still named as a future replica.
+/// `placed`: the copy's directory has the partition's name; after a crash the node finds two
+/// directories and uses the one without the placed-copy marker. `closed`: flushes of the original
+/// no longer take effect, so that no record is acknowledged unless it is durable in the copy.
+/// `replaced`: the original's directory has been renamed, and the copy is the log. If the original
+/// is truncated, `retreat` returns from `placed` or `closed` to `copying`.
 ///
-/// `next`, `place`, `retreat` and `replace` are called with the lock held that guards the original,
-/// and read and write no more than names and a little of what was appended last; `perform` is
-/// called without it. One thread does all of this.
+/// Call `next`, `place`, `retreat` and `replace` under the original's lock; their I/O is limited to
+/// directory entries and a small amount of recently appended data. Call `perform` without the lock.
+/// All calls must be made on one thread.
 public final class LogMove {
-    /// What is to be done next, without the lock.
+    /// The next action, to be performed without the lock.
     public enum Action: Sendable {
-        /// Bring a part of the original into memory, without which it cannot be looked at.
+        /// Prefetch a part of the original that must be cached before it can be read.
         case warm(FileSlice)
         /// Append these batches to the copy.
         case copy(FileSlice)
-        /// Cut the copy, as the original was. The owner has lowered the copy's recovery point.
+        /// Truncate the copy to match the original. The owner must first lower the copy's recovery
+        /// point.
         case truncate(to: Offset)
-        /// Begin the copy anew: the original does not have what it has.
+        /// Empty the copy and restart it at this offset, because the original no longer has its
+        /// records.
         case restart(at: Offset)
-        /// Append these and make all of it durable, with what the original remembers.
+        /// Append these batches, adopt the original's producer and epoch state, and flush.
         case settle(FileSlice?)
-        /// The same for what came since.
+        /// Like `settle`, for the batches appended since then.
         case close(FileSlice?)
     }
 
-    /// How far the move is.
+    /// The progress of the move.
     public enum Stage: Sendable { case copying, settled, placed, closed, replaced }
 
-    /// What `replace` did.
+    /// The result of `replace`.
     public enum Replacement: Sendable, Equatable {
         case done
-        /// Too much was appended meanwhile: go on with `next`.
+        /// Too much data was appended in the meantime. Continue with `next`.
         case again
-        /// The original was truncated, or its start was raised: `retreat`.
+        /// The original was truncated, or its log start offset advanced. Call `retreat`.
         case superseded
     }
 
-    /// Most bytes that are copied at once; a single larger batch is copied as a whole.
+    /// The maximum number of bytes copied at once. A single larger batch is copied whole.
     public static let chunkBytes = 1 << 20
-    /// Most bytes that are copied with the lock held.
+    /// The maximum number of bytes copied under the lock.
     static let lockedBytes = 4 << 20
-    /// How often a part of the original is brought into memory before it is read from the disk with
-    /// the lock held.
+    /// The number of prefetch attempts before the original is read from disk under the lock.
     static let warmings = 3
 
     /// The log in the other directory; used by the move's thread alone until it has replaced the
     /// original.
     public let copy: PartitionLog
     public private(set) var stage = Stage.copying
-    /// The original's log start when it was last looked at.
+    /// The original's log start offset when it was last checked.
     public private(set) var logStartOffset: Offset
-    /// Where the copy has to be cut first.
+    /// The offset that the copy must be truncated to before copying continues.
     private var cut: Offset?
     private var handover: PartitionLog.Handover?
     private var warmed = 0
-    /// Where the copy begins, for a log start of the original.
+    /// The cached first offset of the copy, and the original's log start offset that it was
+    /// computed for.
     private var first: (of: Offset, offset: Offset)?
 
-    /// Begins a move of `source`, or resumes one: what the copy has and the original has not is cut
-    /// off. Nobody writes to either meanwhile.
+    /// Starts or resumes a move of `source`. Records in the copy that the original lacks will be
+    /// truncated. Neither log may be written to during this call.
     public init(of source: PartitionLog, to copy: PartitionLog) {
         precondition(source.moving == nil, "a log is moved twice at once")
         source.moving = MovingState()
@@ -76,8 +78,8 @@ public final class LogMove {
         if !Self.hasSameBatch(source, copy, before: end) { cut = copy.logStartOffset }
     }
 
-    /// Whether the last batch of the copy below `end` is the original's; false too when it cannot
-    /// be read, for then there is nothing to go on with.
+    /// Returns whether the copy's last batch below `end` matches the original's. Also returns false
+    /// if it cannot be read, because the move then cannot be resumed.
     private static func hasSameBatch(
         _ source: PartitionLog, _ copy: PartitionLog, before end: Offset
     ) -> Bool {
@@ -91,7 +93,8 @@ public final class LogMove {
         }
     }
 
-    /// Up to where the copy has what the original has, as their leader epochs tell (KIP-101).
+    /// Returns the offset up to which the copy matches the original, according to their leader
+    /// epochs (KIP-101).
     private static func commonEnd(_ source: PartitionLog, _ copy: PartitionLog) -> Offset {
         var end = min(source.logEndOffset, copy.logEndOffset)
         var epoch = copy.latestEpoch
@@ -109,7 +112,7 @@ public final class LogMove {
 
     // MARK: With the lock
 
-    /// What to do next; in the stages `copying` and `placed`.
+    /// Returns the next action. Valid in the `copying` and `placed` stages.
     public func next(_ source: PartitionLog) throws(LogMoveError) -> Action {
         precondition(stage == .copying || stage == .placed, "there is nothing to copy")
         copy.config = source.config
@@ -133,8 +136,8 @@ public final class LogMove {
         return .close(read.slice)
     }
 
-    /// Whether the original was cut since `next`: what was read of it meanwhile may have been
-    /// anything, and `next` sees to it.
+    /// Returns whether the original was truncated since `next`. If so, the data read from it in the
+    /// meantime is unreliable; the following `next` handles this.
     public func wasCut(_ source: PartitionLog) -> Bool { source.moving?.truncatedTo != nil }
 
     private func noteTruncation(_ source: PartitionLog) {
@@ -143,7 +146,7 @@ public final class LogMove {
         source.moving?.truncatedTo = nil
     }
 
-    /// Where the batch begins that holds the original's log start.
+    /// Returns the base offset of the batch that contains the original's log start offset.
     private func firstOffset(_ source: PartitionLog) throws(LogMoveError) -> Offset {
         if let first, first.of == logStartOffset { return first.offset }
         var offset = logStartOffset
@@ -154,7 +157,8 @@ public final class LogMove {
         } catch {
             throw .original(error)
         }
-        // Until there is a batch it may come yet, though it will begin there.
+        // Cache the result only once the batch exists, although a future batch will start at this
+        // offset.
         if logStartOffset < source.logEndOffset { first = (logStartOffset, offset) }
         return offset
     }
@@ -170,14 +174,15 @@ public final class LogMove {
         }
     }
 
-    /// Gives the settled copy the partition's name; durable once its log directory is synced.
+    /// Renames the settled copy to the partition's name. The rename is durable once its log
+    /// directory is synced.
     public func place(as directory: String) throws(LogMoveError) {
         precondition(stage == .settled, "only a settled copy is placed")
         try writing { () throws(LogError) in try copy.rename(to: directory) }
         stage = .placed
     }
 
-    /// Makes the placed copy a future replica again. Flushes of the original count again.
+    /// Turns the placed copy back into a future replica. Flushes of the original take effect again.
     public func retreat(to directory: String, from source: PartitionLog) throws(LogMoveError) {
         precondition(stage == .placed || stage == .closed, "the copy has no other name")
         let truncatedTo = source.moving?.truncatedTo
@@ -187,9 +192,9 @@ public final class LogMove {
         stage = .copying
     }
 
-    /// Puts the closed copy in the original's place, whose directory gets the name `aside`. When it
-    /// is `done` the owner uses the copy as the log; its flushes count once the owner has synced
-    /// the original's log directory and called `endMoving` on it.
+    /// Replaces the original with the closed copy, and renames the original's directory to `aside`.
+    /// After `done`, the owner uses the copy as the log. The copy's flushes take effect once the
+    /// owner has synced the original's log directory and called `endMoving` on the copy.
     public func replace(
         _ source: PartitionLog, movingItTo aside: String, now: Int64
     ) throws(LogMoveError) -> Replacement {
@@ -231,7 +236,7 @@ public final class LogMove {
 
     // MARK: Without the lock
 
-    /// Does what `next` said.
+    /// Performs an action returned by `next`.
     public func perform(_ action: Action, now: Int64) throws(LogMoveError) {
         switch action {
         case .warm(let slice):
@@ -254,7 +259,7 @@ public final class LogMove {
         try raiseStart()
     }
 
-    /// Makes durable what has been copied so far.
+    /// Flushes the data copied so far.
     public func flush() throws(LogMoveError) {
         try writing { () throws(LogError) in try copy.flush() }
     }
@@ -299,7 +304,7 @@ public final class LogMove {
     }
 }
 
-/// Why a move cannot go on.
+/// The reason a move failed.
 public enum LogMoveError: Error, Sendable, Equatable {
     /// The original could not be read or renamed.
     case original(LogError)

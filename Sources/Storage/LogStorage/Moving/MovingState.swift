@@ -1,14 +1,14 @@
 import KafkaRecords
 import KafkaWire
 
-/// Stands for one opened log, as long as anybody asks about it.
+/// Identifies one opened log for as long as it is referenced.
 final class LogIdentity: Sendable {}
 
-/// What a log that is being moved to another log directory keeps for the move.
+/// The state that a log keeps while it is being moved to another log directory.
 struct MovingState: Sendable {
-    /// The lowest end that truncations have given the log since the move last looked.
+    /// The lowest offset that the log was truncated to since the move last checked.
     var truncatedTo: Offset?
-    /// While set, flushes leave `flushedOffset` where it is; how far they have got.
+    /// While set, flushes advance this offset instead of `flushedOffset`.
     var heldFlush: Offset?
 
     mutating func truncated(to end: Offset) {
@@ -18,11 +18,13 @@ struct MovingState: Sendable {
 }
 
 extension PartitionLog {
-    /// Whether a move to another log directory is under way, or has swapped this log in and has
-    /// not ended yet. Such a log is not compacted: a tombstone must not go before the copy has it.
+    /// Whether a move to another log directory is in progress, or has swapped this log in and not
+    /// ended yet. Such a log is not compacted, because a tombstone must not be removed before it is
+    /// copied.
     public var isMoving: Bool { moving != nil }
 
-    /// Ends the part of a log in a move: flushes count again, what they did meanwhile included.
+    /// Ends the log's part in a move. Flushes take effect again, including those completed in the
+    /// meantime.
     public func endMoving() {
         guard let state = moving else { return }
         moving = nil
@@ -31,13 +33,13 @@ extension PartitionLog {
         }
     }
 
-    /// From now on flushes do not move `flushedOffset`, until `endMoving`: nothing is counted as
-    /// held that only this log has on disk.
+    /// Stops flushes from advancing `flushedOffset` until `endMoving`, so that records on disk only
+    /// in this log do not count as durable.
     func holdFlushes() {
         if moving?.heldFlush == nil { moving?.heldFlush = flushedOffset }
     }
 
-    /// Gives the partition's directory another name, not durably.
+    /// Renames the partition directory without syncing.
     func rename(to newDirectory: String) throws(LogError) {
         try failingLog { () throws(FileError) in
             try fileSystem.rename(directory, to: newDirectory)
@@ -46,17 +48,18 @@ extension PartitionLog {
         }
     }
 
-    /// The header of the batch that holds `offset`, or, where the log is compacted, of the next.
+    /// Returns the header of the batch that contains `offset`, or of the next batch if compaction
+    /// removed it.
     func header(at offset: Offset) throws(LogError) -> RecordBatchHeader? {
         try reading { () throws(FileError) in
             try segments[segmentIndex(of: offset)].batch(holding: offset)?.header
         }
     }
 
-    /// Whether it holds no batch at all.
+    /// Whether the log contains no batches.
     var isBare: Bool { segments.count == 1 && active.size == 0 }
 
-    /// What a copy of all batches below the log's end does not get from the batches.
+    /// The state that a copy of the log cannot derive from its batches alone.
     struct Handover {
         var end: Offset
         var producers: ProducerTable
@@ -65,11 +68,11 @@ extension PartitionLog {
 
     var handover: Handover { Handover(end: logEndOffset, producers: producers, epochs: epochs) }
 
-    /// Takes over what the original remembers. This log holds all of its batches; offsets may be
-    /// missing at the end, where the original is compacted.
+    /// Adopts the original's state. This log must contain all of the original's batches; trailing
+    /// offsets may be missing if the original is compacted.
     ///
-    /// - Parameter rolls: a segment begins at the end, so that recovery finds the producers in a
-    ///   snapshot: some may have no record left to learn them from.
+    /// - Parameter rolls: whether to roll a segment at the end, so that recovery finds the
+    ///   producers in a snapshot. Some may have no records left to rebuild their state from.
     func take(_ handover: Handover, rolls: Bool, now: Int64) throws(LogError) {
         precondition(handover.end >= logEndOffset, "the copy is longer than the original")
         try failingLog { () throws(FileError) in

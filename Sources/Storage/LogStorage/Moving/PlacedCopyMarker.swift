@@ -1,12 +1,13 @@
-/// The file in a copy that has been given its partition's name while the original still has it too.
+/// The marker file in a copy that has been renamed to its partition's name while the original still
+/// has that name.
 ///
-/// Where the node finds two directories of a partition, the one without the marker counts. In a
-/// directory that is alone the marker means nothing: the original was set aside.
+/// If the node finds two directories for a partition, it uses the one without the marker. If there
+/// is only one, the marker is ignored, because the original has already been set aside.
 public enum PlacedCopyMarker {
-    /// Its name in the partition's directory.
+    /// The marker's file name in the partition directory.
     public static let fileName = "placed-copy"
 
-    /// Writes it durably.
+    /// Writes the marker durably.
     public static func write(in directory: String, _ fileSystem: any FileSystem) throws(FileError) {
         _ = try fileSystem.open(path(directory), .create)
         try fileSystem.syncDirectory(directory)
@@ -18,7 +19,7 @@ public enum PlacedCopyMarker {
         try fileSystem.status(path(directory)) != nil
     }
 
-    /// Removes it, if it is there.
+    /// Removes the marker if it exists.
     public static func remove(
         from directory: String, _ fileSystem: any FileSystem
     ) throws(FileError) {

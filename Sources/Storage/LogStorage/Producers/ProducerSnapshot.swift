@@ -1,20 +1,20 @@
 import KafkaRecords
 import KafkaWire
 
-/// A `.snapshot` file: the producers of a log at the offset that is its name.
+/// A `.snapshot` file: a log's producer state at the offset in the file's name.
 ///
 /// Version 1 (int16), CRC-32C of all that follows (uint32), count (int32), and for each producer:
 /// id (int64), epoch (int16), last sequence (int32), last offset (int64), offset delta (int32),
 /// timestamp (int64), coordinator epoch (int32), first offset of the open transaction (int64, -1
 /// for none).
 ///
-/// A producer has an entry for each batch that is remembered of it, oldest first. Kafka writes the
-/// last one alone, and of several entries it keeps the last; so after a restart it takes the retry
-/// of an earlier batch for a gap, where Martlet still knows it.
+/// A producer has one entry per cached batch, oldest first. Kafka writes only the last batch, and
+/// keeps only the last entry when it reads several. After a restart, Kafka therefore treats a retry
+/// of an earlier batch as a sequence gap, whereas Martlet recognizes the duplicate.
 package enum ProducerSnapshot {
     static let version: Int16 = 1
     private static let entryBytes = 46
-    /// Most bytes that a snapshot may have: 5 million producers.
+    /// The maximum snapshot size in bytes, enough for 5 million producers.
     static let sizeLimit = 256 << 20
 
     /// With more producers than this, only the last batch of each is written.
@@ -59,7 +59,7 @@ package enum ProducerSnapshot {
         body.write(state.currentTxnFirstOffset?.rawValue ?? -1)
     }
 
-    /// Throws for a version, a checksum or a structure that is not right.
+    /// Decodes a snapshot. Throws if its version, checksum or structure is invalid.
     package static func decode(_ bytes: [UInt8]) throws(WireError) -> [ProducerState] {
         // Bytes have no padding.
         let span = unsafe bytes.span.bytes

@@ -4,7 +4,7 @@ public import KafkaWire
 public struct ProducerBatch: Equatable, Sendable {
     public var lastSequence: Int32
     public var lastOffset: Offset
-    /// The last offset less the first.
+    /// The last offset minus the first offset.
     public var offsetDelta: Int32
     /// The largest timestamp in the batch, in milliseconds since the epoch.
     public var timestamp: Int64
@@ -16,20 +16,20 @@ public struct ProducerBatch: Equatable, Sendable {
     public var firstOffset: Offset { lastOffset + -Int64(offsetDelta) }
 }
 
-/// What a log remembers of one idempotent or transactional producer (KIP-98).
+/// A log's state for one idempotent or transactional producer (KIP-98).
 public struct ProducerState: Equatable, Sendable {
-    /// Batches remembered of one producer: as many as it may have in flight.
+    /// The number of batches cached per producer, equal to the maximum it may have in flight.
     public static let rememberedBatches = 5
 
     public var producerID: ProducerID
-    /// -1 when nothing is known.
+    /// -1 if unknown.
     public var producerEpoch: Int16 = -1
     public var coordinatorEpoch: Int32 = -1
-    /// Of the last batch or marker, in milliseconds since the epoch.
+    /// The timestamp of the last batch or marker, in milliseconds since the epoch.
     public var lastTimestamp: Int64 = -1
-    /// Where the producer's open transaction began; `nil` when none is open.
+    /// The first offset of the producer's open transaction; `nil` if none is open.
     public var currentTxnFirstOffset: Offset?
-    // Kept inside of the struct: an array would be allocated anew with every append.
+    // Stored inline, because an array would be reallocated on every append.
     private var recent: InlineArray<5, ProducerBatch> = .init(
         repeating: ProducerBatch(
             lastSequence: -1, lastOffset: Offset(-1), offsetDelta: 0, timestamp: -1))
@@ -51,7 +51,7 @@ public struct ProducerState: Equatable, Sendable {
     /// -1 when no batch of the current epoch is known.
     public var lastSequence: Int32 { recentCount == 0 ? -1 : recent[recentCount - 1].lastSequence }
 
-    /// The remembered batch with exactly these sequences.
+    /// Returns the cached batch with exactly this epoch and sequence range.
     func duplicate(epoch: Int16, first: Int32, last: Int32) -> ProducerBatch? {
         guard epoch == producerEpoch else { return nil }
         for index in 0..<recentCount
@@ -66,7 +66,7 @@ public struct ProducerState: Equatable, Sendable {
         currentTxnFirstOffset != nil && producerEpoch == epoch
     }
 
-    /// Takes on an epoch; batches of another one are forgotten.
+    /// Sets the producer epoch. If it changes, the cached batches are discarded.
     mutating func adopt(epoch: Int16) {
         guard epoch != producerEpoch else { return }
         producerEpoch = epoch
@@ -84,7 +84,7 @@ public struct ProducerState: Equatable, Sendable {
         lastTimestamp = batch.timestamp
     }
 
-    /// This state with the batches of `earlier`, of the same epoch, before its own.
+    /// Returns this state with the batches of `earlier` prepended, if their epochs match.
     func following(_ earlier: ProducerState) -> ProducerState {
         guard earlier.producerEpoch == producerEpoch, !isEmpty else { return self }
         var merged = earlier
@@ -95,7 +95,7 @@ public struct ProducerState: Equatable, Sendable {
         return merged
     }
 
-    /// Whether the producer can be forgotten.
+    /// Returns whether the producer's state can be removed.
     func isExpired(now: Int64, after expirationMs: Int64) -> Bool {
         currentTxnFirstOffset == nil && now.saturatingDifference(lastTimestamp) >= expirationMs
     }

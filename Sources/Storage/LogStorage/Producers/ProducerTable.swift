@@ -1,6 +1,6 @@
 public import KafkaWire
 
-/// A transaction that an abort marker ended: readers of committed data skip the producer's records
+/// A transaction ended by an abort marker. `read_committed` consumers skip the producer's records
 /// from `firstOffset` up to the marker.
 public struct AbortedTransaction: Equatable, Sendable {
     public var producerID: ProducerID
@@ -40,13 +40,13 @@ struct ProducerTable {
         var lastOffset: Offset
     }
     private(set) var producers: [ProducerID: ProducerState] = [:]
-    /// By first offset.
+    /// Sorted by first offset.
     private(set) var open: [OpenTransaction] = []
-    /// By first offset.
+    /// Sorted by first offset.
     private(set) var ended: [EndedTransaction] = []
     /// Producers whose transactions are being verified.
     var verifications = Verifications()
-    /// Everything below has been taken in.
+    /// All lower offsets have been applied to the table.
     var endOffset: Offset
 
     init(endOffset: Offset) { self.endOffset = endOffset }
@@ -58,7 +58,7 @@ struct ProducerTable {
 
     subscript(id: ProducerID) -> ProducerState? { producers[id] }
 
-    /// Takes on a state that was loaded or staged.
+    /// Stores a loaded or staged producer state.
     mutating func store(_ state: ProducerState) {
         producers[state.producerID] = state
         if let first = state.currentTxnFirstOffset { begin(state.producerID, first) }
@@ -70,9 +70,9 @@ struct ProducerTable {
         open.insert(OpenTransaction(producerID: id, firstOffset: first), at: index)
     }
 
-    /// What the last stable offset is right after `completed`: the begin of the earliest
-    /// transaction of another producer that is still open, or the offset after the marker. What
-    /// began behind the marker does not count.
+    /// Returns the last stable offset right after `completed`: the first offset of the earliest
+    /// open transaction of another producer, or the offset after the marker. Transactions that
+    /// started after the marker are ignored.
     func lastStableOffset(after completed: CompletedTransaction) -> Offset {
         let other = open.first { $0.producerID != completed.producerID }
         return min(other?.firstOffset ?? Offset(.max), completed.lastOffset + 1)
@@ -86,13 +86,14 @@ struct ProducerTable {
                 firstOffset: completed.firstOffset, lastOffset: completed.lastOffset), at: index)
     }
 
-    /// Forgets ended transactions whose marker lies below `highWatermark`.
+    /// Removes the ended transactions whose marker is below `highWatermark`.
     mutating func forgetEnded(below highWatermark: Offset) {
         guard !ended.isEmpty else { return }
         ended.removeAll { $0.lastOffset < highWatermark }
     }
 
-    /// Where the earliest transaction begins whose end is not known to be replicated.
+    /// Returns the first offset of the earliest transaction whose marker is not known to be
+    /// replicated.
     func firstUnstableOffset(highWatermark: Offset) -> Offset? {
         let first = ended.first { $0.lastOffset >= highWatermark }?.firstOffset
         guard let first else { return open.first?.firstOffset }

@@ -8,10 +8,10 @@ struct TransactionEnd: Equatable {
     /// In milliseconds since the epoch.
     var timestamp: Int64
 
-    /// Reads the marker from the control batch at `position`; `nil` when the cleaner has emptied
-    /// the batch, or when its record is a control record of another kind (`LeaderChange`, say).
+    /// Reads the marker from the control batch at `position`. Returns `nil` if the cleaner has
+    /// emptied the batch, or if it holds another type of control record, such as `LeaderChange`.
     ///
-    /// The batch must be all there. Markers are never compressed.
+    /// The batch must be complete. Markers are never compressed.
     init?(
         _ bytes: RawSpan, at position: Int, _ header: RecordBatchHeader
     ) throws(WireError) {

@@ -1,30 +1,30 @@
 public import KafkaWire
 
-/// Proof that the transaction coordinator was asked about a producer and a partition (KIP-890).
+/// Proof that a producer and partition were verified with the transaction coordinator (KIP-890).
 ///
-/// It is given out before the question and must be the current one when the records are appended.
-/// Records and markers that come in between take it away, so that an answer which a marker has
-/// overtaken can begin no transaction that nobody would end.
+/// The guard is issued before the verification request and must still be current when the records
+/// are appended. Any records or markers written in between invalidate it, so a response that
+/// arrives after a marker cannot start a hanging transaction.
 public struct VerificationGuard: Hashable, Sendable {
     let number: UInt64
 }
 
-/// What an append of transactional records has to show.
+/// The verification required to append transactional records.
 public enum TransactionCheck: Equatable, Sendable {
-    /// Nothing: verification is off, or a coordinator writes.
+    /// No check: verification is disabled, or the writer is a coordinator.
     case none
-    /// This guard, where the producer's transaction is not open in the log yet.
+    /// This guard must be current, unless the producer's transaction is already open in the log.
     case needs(VerificationGuard?)
 }
 
-/// A verification that is under way.
+/// A verification in progress.
 struct VerificationEntry: Equatable {
     let current: VerificationGuard
     /// In milliseconds since the epoch.
     let begunMs: Int64
-    /// Each transaction of the producer has an epoch of its own.
+    /// Whether the producer's epoch is bumped for every transaction.
     let raisesEpochs: Bool
-    /// The lowest sequence that asked: a higher one must not overtake it.
+    /// The lowest sequence awaiting verification. A higher sequence must not be appended first.
     var lowestSequence: Int32
     var epoch: Int16
 
@@ -38,7 +38,8 @@ struct VerificationEntry: Equatable {
     }
 }
 
-/// The verifications of one log, by producer. Not on disk: after a restart a client asks anew.
+/// The verifications of one log, by producer. They are not persisted: after a restart, the client's
+/// retry starts a new one.
 struct Verifications {
     private var entries: [ProducerID: VerificationEntry] = [:]
     private var given: UInt64 = 0
@@ -59,14 +60,16 @@ struct Verifications {
         return entries[id].map(\.current) ?? VerificationGuard(number: 0)
     }
 
-    /// Records of the producer's transaction were written: it is open, and needs no guard any more.
+    /// Ends the verification after the transaction's records were written. An open transaction
+    /// needs no guard.
     mutating func end(_ id: ProducerID) {
         guard !entries.isEmpty else { return }
         entries[id] = nil
     }
 
-    /// A marker of the producer was written. With the epoch of a producer whose transactions each
-    /// have their own it belongs to the transaction before the one that is verified.
+    /// Ends the verification after a marker was written. If the producer's epoch is bumped for
+    /// every transaction, a marker with the epoch being verified belongs to the previous
+    /// transaction and is ignored.
     mutating func end(_ id: ProducerID, markerEpoch: Int16) {
         guard let entry = entries[id] else { return }
         if entry.raisesEpochs, entry.epoch == markerEpoch { return }
@@ -80,8 +83,9 @@ struct Verifications {
 }
 
 extension PartitionLog {
-    /// Begins to verify that a producer's transaction includes this partition, unless the
-    /// transaction is open here already: then there is nothing to verify, and no guard.
+    /// Starts verifying that a producer's transaction includes this partition, and returns the
+    /// guard. Returns `nil` if the transaction is already open in this log and needs no
+    /// verification.
     ///
     /// - Throws: `INVALID_PRODUCER_EPOCH` for a producer that has been fenced.
     public func beginVerification(
@@ -90,7 +94,8 @@ extension PartitionLog {
         if let state = producers[id] {
             try ProducerStaging.checkEpoch(epoch, of: id, state)
             if state.isInTransaction(epoch: epoch) { return nil }
-            // As before KIP-890: whoever coordinates the producer is not asked.
+            // Reproduces the behavior before KIP-890, which did not query the producer's
+            // coordinator.
             if PlantedBug.zombieWrites.isPlanted, epoch < state.producerEpoch { return nil }
         }
         return producers.verifications.begin(

@@ -1,22 +1,22 @@
 public import KafkaWire
 
-/// What a pass of retention did to one log.
+/// The result of applying retention to one log.
 public struct RetentionResult: Sendable, Equatable {
-    /// Why each segment went, from the oldest on.
+    /// The reason each segment was deleted, oldest first.
     public var reasons: [RetentionPlan.Reason] = []
-    /// Bytes of log that are given up.
+    /// The number of log bytes deleted.
     public var bytes = 0
-    /// The files that are out of use, by their new names; remove them once `file.delete.delay.ms`
-    /// has passed (`PendingDeletions`). A restart removes them as well.
+    /// The new paths of the obsolete files. Remove them after `file.delete.delay.ms`
+    /// (`PendingDeletions`). A restart also removes them.
     public var files: [String] = []
 }
 
 extension PartitionLog {
-    /// Gives up the oldest segments as far as time, size and the log start offset ask for it, and
-    /// moves the log start along. Closes what readers have opened of closed segments.
+    /// Deletes the oldest segments as required by time, size and the log start offset, and advances
+    /// the log start offset. Also closes the files that readers opened in closed segments.
     ///
-    /// Under the lock only names change; nothing is read but what the indexes say about the
-    /// youngest record of a segment.
+    /// Under the lock, this only changes directory entries and reads each segment's largest
+    /// timestamp from its indexes.
     /// - Parameter now: milliseconds since the epoch.
     public func applyRetention(now: Int64, highWatermark: Offset) throws(LogError)
         -> RetentionResult
@@ -49,7 +49,7 @@ extension PartitionLog {
         return result
     }
 
-    /// What `applyRetention` would give up now.
+    /// Returns the segments that `applyRetention` would delete now.
     public func retentionPlan(
         now: Int64, highWatermark: Offset
     ) throws(LogError) -> RetentionPlan {
@@ -58,7 +58,7 @@ extension PartitionLog {
             var isExpired = limit != nil
             var summaries: [SegmentSummary] = []
             for segment in segments {
-                // Behind the first that is young enough no timestamp counts.
+                // Timestamps are irrelevant after the first unexpired segment.
                 let largest = isExpired ? try segment.largestTimestamp() : .max
                 if isExpired, let limit { isExpired = now &- largest > limit || largest < 0 }
                 summaries.append(
@@ -73,7 +73,7 @@ extension PartitionLog {
             logEndOffset: logEndOffset, highWatermark: highWatermark, now: now)
     }
 
-    /// Renames the files of a segment that nobody reads any more; their new names.
+    /// Renames the files of an obsolete segment to `.deleted`. Returns their new paths.
     func giveUp(_ segment: LogSegment) throws(FileError) -> [String] {
         try segment.rename(to: .deleted)
         segment.closeFiles()
@@ -87,7 +87,7 @@ extension PartitionLog {
 }
 
 extension LogSegment {
-    /// The largest record timestamp, or, where no record has one, when the file last changed.
+    /// Returns the largest record timestamp, or the file's modification time if no record has one.
     func largestTimestamp() throws(FileError) -> Int64 {
         let largest = try maxTimestamp().timestamp
         if largest >= 0 { return largest }

@@ -1,6 +1,6 @@
-/// Files and directories that are out of use and wait for `file.delete.delay.ms` to pass.
+/// Obsolete files and directories that are deleted after `file.delete.delay.ms`.
 ///
-/// Until then a reader that found a file before it was given up can still use it.
+/// The delay lets a reader finish with a file that it found before the file became obsolete.
 public struct PendingDeletions: Sendable {
     private struct Item {
         var due: Int64
@@ -11,22 +11,22 @@ public struct PendingDeletions: Sendable {
 
     public init() {}
 
-    /// Whether nothing waits.
+    /// Whether no deletion is pending.
     public var isEmpty: Bool { items.isEmpty }
-    /// When the next is due, in milliseconds since the epoch.
+    /// The time of the next deletion, in milliseconds since the epoch.
     public var nextDue: Int64? { items.first?.due }
 
-    /// Queues a file, or a directory with all that is in it, for removal at `due`.
+    /// Queues a file, or a directory and its contents, for deletion at `due`.
     public mutating func add(_ path: String, due: Int64, isDirectory: Bool = false) {
         let item = Item(due: due, path: path, isDirectory: isDirectory)
         let index = items.lastIndex { $0.due <= due }.map { $0 + 1 } ?? 0
         items.insert(item, at: index)
     }
 
-    /// Removes from the file system what is due by `now`; what is gone already is no error.
+    /// Deletes the items that are due by `now`, ignoring any that no longer exist.
     ///
-    /// Returns the first failure, and goes on with the rest. Meant for an I/O thread: takes no
-    /// lock.
+    /// Continues after a failure and returns the first one. Takes no lock; intended for an I/O
+    /// thread.
     public mutating func removeDue(_ now: Int64, in fileSystem: any FileSystem) -> FileError? {
         let due = items.prefix { $0.due <= now }
         items.removeFirst(due.count)
@@ -46,7 +46,7 @@ public struct PendingDeletions: Sendable {
         return failure
     }
 
-    /// Takes what is due by `now` out of the queue, for a thread that removes it without the
+    /// Dequeues the items that are due by `now`, so that a thread can delete them without the
     /// owner's lock.
     public mutating func takeDue(_ now: Int64) -> PendingDeletions {
         let due = items.prefix { $0.due <= now }

@@ -1,9 +1,9 @@
 import KafkaWire
 
-/// What decisions about whole segments need to know of one.
+/// The properties of a segment that retention and compaction decisions need.
 public struct SegmentSummary: Sendable, Equatable {
     public var baseOffset: Offset
-    /// Bytes of its `.log` file.
+    /// The size of the `.log` file.
     public var sizeInBytes: Int
     /// The largest record timestamp, or, where no record has one, when the file was last changed;
     /// milliseconds since the epoch.
@@ -16,30 +16,31 @@ public struct SegmentSummary: Sendable, Equatable {
     }
 }
 
-/// Which of the oldest segments of a log are to go, and why.
+/// Which of a log's oldest segments to delete, and why.
 public struct RetentionPlan: Sendable, Equatable {
-    /// Why a segment goes.
+    /// The reason a segment is deleted.
     public enum Reason: Sendable, Equatable {
-        /// All of it lies below the log start offset (`DeleteRecords`).
+        /// The segment is entirely below the log start offset (`DeleteRecords`).
         case logStartOffset
         /// The log is larger than `retention.bytes` even without it.
         case size
-        /// Its youngest record is older than `retention.ms`.
+        /// The segment's newest record is older than `retention.ms`.
         case time
     }
 
-    /// One reason for each segment that goes, from the oldest on.
+    /// One reason per deleted segment, oldest first.
     public var reasons: [Reason]
-    /// Even the active segment goes: roll a new one first.
+    /// Whether the active segment is also deleted, so that a new one must be rolled first.
     public var rollsActiveSegment: Bool
 
-    /// How many segments go.
+    /// The number of segments to delete.
     public var count: Int { reasons.count }
 
-    /// Decides for a log with these segments, oldest first, the active one last.
+    /// Creates the plan for a log with these segments, oldest first and the active one last.
     ///
-    /// Nothing at or above the high watermark goes, and an empty active segment stays. Age and size
-    /// count only where `cleanup.policy` has `delete`; a limit of -1 is none.
+    /// Records at or above the high watermark are never deleted, nor is an empty active segment.
+    /// Age and size apply only if `cleanup.policy` includes `delete`. A limit of -1 means
+    /// unlimited.
     public init(
         segments: [SegmentSummary], config: LogConfig, logStartOffset: Offset,
         logEndOffset: Offset, highWatermark: Offset, now: Int64
@@ -58,14 +59,14 @@ public struct RetentionPlan: Sendable, Equatable {
     }
 }
 
-/// The prefix that has been given up so far.
+/// The prefix of segments selected for deletion so far.
 private struct Decision {
     let segments: [SegmentSummary]
     let logEndOffset: Offset
     let highWatermark: Offset
     var reasons: [RetentionPlan.Reason] = []
 
-    /// Extends the prefix as long as `applies` does.
+    /// Extends the prefix while `applies` returns true.
     mutating func take(because reason: RetentionPlan.Reason, while applies: (Int) -> Bool) {
         while reasons.count < segments.count {
             let index = reasons.count
@@ -93,7 +94,7 @@ private struct Decision {
         guard limitMs >= 0 else { return }
         let segments = self.segments
         take(because: .time) { index in
-            // Timestamps are the producers' own and may be anything.
+            // Producers can set arbitrary timestamps, so the subtraction may overflow.
             let (age, overflow) = now.subtractingReportingOverflow(segments[index].largestTimestamp)
             return overflow ? segments[index].largestTimestamp < now : age > limitMs
         }

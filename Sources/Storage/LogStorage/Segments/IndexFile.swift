@@ -1,28 +1,29 @@
 import KafkaWire
 
-/// A file of fixed-size big-endian entries that grows at its end.
+/// An append-only file of fixed-size big-endian entries.
 ///
-/// New entries wait in memory and are written a few kilobytes at a time; the file is opened when it
-/// is needed and let go by `closeFile`. What is in it is a cache of the log: never synced before
-/// its segment is, and rebuilt when it is in doubt.
+/// New entries are buffered in memory and written a few kilobytes at a time. The file is opened on
+/// demand and released by `closeFile`. Its contents are derived from the log: they are never synced
+/// before the segment, and are rebuilt if suspect.
 final class IndexFile {
     let entrySize: Int
     private(set) var path: String
     private let fileSystem: any FileSystem
     private var opened: (any StorageFile)?
-    /// Entries in the file.
+    /// The number of entries in the file.
     private var written: Int
-    /// Entries that wait to be written.
+    /// The buffered entries that have not been written yet.
     private var tail: [UInt8] = []
     private static let tailLimit = 4096
-    /// Entries from where the last search ended. Who reads on through the log asks for these next.
+    /// A cached page of entries from where the last search ended, which a sequential reader needs
+    /// next.
     private var page: [UInt8] = []
     private var paged = 0..<0
     private var pageEntries: Int { 4096 / entrySize }
     var access: ReadAccess
 
-    /// `count`: how many entries the file holds; what is beyond them is cut off with the next
-    /// write.
+    /// `count` is the number of valid entries in the file. Any data beyond them is truncated by the
+    /// next write.
     init(path: String, entrySize: Int, count: Int, fileSystem: any FileSystem, access: ReadAccess) {
         self.path = path
         self.entrySize = entrySize
@@ -45,7 +46,8 @@ final class IndexFile {
         if tail.isEmpty, written > 0 { _ = try file() }
     }
 
-    /// Makes room for more entries: after this, `append` of a few thousand cannot fail.
+    /// Writes the buffer if it is full, so that several thousand more entries can be appended
+    /// without failure.
     func makeRoom() throws(FileError) {
         if tail.count >= Self.tailLimit { try flush() }
     }
@@ -55,7 +57,7 @@ final class IndexFile {
         assert(tail.count.isMultiple(of: entrySize), "an index entry of the wrong size")
     }
 
-    /// Hands what waits to the operating system.
+    /// Writes the buffered entries to the file, without syncing.
     func flush() throws(FileError) {
         guard !tail.isEmpty else { return }
         let file = try file()
@@ -66,8 +68,8 @@ final class IndexFile {
         tail.removeAll()
     }
 
-    /// Hands everything over and cuts off what is beyond the last entry; makes the file if it is
-    /// absent. The open file, for a sync off the lock.
+    /// Writes the buffered entries and truncates the file after the last one, creating it if
+    /// needed. Returns the open file, to be synced without the lock.
     @discardableResult
     func finish() throws(FileError) -> any StorageFile {
         try flush()
@@ -88,7 +90,7 @@ final class IndexFile {
         try file().truncate(to: count * entrySize)
     }
 
-    /// Lets go of the descriptor and of what was read; what waits stays in memory.
+    /// Releases the descriptor and the cached page. Buffered entries stay in memory.
     func closeFile() {
         opened = nil
         (page, paged) = ([], 0..<0)
@@ -99,7 +101,7 @@ final class IndexFile {
         opened = nil
     }
 
-    /// The big-endian integer at `offset` in entry `index`, which must exist.
+    /// Returns the big-endian integer at `offset` in entry `index`, which must exist.
     func integer<T: FixedWidthInteger & BitwiseCopyable>(
         _: T.Type, entry index: Int, at offset: Int
     ) throws(FileError) -> T {
@@ -115,7 +117,7 @@ final class IndexFile {
         return value(in: try read(index..<index + 1), from: index)
     }
 
-    /// Reads a page from the first of the entries on, unless the last one is in memory.
+    /// Caches a page starting at the first of `entries`, unless the last one is already in memory.
     func keepInMemory(_ entries: ClosedRange<Int>) throws(FileError) {
         guard entries.upperBound < written, !paged.contains(entries.upperBound) else { return }
         let wanted = entries.lowerBound..<min(entries.lowerBound + pageEntries, written)
@@ -127,7 +129,7 @@ final class IndexFile {
         var bytes = [UInt8](repeating: 0, count: entries.count * entrySize)
         let count = try file.read(at: entries.lowerBound * entrySize, into: &bytes, access)
         if count == nil {
-            // A survey looks at the last two entries. A search goes all over the file.
+            // `survey` needs only the last two entries, whereas a search can touch the whole file.
             let start = entries.lowerBound >= written - 2 ? max(written - 2, 0) * entrySize : 0
             let slice = FileSlice(file: file, position: start, count: written * entrySize - start)
             throw access.miss(slice, of: path)
@@ -139,8 +141,8 @@ final class IndexFile {
         return bytes
     }
 
-    /// The last entry for which `isNotAbove` holds; -1 when it holds for none. It must hold for a
-    /// prefix of the entries.
+    /// Returns the index of the last entry for which `isNotAbove` is true, or -1 if there is none.
+    /// The predicate must be true for a prefix of the entries.
     func lastIndex(
         where isNotAbove: (Int) throws(FileError) -> Bool
     ) throws(FileError) -> Int {
@@ -150,7 +152,7 @@ final class IndexFile {
             guard low < probe, probe <= high else { return }
             if try isNotAbove(probe) { low = probe } else { high = probe - 1 }
         }
-        // What is in memory costs no read, and is asked for most.
+        // Probe the entries in memory first: they need no read and are the most frequent targets.
         try narrow(at: written)
         if let first = paged.first, let last = paged.last {
             try narrow(at: first)

@@ -1,44 +1,47 @@
 import KafkaRecords
 import KafkaWire
 
-/// One segment of a log: a `.log` file of batches and the indexes over it.
+/// One segment of a log: a `.log` file of batches and its indexes.
 ///
-/// Files are opened when they are needed. Not for several threads: the owner of the log guards it.
-/// A `.log` file that was handed out stays open for as long as somebody holds it.
+/// Files are opened on demand. Not thread-safe: the log's owner synchronizes access. A `.log` file
+/// returned to a caller stays open while it is referenced.
 final class LogSegment {
-    /// How far above its base offset a segment's last offset may be: indexes have it in 31 bits.
+    /// The maximum distance from a segment's base offset to its last offset. Indexes store it in 31
+    /// bits.
     static let maxOffsetSpan = Int64(Int32.max)
 
     let baseOffset: Offset
     private(set) var directory: String
     private(set) var state: SegmentFileName.State
     let fileSystem: any FileSystem
-    /// Bytes of its batches: of the `.log` file, and `unwritten`.
+    /// The size of all batches in bytes: the `.log` file plus `unwritten`.
     private(set) var size: Int
     /// `index.interval.bytes` at the time of opening.
     let indexIntervalBytes: Int
-    /// When the segment was made or opened, in milliseconds since the epoch.
+    /// When the segment was created or opened, in milliseconds since the epoch.
     private(set) var created: Int64
     /// When the `.log` file last changed before it was opened; milliseconds since the epoch.
     private(set) var modified: Int64
-    /// Appended to since `finishIndexes`.
+    /// Whether batches were appended since `finishIndexes`.
     private(set) var isChanged = false
     private var bytesSinceIndexEntry = 0
     private var log: (any StorageFile)?
     /// The last batches, whose write was deferred (ADR 23).
     private var unwritten: [UInt8] = []
-    /// Most bytes of those: to copy more would cost more than the calls that it saves.
+    /// The maximum size of `unwritten` in bytes. Copying more would cost more than the system calls
+    /// it saves.
     static let mostUnwritten = 16_384
     private(set) var recent = RecentBatches()
     private var indexes: Indexes?
-    /// Apart from the others, since readers of committed records ask later segments for it alone.
+    /// Separate from the other indexes, because `read_committed` fetches need only this index from
+    /// later segments.
     private var aborted: TransactionIndex?
-    /// That of its log, once it is part of one.
+    /// Shared with the log once the segment belongs to one.
     var access = ReadAccess() { didSet { forEachIndexFile { $0.access = access } } }
     private var maxTimestampSoFar: TimestampEntry?
     private var rollingTimestamp: Int64?
 
-    /// A class, so that each look-up counts one reference, not two.
+    /// A class, so that each lookup retains one reference instead of two.
     final class Indexes {
         let offset: OffsetIndex
         let time: TimeIndex
@@ -49,7 +52,7 @@ final class LogSegment {
         }
     }
 
-    /// A segment whose files exist, `size` bytes of log.
+    /// Represents an existing segment with `size` bytes of log data.
     init(
         directory: String, baseOffset: Offset, state: SegmentFileName.State = .live, size: Int,
         modified: Int64, indexIntervalBytes: Int, fileSystem: any FileSystem, now: Int64
@@ -64,7 +67,7 @@ final class LogSegment {
         created = now
     }
 
-    /// Makes the files of an empty segment; what is there under its names is emptied.
+    /// Creates the files of an empty segment, truncating any existing files with the same names.
     static func create(
         directory: String, baseOffset: Offset, state: SegmentFileName.State = .live,
         indexIntervalBytes: Int, fileSystem: any FileSystem, now: Int64
@@ -78,8 +81,8 @@ final class LogSegment {
         do throws(FileError) {
             try segment.createIndexes()
         } catch {
-            // The log continues in its previous segment, which this file would cut short at the
-            // next start.
+            // The log continues in its previous segment, which this file would truncate at the next
+            // start.
             if error.isOutOfDescriptors { try fileSystem.remove(segment.path(.log)) }
             throw error
         }
@@ -104,7 +107,7 @@ final class LogSegment {
         return directory + "/" + name.text
     }
 
-    /// The `.log` file, opened and with all batches.
+    /// Returns the open `.log` file, after writing any deferred batches.
     func file() throws(FileError) -> any StorageFile {
         try writeDeferred()
         return try openFile()
@@ -112,7 +115,8 @@ final class LogSegment {
 
     var hasUnwritten: Bool { !unwritten.isEmpty }
 
-    /// After a failure the next call writes the same bytes to the same place.
+    /// Writes the deferred batches. After a failure, the next call writes the same bytes at the
+    /// same position.
     func writeDeferred() throws(FileError) {
         guard hasUnwritten else { return }
         let (file, position, bytes) = (try openFile(), size - unwritten.count, unwritten)
@@ -128,7 +132,7 @@ final class LogSegment {
         return file
     }
 
-    /// Lets go of all descriptors, and of what only a segment in use needs.
+    /// Releases all descriptors and the caches that only a segment in use needs.
     func closeFiles() {
         log = nil
         recent = RecentBatches()
@@ -147,16 +151,17 @@ final class LogSegment {
 
     // MARK: Lookups that do not wait for the disk
 
-    /// Notes that a lookup needs the log from `position` on.
+    /// Records a cache miss for the log data at `position`, and returns the error to throw.
     func notCached(_ file: any StorageFile, _ position: Int) -> FileError {
         let count = min(size - position, min(max(access.readAhead ?? 0, 65_536), 4 << 20))
         return access.miss(FileSlice(file: file, position: position, count: count), of: path(.log))
     }
 
-    /// Finds out, from the log around `position`, something that is remembered from then on.
+    /// Runs `body` to compute a value, which is then cached, from the log data around `position`.
     ///
-    /// One lookup may do so for thousands of segments. So their files are not left open, and one
-    /// that may not wait gives the lock up after each, even where all is in memory.
+    /// One lookup may do this for thousands of segments. Their files are therefore not left open,
+    /// and a non-blocking lookup releases the lock after each segment, even if all data is in
+    /// memory.
     private func survey<T>(
         at position: Int, _ body: () throws(FileError) -> T
     ) throws(FileError) -> T {
@@ -185,8 +190,8 @@ final class LogSegment {
                 baseOffset: baseOffset, file: indexFile(.timeIndex, TimeIndex.entrySize, time)))
     }
 
-    /// The transactions that were aborted in this segment. Bytes behind the last whole entry do not
-    /// count.
+    /// Returns the index of the transactions aborted in this segment. A trailing partial entry is
+    /// ignored.
     func transactionIndex() throws(FileError) -> TransactionIndex {
         if let aborted { return aborted }
         let size = try fileSystem.status(path(.transactionIndex))?.size ?? 0
@@ -203,7 +208,7 @@ final class LogSegment {
         return index
     }
 
-    /// The indexes; those of a file that is missing or lies are built anew from the log.
+    /// Returns the indexes, rebuilding them from the log if a file is missing or corrupt.
     func loadedIndexes() throws(FileError) -> Indexes {
         if let indexes { return indexes }
         func count(_ kind: SegmentFileKind, _ entrySize: Int) throws(FileError) -> Int? {
@@ -222,7 +227,7 @@ final class LogSegment {
         return found
     }
 
-    /// Whether first and last entries are such as this segment can have.
+    /// Returns whether the last entries of the indexes are plausible for this segment.
     private func isSane(_ found: Indexes) throws(FileError) -> Bool {
         let last = found.offset.count - 1
         if last >= 0 {
@@ -243,7 +248,7 @@ final class LogSegment {
         return try found.time.timestamp(lastTime - 1) < entry.timestamp
     }
 
-    /// Builds the offset and time index anew from the headers in the log.
+    /// Rebuilds the offset and time indexes from the batch headers in the log.
     func rebuildIndexes() throws(FileError) {
         try access.waiting { () throws(FileError) in
             resetIndexes()
@@ -263,8 +268,8 @@ final class LogSegment {
         rollingTimestamp = nil
     }
 
-    /// Takes the batch at `position` into account, in the order of the log: the largest timestamp,
-    /// and an index entry every so many bytes.
+    /// Indexes the batch at `position`: updates the largest timestamp, and adds an index entry
+    /// every `indexIntervalBytes`. Batches must be passed in log order.
     func note(_ header: RecordBatchHeader, at position: Int) throws(FileError) {
         let indexes = try loadedIndexes()
         var largest = try maxTimestamp()
@@ -288,8 +293,8 @@ final class LogSegment {
         try indexes.time.file.makeRoom()
     }
 
-    /// Adds the time index's last entry, and hands the indexes over to the operating system. Their
-    /// open files, for a sync off the lock.
+    /// Adds the final time index entry and writes the indexes. Returns their open files, to be
+    /// synced without the lock.
     @discardableResult
     func finishIndexes() throws(FileError) -> [any StorageFile] {
         let indexes = try loadedIndexes()
@@ -305,14 +310,14 @@ final class LogSegment {
     /// Loads the transaction index and makes room in it, so that recording an abort opens no file.
     func prepareForAbort() throws(FileError) { try transactionIndex().file.makeRoom() }
 
-    /// Notes an aborted transaction whose marker is in this segment.
+    /// Records an aborted transaction whose marker is in this segment.
     func note(_ aborted: AbortedTransaction) throws(FileError) {
         let index = try transactionIndex()
         try index.file.makeRoom()
         index.append(aborted)
     }
 
-    /// The largest timestamp and where it is; -1 when no batch has one.
+    /// Returns the largest timestamp and its offset. The timestamp is -1 if no batch has one.
     func maxTimestamp() throws(FileError) -> TimestampEntry {
         if let maxTimestampSoFar { return maxTimestampSoFar }
         return try survey(at: max(0, size - 1)) { () throws(FileError) in try findMaxTimestamp() }
@@ -320,9 +325,10 @@ final class LogSegment {
 
     private func findMaxTimestamp() throws(FileError) -> TimestampEntry {
         let indexes = try loadedIndexes()
-        // `loadedIndexes` may have found it while it built the indexes anew.
+        // `loadedIndexes` may have computed it while rebuilding the indexes.
         if let maxTimestampSoFar { return maxTimestampSoFar }
-        // Time indexes exist that pass over batches whose header is silent: the last ones show it.
+        // Some existing time indexes skip batches whose header has no maximum timestamp. Scanning
+        // the last batches reveals this.
         let index = indexes.offset.count - 1
         let largest = try largestTimestamp(
             after: try indexes.time.last(), from: index < 0 ? 0 : try indexes.offset.position(index)
@@ -333,10 +339,10 @@ final class LogSegment {
 
     // MARK: Growing and shrinking
 
-    /// Writes batches at the end, and indexes them. When the write fails the file is cut back to
-    /// what it was; `isIntact` tells whether that worked.
+    /// Appends and indexes batches. If the write fails, the file is truncated to its previous size,
+    /// and `isIntact` reports whether that succeeded.
     ///
-    /// - Parameter mayDefer: small batches may stay in memory until the file is next used.
+    /// - Parameter mayDefer: whether small batches may stay in memory until the file is next used.
     func append(
         _ bytes: RawSpan, mayDefer: Bool = false, isIntact: inout Bool
     ) throws(FileError) {
@@ -391,7 +397,7 @@ final class LogSegment {
         }
     }
 
-    /// Cuts off the batches from the one that holds `offset` on.
+    /// Removes the batch that contains `offset` and all later batches.
     func truncate(to offset: Offset, now: Int64) throws(FileError) {
         recent = RecentBatches()
         let found = try batch(holding: offset)
@@ -417,7 +423,7 @@ final class LogSegment {
             after: last, from: index < 0 ? 0 : try indexes.offset.position(index))
     }
 
-    /// Cuts the `.log` file to its valid bytes, durably, after a recovery scan that has filled the
+    /// Durably truncates the `.log` file to its valid bytes, after a recovery scan has filled the
     /// indexes.
     func cut(to validBytes: Int) throws(FileError) {
         recent = RecentBatches()
@@ -429,7 +435,7 @@ final class LogSegment {
         size = validBytes
     }
 
-    /// `known`, or a larger timestamp of the batches from `position` on.
+    /// Returns the largest timestamp among `known` and the batches from `position` onward.
     private func largestTimestamp(
         after known: TimestampEntry, from position: Int
     ) throws(FileError) -> TimestampEntry {
@@ -444,12 +450,12 @@ final class LogSegment {
         return largest
     }
 
-    /// Gives all files another state in their name. Those that are absent are passed over.
+    /// Renames all of the segment's files to `newState`, skipping missing indexes.
     func rename(to newState: SegmentFileName.State) throws(FileError) {
         for kind in SegmentFileKind.allCases where kind != .producerSnapshot {
             let new = SegmentFileName(baseOffset: baseOffset, kind: kind, state: newState)
             let old = path(kind)
-            // A `.log` that is not there is an error; of the others none need be.
+            // A missing `.log` file is an error; the other files are optional.
             let isThere = try fileSystem.status(old) != nil
             if isThere || kind == .log {
                 try fileSystem.rename(old, to: directory + "/" + new.text)
@@ -459,7 +465,7 @@ final class LogSegment {
         moved(to: directory)
     }
 
-    /// Takes note that the directory has been renamed.
+    /// Updates the paths after the directory was renamed.
     func moved(to directory: String) {
         self.directory = directory
         indexes?.offset.file.moved(to: path(.offsetIndex))
@@ -469,7 +475,7 @@ final class LogSegment {
 
     // MARK: Rolling
 
-    /// Whether the next append of `byteCount` bytes is to go to a new segment.
+    /// Returns whether the next append of `byteCount` bytes requires a new segment.
     func shouldRoll(
         _ config: AppendConfig, jitterMs: Int64, byteCount: Int, lastOffset: Offset,
         maxTimestamp: Int64, now: Int64
@@ -483,15 +489,16 @@ final class LogSegment {
             || indexes.time.count >= config.segmentIndexBytes / TimeIndex.entrySize - 1
     }
 
-    /// Milliseconds that the segment has taken records for: by the timestamps of its first batch
-    /// and the next one, or, when the first has none, since the segment was made.
+    /// Returns the segment's age in milliseconds: from its first batch's timestamp to `timestamp`,
+    /// or since its creation if the first batch has no timestamp.
     private func timeWaited(_ timestamp: Int64, _ now: Int64) throws(FileError) -> Int64 {
         let first = try firstTimestamp()
         guard let first, first >= 0 else { return now &- created }
         return timestamp.saturatingDifference(first)
     }
 
-    /// The largest timestamp of the first batch; -1 when it has none, `nil` when there is no batch.
+    /// Returns the largest timestamp of the first batch: -1 if it has none, `nil` if the segment is
+    /// empty.
     func firstTimestamp() throws(FileError) -> Int64? {
         if rollingTimestamp == nil && size > 0 {
             rollingTimestamp = try survey(at: 0) { () throws(FileError) in

@@ -1,16 +1,18 @@
 import KafkaWire
 
-/// Whether lookups in a log may wait for the disk. Its segments and their indexes share one.
+/// Controls whether lookups in a log may block on the disk. The log's segments and indexes share
+/// one instance.
 final class ReadAccess {
-    /// Set while they may not: so many bytes of log from the place of a lookup on are of use.
+    /// Set during a non-blocking lookup: the number of log bytes to prefetch from the lookup's
+    /// position.
     private(set) var readAhead: Int?
-    /// The lookup that may not wait has surveyed a segment.
+    /// Whether the current non-blocking lookup has run `survey` on a segment.
     private(set) var hasSurveyed = false
     private var missed: FileSlice?
 
     var mayWait: Bool { readAhead == nil }
 
-    /// Runs a lookup up to where it would wait for the disk.
+    /// Runs a lookup, stopping it if it would block on the disk.
     func withoutWaiting<T>(
         readAhead: Int, _ lookUp: () throws(LogError) -> T
     ) throws(LogError) -> Result<T, ColdRead> {
@@ -24,7 +26,7 @@ final class ReadAccess {
         }
     }
 
-    /// Runs what must not be given up half-way.
+    /// Runs an operation that must not be interrupted, allowing it to block.
     func waiting(_ body: () throws(FileError) -> Void) throws(FileError) {
         let before = readAhead.take()
         defer { readAhead = before }
@@ -33,7 +35,8 @@ final class ReadAccess {
 
     func noteSurvey() { hasSurveyed = !mayWait }
 
-    /// The error that ends a lookup for want of `slice`, which is of the file at `path`.
+    /// Records a cache miss for `slice` of the file at `path`, and returns the error that ends the
+    /// lookup.
     func miss(_ slice: FileSlice, of path: String) -> FileError {
         missed = slice
         // EAGAIN
@@ -42,7 +45,7 @@ final class ReadAccess {
 }
 
 extension StorageFile {
-    /// Reads as `access` allows; `nil` when that would wait for the disk.
+    /// Reads into `buffer`. Returns `nil` if the read would block and `access` forbids that.
     func read(
         at position: Int, into buffer: UnsafeMutableRawBufferPointer, _ access: ReadAccess
     ) throws(FileError) -> Int? {
@@ -51,16 +54,16 @@ extension StorageFile {
     }
 }
 
-/// What has to come from the disk before a lookup can go on.
+/// The data that must be prefetched from disk before a lookup can continue.
 public struct ColdRead: Error {
     public let slice: FileSlice
-    /// The lookup has learnt something that stays known, whatever the system's cache drops.
+    /// Whether the lookup made progress that persists even if the page cache evicts data.
     public let hasAdvanced: Bool
 }
 
 extension PartitionLog {
-    /// Runs a lookup that changes nothing, up to where it would wait for the disk. It is to be
-    /// tried again once what it lacks has been prefetched, off the lock.
+    /// Runs a read-only lookup, stopping it if it would block on the disk. The caller then
+    /// prefetches the missing data without the lock and retries.
     public func withoutWaiting<T>(
         _ lookUp: () throws(LogError) -> T
     ) throws(LogError) -> Result<T, ColdRead> {

@@ -1,7 +1,7 @@
 import KafkaRecords
 import KafkaWire
 
-/// The offsets of a batch, and where it lies in its segment.
+/// The offsets of a batch and its position in its segment.
 struct BatchExtent {
     let baseOffset: Offset
     let lastOffset: Offset
@@ -18,12 +18,12 @@ struct BatchExtent {
     var nextOffset: Offset { lastOffset + 1 }
 }
 
-/// The batches that were appended to a segment last. Consumers and followers that keep up find
-/// theirs here, without a read of the index or the log.
+/// The batches most recently appended to a segment. Caught-up consumers and followers find their
+/// batches here without reading the index or the log.
 struct RecentBatches {
     static let most = 16
     private var ring: [BatchExtent] = []
-    /// How many were ever added.
+    /// The total number of batches ever added.
     private var count = 0
 
     mutating func add(_ batch: BatchExtent) {
@@ -31,7 +31,7 @@ struct RecentBatches {
         count += 1
     }
 
-    /// The one whose offsets include `offset`.
+    /// Returns the batch that contains `offset`.
     func batch(holding offset: Offset) -> BatchExtent? {
         for number in (count - ring.count..<count).reversed() {
             let batch = ring[number % Self.most]

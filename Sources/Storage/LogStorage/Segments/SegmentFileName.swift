@@ -1,6 +1,6 @@
 public import KafkaWire
 
-/// The files of a segment, by what follows the base offset in their name.
+/// The kinds of segment file, by file name suffix.
 public enum SegmentFileKind: String, CaseIterable, Sendable {
     case log = ".log"
     case offsetIndex = ".index"
@@ -11,11 +11,11 @@ public enum SegmentFileKind: String, CaseIterable, Sendable {
 
 /// The name of a file of a segment: the base offset in twenty digits, the kind, and a state.
 public struct SegmentFileName: Equatable, Sendable {
-    /// What a file is in the middle of.
+    /// The lifecycle state of a segment file.
     public enum State: String, CaseIterable, Sendable {
         /// In use.
         case live = ""
-        /// Given up; to be removed once no reader can still want it.
+        /// Obsolete; removed once no reader can still need it.
         case deleted = ".deleted"
         /// Being written by the cleaner.
         case cleaned = ".cleaned"
@@ -48,7 +48,7 @@ public struct SegmentFileName: Equatable, Sendable {
         return String(decoding: bytes, as: UTF8.self)
     }
 
-    /// `nil` when a file of that name is none of a segment's.
+    /// Parses a file name. Returns `nil` if it is not the name of a segment file.
     public init?(_ name: String) {
         guard let dot = name.firstIndex(of: "."), let offset = Int64(name[..<dot]), offset >= 0
         else { return nil }

@@ -1,7 +1,7 @@
 import KafkaWire
 
-/// `.index`: for about every `index.interval.bytes` of log, the last offset of a batch less the
-/// segment's base offset (int32) and where in the `.log` the batch begins (int32).
+/// `.index`: one entry about every `index.interval.bytes`, with a batch's last offset relative to
+/// the segment's base offset (int32) and its position in the `.log` file (int32).
 struct OffsetIndex {
     static let entrySize = 8
     let baseOffset: Offset
@@ -16,8 +16,8 @@ struct OffsetIndex {
         Int(try file.integer(Int32.self, entry: index, at: 4))
     }
 
-    /// An offset too far from the base offset, which only damage makes, is left out; the caller
-    /// sees to it that the position fits.
+    /// Appends an entry. An offset too far from the base offset, which only corruption can cause,
+    /// is skipped. The caller must ensure that the position fits.
     func append(_ offset: Offset, at position: Int) {
         let distance = offset.rawValue - baseOffset.rawValue
         guard (0...LogSegment.maxOffsetSpan).contains(distance) else { return }
@@ -27,12 +27,13 @@ struct OffsetIndex {
         }
     }
 
-    /// The last entry at or below `target`; -1 for none.
+    /// Returns the index of the last entry at or below `target`, or -1 if there is none.
     func entry(atOrBelow target: Offset) throws(FileError) -> Int {
         try file.lastIndex { index throws(FileError) in try offset(index) <= target }
     }
 
-    /// The last entry whose position is at most `limit`; -1 for none.
+    /// Returns the index of the last entry whose position is at most `limit`, or -1 if there is
+    /// none.
     func entry(atOrBefore limit: Int) throws(FileError) -> Int {
         try file.lastIndex { index throws(FileError) in try position(index) <= limit }
     }
@@ -49,8 +50,8 @@ struct TimestampEntry: Equatable, Sendable {
     var offset: Offset
 }
 
-/// `.timeindex`: the largest timestamp so far (int64) and the last offset of the batch that has it,
-/// less the segment's base offset (int32). Both grow from entry to entry.
+/// `.timeindex`: the largest timestamp so far (int64) and the last offset of its batch, relative to
+/// the segment's base offset (int32). Both increase from entry to entry.
 struct TimeIndex {
     static let entrySize = 12
     let baseOffset: Offset
@@ -68,13 +69,13 @@ struct TimeIndex {
         TimestampEntry(timestamp: try timestamp(index), offset: try offset(index))
     }
 
-    /// The last entry; timestamp -1 at the base offset when there is none.
+    /// Returns the last entry, or timestamp -1 at the base offset if the index is empty.
     func last() throws(FileError) -> TimestampEntry {
         count == 0 ? TimestampEntry(timestamp: -1, offset: baseOffset) : try entry(count - 1)
     }
 
-    /// Adds an entry unless it does not go beyond the last one, or is too far from the base offset,
-    /// which only damage makes: a lookup then reads more of the segment.
+    /// Appends an entry if it is later than the last one. An entry too far from the base offset,
+    /// which only corruption can cause, is skipped; lookups then scan more of the segment.
     func appendIfLater(_ entry: TimestampEntry) throws(FileError) {
         let last = try last()
         guard entry.timestamp > last.timestamp, entry.offset >= last.offset,
@@ -86,7 +87,7 @@ struct TimeIndex {
         }
     }
 
-    /// The last entry whose timestamp is at most `target`.
+    /// Returns the last entry whose timestamp is at most `target`.
     func entry(atOrBelow target: Int64) throws(FileError) -> TimestampEntry {
         let index = try file.lastIndex { index throws(FileError) in
             try timestamp(index) <= target
@@ -123,7 +124,7 @@ struct TransactionIndex {
     }
 
     func entry(_ index: Int) throws(FileError) -> AbortedTransaction {
-        // They are read one after the other, each with all of its fields.
+        // Cache the page, because entries are read sequentially and with all their fields.
         try file.keepInMemory(index...index)
         return AbortedTransaction(
             producerID: ProducerID(try file.integer(Int64.self, entry: index, at: 2)),
@@ -136,7 +137,7 @@ struct TransactionIndex {
         Offset(try file.integer(Int64.self, entry: index, at: 18))
     }
 
-    /// How many transactions end below `offset`; they stand first.
+    /// Returns the number of transactions that end below `offset`. They form a prefix of the index.
     func count(below offset: Offset) throws(FileError) -> Int {
         try 1 + file.lastIndex { index throws(FileError) in try lastOffset(index) < offset }
     }

@@ -3,7 +3,7 @@ import KafkaWire
 
 /// Finding batches in a segment.
 extension LogSegment {
-    /// A batch by its header, and where it begins in the `.log`.
+    /// A batch's header and its position in the `.log` file.
     struct Found {
         var header: RecordBatchHeader
         var position: Int
@@ -13,10 +13,11 @@ extension LogSegment {
     /// Bytes read at once while walking over headers.
     private static let walkBytes = 4096
 
-    /// Shows the header of each batch from `position` on that ends at or before `limit`, until
-    /// `visit` returns false. Where it stopped: at the batch refused, or where whole batches end.
+    /// Calls `visit` with the header of each batch from `position` that ends at or before `limit`,
+    /// until it returns false. Returns the position of that batch, or the end of the last complete
+    /// batch.
     ///
-    /// Headers that make no sense end the walk too. The CRC is not checked.
+    /// An invalid header also ends the scan. The CRC is not checked.
     @discardableResult
     func walk(
         from position: Int, to limit: Int,
@@ -55,7 +56,7 @@ extension LogSegment {
                 filled = read
                 bufferStart = position
             }
-            // Only the bytes just read are looked at.
+            // The span covers only the bytes just read.
             let bytes = unsafe RawSpan(
                 _unsafeBytes: UnsafeRawBufferPointer(rebasing: buffer[..<filled]))
             guard let header = Self.header(bytes, position - bufferStart),
@@ -75,7 +76,8 @@ extension LogSegment {
         }
     }
 
-    /// The header of the batch at `position`; `nil` when no whole batch is there.
+    /// Returns the header of the batch at `position`, or `nil` if the batch is missing or
+    /// incomplete.
     func header(at position: Int) throws(FileError) -> RecordBatchHeader? {
         var found: RecordBatchHeader?
         try walk(from: position, to: size) { header, _ in
@@ -85,7 +87,7 @@ extension LogSegment {
         return found
     }
 
-    /// Reads to fill `bytes`; how many bytes were there.
+    /// Fills `bytes` from `position`. Returns the number of bytes read.
     func read(at position: Int, into bytes: inout [UInt8]) throws(FileError) -> Int {
         let file = try file()
         if let count = try file.read(at: position, into: &bytes, access) { return count }
@@ -100,7 +102,8 @@ extension LogSegment {
         return bytes
     }
 
-    /// The largest timestamp of the batch at `position`: where its header is silent, its records'.
+    /// Returns the largest timestamp of the batch at `position`, reading the records if the header
+    /// has none.
     func largestTimestamp(
         of header: RecordBatchHeader, at position: Int
     ) throws(FileError) -> Int64 {
@@ -116,7 +119,7 @@ extension LogSegment {
         }
     }
 
-    /// The first batch whose last offset is at least `offset`.
+    /// Returns the first batch whose last offset is at least `offset`.
     func batch(holding offset: Offset) throws(FileError) -> Found? {
         guard size > 0 else { return nil }
         let (found, isIndexRight) = try search(for: offset)
@@ -125,7 +128,7 @@ extension LogSegment {
         return try search(for: offset).found
     }
 
-    /// Walks on from where the index points. What its entry promises is checked, since a wrong one
+    /// Scans forward from the index entry for `offset`. The entry is verified, because a wrong one
     /// would hide records.
     private func search(for offset: Offset) throws(FileError) -> (found: Found?, isIndexRight: Bool)
     {
@@ -146,19 +149,19 @@ extension LogSegment {
         return (found, isIndexRight)
     }
 
-    /// The same for those who need no more of it than where it lies.
+    /// Like `batch(holding:)`, but returns only the batch's extent.
     ///
-    /// A reader that may wait for the disk looks at the file, and so learns whether it can be read.
+    /// A reader that may block always reads the file, and so detects whether it is readable.
     func extent(holding offset: Offset) throws(FileError) -> BatchExtent? {
         if !access.mayWait, let known = recent.batch(holding: offset) { return known }
         return try batch(holding: offset).map { BatchExtent($0.header, at: $0.position) }
     }
 
-    /// The offset after the last batch.
+    /// Returns the offset after the last batch.
     func nextOffset() throws(FileError) -> Offset { try end().nextOffset }
 
-    /// Where the whole batches end, which is before `size` when something else follows them, and
-    /// the offset after the last one.
+    /// Returns the position and the offset after the last complete batch. The position is below
+    /// `size` if other bytes follow that batch.
     func end() throws(FileError) -> (position: Int, nextOffset: Offset) {
         guard size > 0 else { return (0, baseOffset) }
         let index = try loadedIndexes().offset
@@ -176,8 +179,8 @@ extension LogSegment {
         return (end, next)
     }
 
-    /// Where the last batch ends that ends at or before `limit`, as `first` does, and the offset
-    /// after it.
+    /// Returns the position and the offset after the last batch that ends at or before `limit`.
+    /// `first` must end at or before `limit`.
     func lastEnd(
         from first: BatchExtent, limit: Int
     ) throws(FileError) -> (position: Int, nextOffset: Offset) {
@@ -189,11 +192,12 @@ extension LogSegment {
             }
         }
         let index = try loadedIndexes().offset
-        // The batch of the last entry may reach beyond the limit; that of the one before does not.
+        // The last entry's batch may extend beyond the limit, but the previous entry's batch does
+        // not.
         let entry = try index.entry(atOrBefore: limit) - 1
         if entry >= 0, case let near = try index.position(entry), near > first.position {
             let position = try end(from: near)
-            // No batch begins where a wrong entry points.
+            // A corrupt entry does not point to a batch, so the scan makes no progress.
             if position > near { return (position, next) }
         }
         let position = try end(from: first.end)
