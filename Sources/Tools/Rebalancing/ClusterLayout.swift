@@ -1,12 +1,12 @@
 import KafkaWire
 
-/// A broker as a place for replicas.
+/// A broker, as a candidate for hosting replicas.
 package struct LayoutBroker: Equatable, Sendable {
     package var id: Int32
     package var rack: String?
     /// Size of its disks in bytes; `nil` while that is unknown.
     package var capacity: Int64?
-    /// False for brokers that are away, and for those whose directories are all cordoned.
+    /// False for brokers that are offline or whose directories are all cordoned.
     package var takesReplicas = true
 }
 
@@ -14,32 +14,32 @@ package struct LayoutBroker: Equatable, Sendable {
 package struct LayoutPartition: Equatable, Sendable {
     package var id: TopicPartition
     package var replicas: [Int32]
-    /// Bytes of one replica.
+    /// The size of one replica in bytes.
     package var size: Int64 = 0
     /// Whether a plan may change it.
     package var isMovable = true
 }
 
-/// Which replicas are where: what a rebalance begins with.
+/// The current replica placement, which is the input of a rebalance.
 package struct ClusterLayout: Equatable, Sendable {
     package var brokers: [LayoutBroker]
     package var partitions: [LayoutPartition]
 }
 
-/// What a rebalance is for.
+/// The goals of a rebalance.
 ///
-/// With neither `drained` nor `filled` all brokers are evened. `drained` alone moves what is on
-/// those brokers and nothing else; `filled` moves replicas to those brokers only.
+/// If `drained` and `filled` are both empty, all brokers are balanced. With only `drained`, just
+/// the replicas on those brokers move. With `filled`, replicas move only to those brokers.
 package struct RebalanceGoals: Equatable, Sendable {
-    /// Brokers that shall hold nothing in the end.
+    /// The brokers that must end up with no replicas.
     package var drained: Set<Int32>
-    /// Brokers that shall get their share.
+    /// The brokers to fill up to their share.
     package var filled: Set<Int32>
-    /// Brokers that keep what they have and get nothing.
+    /// The brokers that keep their replicas and receive no new ones.
     package var excluded: Set<Int32>
-    /// How far from the mean still counts as even, as a part of it.
+    /// The allowed deviation from the mean, as a fraction of it.
     package var tolerance = 0.1
-    /// Bytes by which brokers may differ in any case.
+    /// The deviation in bytes that is always allowed.
     package var slackBytes: Int64 = 1 << 20
 
     package init(drained: Set<Int32> = [], filled: Set<Int32> = [], excluded: Set<Int32> = []) {
@@ -47,31 +47,31 @@ package struct RebalanceGoals: Equatable, Sendable {
     }
 }
 
-/// Where partitions shall be that are not right where they are.
+/// The new assignments of the partitions that need to change.
 package struct RebalancePlan: Equatable, Sendable {
     package struct Change: Equatable, Sendable {
         package var partition: TopicPartition
         package var from: [Int32]
         package var to: [Int32]
-        /// Bytes of one replica.
+        /// The size of one replica in bytes.
         package var size: Int64
 
-        /// Brokers that have to copy it.
+        /// The brokers that must copy the partition.
         package var added: [Int32] { to.filter { !from.contains($0) } }
-        /// Bytes that go over the network.
+        /// The number of bytes copied over the network.
         package var movedBytes: Int64 { Int64(added.count) * size }
-        /// Whether another replica shall lead, among those that are there.
+        /// Whether the change only reorders the existing replicas, to change the preferred leader.
         package var isReorder: Bool { added.isEmpty && from.count == to.count }
     }
 
-    /// In order of partitions.
+    /// Sorted by partition.
     package var changes: [Change] = []
-    /// What of the goals cannot be reached, in sentences.
+    /// Messages that describe the goals that cannot be met.
     package var problems: [String] = []
 }
 
 extension ClusterLayout {
-    /// The layout once the plan is carried out.
+    /// Returns the layout after the plan is executed.
     package func applying(_ plan: RebalancePlan) -> ClusterLayout {
         let targets = Dictionary(uniqueKeysWithValues: plan.changes.map { ($0.partition, $0.to) })
         var layout = self
@@ -83,17 +83,17 @@ extension ClusterLayout {
         return layout
     }
 
-    /// What a broker has.
+    /// The load of one broker.
     package struct Holding {
         package var replicas = 0
-        /// Partitions that it is the preferred leader of.
+        /// The number of partitions for which the broker is the preferred leader.
         package var leaders = 0
         package var bytes: Int64 = 0
 
         package init() {}
     }
 
-    /// By broker, for those that have anything.
+    /// The load of each broker that hosts any replica.
     package var holdings: [Int32: Holding] {
         var holdings: [Int32: Holding] = [:]
         for partition in partitions {
@@ -108,7 +108,7 @@ extension ClusterLayout {
         return holdings
     }
 
-    /// Why no plan can be made for goals, in a sentence; `nil` when one can.
+    /// Returns a message that explains why the goals are invalid, or `nil` if they are valid.
     package func flaw(of goals: RebalanceGoals) -> String? {
         let known = Set(brokers.map(\.id))
         let holders = Set(partitions.flatMap(\.replicas))

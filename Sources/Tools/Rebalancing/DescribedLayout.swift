@@ -1,12 +1,12 @@
 import MartletClient
 
 extension ClusterLayout {
-    /// The layout of a cluster as it describes itself. A partition is as large as its largest
+    /// Builds the layout from a cluster's description. A partition's size is that of its largest
     /// replica.
     ///
     /// - Parameters:
-    ///   - nodes: with those that are registered and away.
-    ///   - disks: the directories of the others, by path.
+    ///   - nodes: all registered brokers, including offline ones.
+    ///   - disks: the log directories of the online brokers, by path.
     ///   - isMovable: which topics a plan may change.
     package init(
         _ nodes: [ClusterDescription.Node], disks: [BrokerID: [String: LogDirDescription]],
@@ -30,7 +30,7 @@ extension ClusterLayout {
         self.init(brokers: brokers, partitions: partitions.sorted { $0.id < $1.id })
     }
 
-    /// A broker's disks, and the replicas on them.
+    /// Records a broker's disk capacity and the sizes of its replicas.
     private static func measure(
         _ directories: [LogDirDescription], _ broker: inout LayoutBroker,
         _ sizes: inout [TopicPartition: Int64]

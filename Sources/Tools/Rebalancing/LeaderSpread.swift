@@ -1,13 +1,14 @@
-/// Spreads preferred leaders evenly by the order of replicas alone: no data move for it.
+/// Balances preferred leaders by reordering replicas, without moving any data.
 ///
-/// Where a broker with too many and one with too few share no partition, leaders go by way of
-/// others: each step of the shortest way hands one partition on.
+/// If an overloaded and an underloaded broker share no partition, leadership is shifted through
+/// other brokers: each step of the shortest path transfers one partition.
 struct LeaderSpread {
     private let tolerance: Double
 
     init(_ goals: RebalanceGoals) { tolerance = goals.tolerance }
 
-    /// Hands partitions on until all participants lead about as many, or none can.
+    /// Transfers leadership until all participants lead about as many partitions, or no transfer is
+    /// possible.
     func apply(to state: inout ReplicaDistribution) {
         let participants = state.participants
         guard participants.count > 1 else { return }
@@ -15,11 +16,12 @@ struct LeaderSpread {
             Double(participants.reduce(0) { $0 + state.leaders[$1] }) / Double(participants.count)
         let upper = Int(max(mean.rounded(.up), (mean * (1 + tolerance)).rounded(.down)))
         let lower = Int(min(mean.rounded(.down), (mean * (1 - tolerance)).rounded(.up)))
-        // What one pass hands on may open a way that was not there before.
+        // The transfers of one pass may open new paths.
         while pass(over: &state, upper, lower) {}
     }
 
-    /// Looks once for a way for each that has too many or too few; whether there was one.
+    /// Searches once for a path for each broker with too many or too few leaders. Returns whether
+    /// any was found.
     private func pass(
         over state: inout ReplicaDistribution, _ upper: Int, _ lower: Int
     ) -> Bool {
@@ -47,7 +49,7 @@ struct LeaderSpread {
 
     private typealias Step = (partition: Int, broker: Int)
 
-    /// The shortest way to a broker from one that is wanted.
+    /// Returns the shortest path to `target` from a broker that satisfies `isWanted`.
     private func way(
         to target: Int, in state: ReplicaDistribution, _ isWanted: (Int) -> Bool
     ) -> [Step]? {
@@ -81,7 +83,7 @@ struct LeaderSpread {
         return steps
     }
 
-    /// The shortest way from a broker to one that is wanted.
+    /// Returns the shortest path from `source` to a broker that satisfies `isWanted`.
     private func way(
         from source: Int, in state: ReplicaDistribution, _ isWanted: (Int) -> Bool
     ) -> [Step]? {

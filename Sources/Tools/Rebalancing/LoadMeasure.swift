@@ -1,14 +1,14 @@
-/// What is spread evenly: bytes or replicas; with the band in which a broker is as it should be.
+/// A quantity to balance, bytes or replicas, and the band within which a broker counts as balanced.
 struct LoadMeasure {
     enum Kind { case bytes, replicas }
 
     let kind: Kind
-    /// What a broker should have, per weight.
+    /// The target load per unit of weight.
     let mean: Double
     let upper: Double
     let lower: Double
 
-    /// The band around the mean of the participants.
+    /// Computes the band around the participants' mean.
     init(_ kind: Kind, of distribution: ReplicaDistribution, _ goals: RebalanceGoals) {
         self.kind = kind
         var total = 0.0
@@ -42,21 +42,21 @@ struct LoadMeasure {
         kind == .bytes ? distribution.weights[broker] : 1
     }
 
-    /// What the broker has, per weight.
+    /// Returns the broker's load per unit of weight.
     func load(of broker: Int, _ distribution: ReplicaDistribution) -> Double {
         Self.amount(kind, on: broker, distribution) / Self.weight(kind, of: broker, distribution)
     }
 
-    /// What one replica of the partition adds to the broker's load.
+    /// Returns the load that one replica of the partition adds to the broker.
     func load(of partition: Int, on broker: Int, _ distribution: ReplicaDistribution) -> Double {
         let amount = kind == .bytes ? Double(distribution.partitions[partition].size) : 1
         return amount / Self.weight(kind, of: broker, distribution)
     }
 
-    /// How far a load is outside the band.
+    /// Returns how far a load is outside the band.
     func violation(_ load: Double) -> Double { max(0, load - upper, lower - load) }
 
-    /// How much less the two brokers are outside the band once the replica has moved.
+    /// Returns how much moving the replica reduces the two brokers' total distance from the band.
     func gain(
         of partition: Int, from source: Int, to target: Int, _ distribution: ReplicaDistribution
     ) -> Double {

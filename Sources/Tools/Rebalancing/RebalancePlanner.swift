@@ -1,18 +1,18 @@
-/// Works out where replicas should be. It knows no cluster: a layout goes in, a plan comes out,
-/// the same one for the same layout.
+/// Computes replica placements. It is a deterministic function from a layout to a plan, and does
+/// not access the cluster.
 ///
-/// What always holds of a plan: every partition keeps as many replicas as it had, each on a broker
-/// of its own; brokers that are drained, excluded or away get nothing; no partition is worse off
-/// with its racks, unless a drained broker leaves no other choice; and the plan for the layout that
-/// a plan leads to is empty. The last is so because every move lowers what is wrong with racks, or
-/// leaves that and lowers what bytes are outside their band, or leaves both and lowers the same of
-/// replicas; and it ends only where no move does.
+/// Every plan satisfies these invariants: each partition keeps its replica count, with each replica
+/// on a different broker; drained, excluded and offline brokers receive no replicas; no partition's
+/// rack spread gets worse, unless draining a broker leaves no alternative; and planning again for
+/// the resulting layout yields an empty plan. The last holds because every move lowers the tuple
+/// (rack violations, bytes outside their band, replicas outside their band) lexicographically, and
+/// planning stops only when no such move exists.
 package struct RebalancePlanner {
     private var state: ReplicaDistribution
     private let goals: RebalanceGoals
     private var problems: [String] = []
 
-    /// The plan for a layout.
+    /// Returns the plan for a layout.
     package static func plan(_ layout: ClusterLayout, _ goals: RebalanceGoals) -> RebalancePlan {
         var planner = RebalancePlanner(layout, goals)
         planner.run()
@@ -27,7 +27,7 @@ package struct RebalancePlanner {
     private mutating func run() {
         drain()
         if goals.drained.isEmpty || !goals.filled.isEmpty {
-            // Each round lowers what is wrong, so that there is a last one.
+            // Each round reduces the violations, so the loop terminates.
             while true {
                 let spread = goals.filled.isEmpty && spreadOverRacks()
                 let bytes = even(.bytes)
@@ -40,7 +40,7 @@ package struct RebalancePlanner {
 
     // MARK: Drain
 
-    /// Finds another broker for everything on a drained one.
+    /// Moves every replica off the drained brokers.
     private mutating func drain() {
         for partition in state.partitions.indices {
             let drained = state.replicas[partition].filter { state.isDrained[$0] }
@@ -67,7 +67,8 @@ package struct RebalancePlanner {
 
     private func name(_ partition: Int) -> String { "\(state.partitions[partition].id)" }
 
-    /// The broker that is best for the partition's racks, and of those the one with least on it.
+    /// Returns the candidate that gives the partition the best rack spread, breaking ties by lowest
+    /// load.
     private func best(_ candidates: [Int], for partition: Int, _ source: Int) -> Int? {
         let bytes = LoadMeasure(.bytes, of: state, goals)
         let replicas = LoadMeasure(.replicas, of: state, goals)
@@ -83,7 +84,8 @@ package struct RebalancePlanner {
 
     // MARK: Racks
 
-    /// Moves replicas from racks that have more of their partition than others; whether any moved.
+    /// Moves replicas off racks that hold too many replicas of their partition. Returns whether any
+    /// moved.
     private mutating func spreadOverRacks() -> Bool {
         var hasMoved = false
         for partition in state.partitions.indices where state.partitions[partition].isMovable {
@@ -110,9 +112,9 @@ package struct RebalancePlanner {
 
     // MARK: Bytes and replicas
 
-    /// Moves replicas until all participants are within the band, or nothing helps those that are
-    /// not; whether any moved. A later move may help one for which there was none: so this is
-    /// called until it finds nothing.
+    /// Moves replicas until all participants are within the band or no move helps. Returns whether
+    /// any moved. A later move may unblock a broker that was stuck, so the caller repeats this
+    /// until it returns false.
     private mutating func even(_ kind: LoadMeasure.Kind) -> Bool {
         let measure = LoadMeasure(kind, of: state, goals)
         let bytes = kind == .bytes ? nil : LoadMeasure(.bytes, of: state, goals)
@@ -140,8 +142,8 @@ package struct RebalancePlanner {
 
     private typealias Move = (partition: Int, source: Int, target: Int)
 
-    /// A move that helps a broker outside the band: away from it to those with least, or to it from
-    /// those with most.
+    /// Returns a move that helps a broker outside the band: from it to the least loaded brokers, or
+    /// to it from the most loaded.
     private func move(
         for broker: Int, _ measure: LoadMeasure, keeping bytes: LoadMeasure?
     ) -> Move? {
@@ -161,8 +163,8 @@ package struct RebalancePlanner {
         return nil
     }
 
-    /// The replica whose move is enough with the fewest bytes; where none is enough, the largest
-    /// that takes neither broker beyond the mean; where there is none, the smallest that helps.
+    /// Selects the replica to move: the smallest that brings the brokers into the band; otherwise
+    /// the largest that takes neither broker past the mean; otherwise the smallest that helps.
     private func replica(
         from source: Int, to target: Int, _ measure: LoadMeasure, keeping bytes: LoadMeasure?
     ) -> Int? {
@@ -178,7 +180,8 @@ package struct RebalancePlanner {
         let surplus = measure.load(of: source, state) - measure.mean
         let shortage = measure.lower - measure.load(of: target, state)
         let room = measure.mean - measure.load(of: target, state)
-        // The largest come first: up to where they are too large, and up to where they are enough.
+        // Replicas are sorted largest first. Find the prefix that is too large and the prefix that
+        // is large enough.
         let fitting = Self.count(hosted) { partition in
             measure.load(of: partition, on: source, state) > surplus
                 || measure.load(of: partition, on: target, state) > room
@@ -192,7 +195,8 @@ package struct RebalancePlanner {
             ?? hosted[..<fitting].last(where: helps)
     }
 
-    /// How many from the first on are as `isLarge` says, in a list where no others come before.
+    /// Returns the length of the prefix that satisfies `isLarge`. All matching elements must
+    /// precede the others.
     private static func count(_ list: [Int], _ isLarge: (Int) -> Bool) -> Int {
         var low = 0
         var high = list.count

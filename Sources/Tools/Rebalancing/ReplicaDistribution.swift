@@ -1,31 +1,31 @@
 import KafkaWire
 
-/// The replicas while a plan is being made: brokers and partitions by their indices, with what each
-/// broker holds at any moment.
+/// The replica placement during planning, with each broker's current load. Brokers and partitions
+/// are identified by index.
 ///
-/// Partitions are in order of size, the largest first, then of their names: everything that is done
-/// in order of indices is the same for the same layout.
+/// Partitions are sorted by descending size, then by name, so iterating by index is deterministic
+/// for a given layout.
 struct ReplicaDistribution {
-    /// In order of ids; those among them that are known only by their replicas take no more.
+    /// Sorted by ID. Brokers known only from replica assignments receive no new replicas.
     let brokers: [LayoutBroker]
-    /// With the brokers that they began with.
+    /// The partitions with their original assignments.
     let partitions: [LayoutPartition]
-    /// The brokers of each partition now.
+    /// The current brokers of each partition.
     private(set) var replicas: [[Int]]
     /// The partitions of each broker, the largest first.
     private(set) var hosted: [[Int]]
-    /// What each broker holds.
+    /// The bytes stored on each broker.
     private(set) var bytes: [Int64]
-    /// How many partitions each broker should lead: those whose first replica it has.
+    /// The number of partitions for which each broker is the preferred leader (the first replica).
     private(set) var leaders: [Int]
-    /// How much of the whole a broker should hold; 1 on average of the participants.
+    /// Each broker's relative share of the data. The participants' weights average 1.
     private(set) var weights: [Double]
 
-    /// Brokers that shall hold nothing.
+    /// Whether each broker is being drained.
     let isDrained: [Bool]
     /// Brokers that count for the mean: neither drained nor excluded, and in service.
     let participants: [Int]
-    /// Brokers that may get replicas: all participants, or those to be filled.
+    /// The brokers that may receive replicas: all participants, or only those to be filled.
     let receivers: [Int]
     /// The rack of each broker as a number; all zero unless every broker in service has one.
     private let racks: [Int]
@@ -79,7 +79,7 @@ struct ReplicaDistribution {
         return (racks, max(1, kept.count))
     }
 
-    /// As the sizes of the disks are, where all are known.
+    /// Returns weights proportional to disk capacity, or equal weights if any capacity is unknown.
     private static func weights(of brokers: [LayoutBroker], _ participants: [Int]) -> [Double] {
         let sizes = participants.compactMap { brokers[$0].capacity }.filter { $0 > 0 }
         guard sizes.count == participants.count, !sizes.isEmpty else {
@@ -93,8 +93,8 @@ struct ReplicaDistribution {
 
     // MARK: Rules
 
-    /// How crowded the racks of these brokers are: the least for replicas that are spread as
-    /// evenly as can be, and 0 always where there are no racks.
+    /// Returns a score for how unevenly these brokers are spread over racks. It is lowest for the
+    /// most even spread, and always 0 without racks.
     func crowding(_ list: [Int]) -> Int {
         guard rackCount > 1 else { return 0 }
         var counts: [Int: Int] = [:]
@@ -102,20 +102,20 @@ struct ReplicaDistribution {
         return counts.values.reduce(0) { $0 + $1 * $1 }
     }
 
-    /// The least that crowding can be for so many replicas.
+    /// Returns the lowest possible crowding for `count` replicas.
     func leastCrowding(_ count: Int) -> Int {
         guard rackCount > 1 else { return 0 }
         let (each, rest) = count.quotientAndRemainder(dividingBy: rackCount)
         return rest * (each + 1) * (each + 1) + (rackCount - rest) * each * each
     }
 
-    /// The brokers of `partition` with `target` in the place of `source`.
+    /// Returns the brokers of `partition` with `source` replaced by `target`.
     func replacing(_ partition: Int, _ source: Int, by target: Int) -> [Int] {
         replicas[partition].map { $0 == source ? target : $0 }
     }
 
-    /// Whether the replica may go: the partition may be changed, is not on the target yet, and is
-    /// not worse off with its racks than before.
+    /// Returns whether the move is allowed: the partition is movable, has no replica on the target,
+    /// and its rack spread does not get worse.
     func mayMove(_ partition: Int, from source: Int, to target: Int) -> Bool {
         guard partitions[partition].isMovable, !replicas[partition].contains(target) else {
             return false
@@ -127,7 +127,7 @@ struct ReplicaDistribution {
 
     // MARK: Changes
 
-    /// Moves a replica; its place in the order of preference stays.
+    /// Moves a replica, keeping its position in the preference order.
     mutating func move(_ partition: Int, from source: Int, to target: Int) {
         guard let place = replicas[partition].firstIndex(of: source) else { return }
         replicas[partition][place] = target
@@ -141,7 +141,7 @@ struct ReplicaDistribution {
         leaders[target] += 1
     }
 
-    /// Makes a replica the preferred leader in the place of the one that is.
+    /// Makes a replica the preferred leader by swapping it with the current one.
     mutating func lead(_ partition: Int, by broker: Int) {
         guard let place = replicas[partition].firstIndex(of: broker), place > 0 else { return }
         leaders[replicas[partition][0]] -= 1
@@ -149,7 +149,7 @@ struct ReplicaDistribution {
         replicas[partition].swapAt(0, place)
     }
 
-    /// Where `partition` is, or would be, in a sorted list.
+    /// Returns the index or insertion point of `partition` in a sorted list.
     private static func place(of partition: Int, in list: [Int]) -> Int {
         var low = 0
         var high = list.count
@@ -160,7 +160,7 @@ struct ReplicaDistribution {
         return low
     }
 
-    /// What has become of the layout, in order of partitions.
+    /// The changes from the original layout, sorted by partition.
     var changes: [RebalancePlan.Change] {
         partitions.indices.compactMap { index in
             let target = replicas[index].map { brokers[$0].id }

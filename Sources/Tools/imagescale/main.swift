@@ -4,12 +4,12 @@ import KafkaProtocol
 import KafkaWire
 import MetadataQuorum
 
-/// Measures one controller's image of a large cluster: `imagescale PARTITIONS [BROKERS]` prints
-/// bytes of memory a partition; milliseconds to read a snapshot file and replay it, to decide over
-/// the loss of a broker, to replay what was decided, to write the snapshot; the records of that
-/// decision.
+/// Benchmarks a controller's metadata image for a large cluster. `imagescale PARTITIONS [BROKERS]`
+/// prints the bytes of memory per partition; the milliseconds to read and replay a snapshot file,
+/// to fence a broker, to replay the resulting records, and to write the snapshot; and the number of
+/// those records.
 
-/// Topics of this many partitions, each on three brokers.
+/// The number of partitions per topic. Each has three replicas.
 let partitionsPerTopic = 100
 let level = MetadataVersion.latestProduction
 
@@ -36,7 +36,7 @@ func topicRecords(_ topic: Int, brokers: Int) -> [MetadataRecord] {
     return [.topicRecord(TopicRecord(name: "topic-\(topic)", topicID: id))]
         + (0..<partitionsPerTopic).map { number in
             let first = topic * 7 + number
-            // Where its followers are differs from partition to partition, as placement has it.
+            // Vary the followers between partitions, as replica placement does.
             let step = 1 + (topic + number / 10) % (brokers / 3)
             let replicas = (0..<3).map { (first + $0 * step) % brokers }
             var record = PartitionRecord()

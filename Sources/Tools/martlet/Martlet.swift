@@ -8,10 +8,10 @@ import PosixFiles
     import Darwin
 #endif
 
-/// The one binary: a server and all tools.
+/// The single binary that contains the server and all tools.
 @main struct Martlet {
     static func main() {
-        // A closed pipe ends a tool by its own check, not by a signal.
+        // Ignore SIGPIPE: tools detect a closed pipe themselves.
         signal(SIGPIPE, SIG_IGN)
         unmapRelocations()
         let console = Console()
@@ -23,7 +23,7 @@ import PosixFiles
         exit(run(CommandLine.arguments, console))
     }
 
-    /// Runs the tool that the link's name or the first argument names; returns the exit code.
+    /// Runs the tool selected by the link name or the first argument. Returns the exit code.
     static func run(_ commandLine: [String], _ console: Console) -> Int32 {
         defer { console.flush() }
         let program = commandLine.first.map { $0.split(separator: "/").last.map(String.init) ?? $0 }
@@ -58,7 +58,7 @@ import PosixFiles
         return tool.main(Array(arguments.dropFirst()), console)
     }
 
-    /// What `martlet help` prints.
+    /// The output of `martlet help`.
     static var overview: String {
         var text = "Martlet: an event streaming platform that speaks Kafka's protocol.\n\n"
         text += "Usage: martlet <command> [options]\n\n"

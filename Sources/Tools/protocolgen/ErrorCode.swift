@@ -1,7 +1,7 @@
 /// One error code of the protocol.
 struct ErrorCode {
     var code: Int
-    /// As Kafka writes it, `OFFSET_OUT_OF_RANGE`.
+    /// Kafka's name for the error, such as `OFFSET_OUT_OF_RANGE`.
     var name: String
     var isRetriable: Bool
     var message: String
@@ -41,7 +41,7 @@ extension SchemaParser {
     }
 }
 
-/// `KafkaError.swift`.
+/// Generates `KafkaError.swift`.
 func errorCodes(_ errors: [ErrorCode]) -> String {
     var code = CodeWriter()
     code.header(source: "errors.schema", importing: [])

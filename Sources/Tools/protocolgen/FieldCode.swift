@@ -5,14 +5,15 @@ struct FieldCode {
     /// Versions in which the struct that holds the field occurs.
     let possible: VersionRange
 
-    /// The property as the generated code refers to it, whatever locals there are.
+    /// The expression for the property in generated code, qualified with `self.` if a local shadows
+    /// it.
     var name: String { locals.contains(field.name) ? "self.\(field.name)" : declared(field.name) }
     var type: String { field.type.swiftName + (isOptional ? "?" : "") }
-    /// Records have a null of their own.
+    /// Whether the Swift type is optional. `records` is not, because it has its own null value.
     var isOptional: Bool { field.nullable != nil && field.type != .records }
     /// Versions in which the field can really occur.
     var present: VersionRange { field.versions.intersection(possible) ?? field.versions }
-    /// What tells the field's presence; `nil` when it is always there.
+    /// The version condition under which the field is present; `nil` if it always is.
     var condition: String? { field.versions.condition(within: possible) }
 
     /// Whether lengths are compact: a literal, or the local constant `flexible`.
@@ -37,7 +38,7 @@ struct FieldCode {
         }
     }
 
-    /// Whether the field differs from its default.
+    /// An expression that tests whether the field differs from its default.
     var differs: String {
         if defaultValue == "nil" { return "\(name) != nil" }
         switch field.type {
@@ -48,7 +49,7 @@ struct FieldCode {
         }
     }
 
-    /// An expression that reads the field, with what may throw unmarked.
+    /// An expression that reads the field, without `try`.
     var read: String {
         guard let nullable = field.nullable?.intersection(present), field.type != .records else {
             return read(nullable: false)
@@ -99,7 +100,7 @@ struct FieldCode {
         return lines + [write]
     }
 
-    /// The field in error messages.
+    /// The field's name in error messages.
     var label: String { "\(message.name).\(field.name)" }
 
     private var write: String {
@@ -126,7 +127,7 @@ struct FieldCode {
         }
     }
 
-    /// The fewest bytes of one element, as Swift.
+    /// Returns a Swift expression for the minimum size of one array element.
     private func minimum(of name: String) -> String {
         guard let element = message.structs.first(where: { $0.name == name }) else { return "1" }
         func smallest(_ keep: (Int) -> Bool) -> Int? {
@@ -148,7 +149,8 @@ private let locals: Set<String> = [
     "end", "flexible", "previous", "reader", "size", "start", "tag", "tags", "version", "writer",
 ]
 
-/// Whether `versions` of `message` are flexible: `true`, `false` or the local constant `flexible`.
+/// Returns an expression for whether `versions` of `message` are flexible: `true`, `false` or the
+/// local constant `flexible`.
 func compactness(of message: Message, within versions: VersionRange) -> String {
     guard let flexible = message.flexible, flexible.intersection(versions) != nil else {
         return "false"
@@ -156,7 +158,7 @@ func compactness(of message: Message, within versions: VersionRange) -> String {
     return flexible.condition(within: versions) == nil ? "true" : "flexible"
 }
 
-/// The fewest bytes that a struct can take in `version`.
+/// Returns the minimum encoded size of a struct in `version`.
 func minimumSize(of element: Struct, in message: Message, version: Int) -> Int {
     let flexible = message.flexible?.contains(version) == true
     var size = flexible ? 1 : 0

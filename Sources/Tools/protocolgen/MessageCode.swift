@@ -81,7 +81,7 @@ struct MessageCode {
         code.line()
     }
 
-    /// Properties, initializers, decoder and encoder.
+    /// Writes the properties, initializers, decoder and encoder.
     private func writeBody(
         _ fields: [Field], _ possible: VersionRange, owner: String, isTop: Bool,
         _ code: inout CodeWriter
@@ -126,7 +126,7 @@ struct MessageCode {
         code.line("let flexible = \(condition)")
     }
 
-    /// Runs `body` when the struct's version has tagged fields.
+    /// Emits `body` for the versions of the struct that have tagged fields.
     private func whenFlexible(
         _ possible: VersionRange, _ code: inout CodeWriter, _ body: (inout CodeWriter) -> Void
     ) {
@@ -201,7 +201,7 @@ struct MessageCode {
         }
     }
 
-    /// Writes one field, or refuses a value that the version cannot carry.
+    /// Emits code that writes one field, or throws for a value that the version cannot represent.
     private func writeField(_ field: FieldCode, _ code: inout CodeWriter) {
         let refusal = "\(field.differs) { throw unsupportedField(\"\(field.label)\", version) }"
         let isTagged = field.field.tag != nil

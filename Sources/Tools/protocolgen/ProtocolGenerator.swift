@@ -1,9 +1,9 @@
 import Foundation
 
-/// Writes `Sources/Wire/KafkaProtocol/Generated` from `Schemas`.
+/// Generates `Sources/Wire/KafkaProtocol/Generated` from `Schemas`.
 ///
-/// Run it from the root of the repository. With `--check` it writes nothing and fails when what is
-/// there is not what it would write.
+/// Run it from the root of the repository. With `--check`, it writes nothing and fails if the
+/// generated files are out of date.
 @main struct ProtocolGenerator {
     static func main() {
         do {
@@ -27,7 +27,7 @@ import Foundation
 
     struct Failure: Error, CustomStringConvertible { var description: String }
 
-    /// The schemas below `directory`, by path.
+    /// Parses the schemas below `directory`, sorted by path.
     static func schemas(in directory: URL) throws -> [SchemaFile] {
         let paths = try FileManager.default.subpathsOfDirectory(atPath: directory.path)
             .filter { $0.hasSuffix(".schema") && $0 != errorFile }.sorted()
@@ -42,7 +42,7 @@ import Foundation
 
     private static let errorFile = "errors.schema"
 
-    /// All generated files, by path below `Generated`.
+    /// Returns the contents of all generated files, by path below `Generated`.
     static func generate(from directory: URL) throws -> [String: String] {
         let schemas = try schemas(in: directory)
         var files: [String: String] = [:]
@@ -66,7 +66,7 @@ import Foundation
         return files
     }
 
-    /// Paths whose file is missing, different or no longer generated.
+    /// Returns the paths of files that are missing, different or no longer generated.
     static func differences(_ files: [String: String], _ output: URL) throws -> [String] {
         var changed: [String] = []
         for (path, text) in files.sorted(by: { $0.key < $1.key }) {
@@ -83,7 +83,7 @@ import Foundation
         return changed + present.filter { $0.hasSuffix(".swift") && files[$0] == nil }.sorted()
     }
 
-    /// Writes what differs and removes what is no longer generated.
+    /// Writes the changed files and removes those that are no longer generated.
     static func write(_ files: [String: String], _ output: URL) throws -> [String] {
         let changed = try differences(files, output)
         for path in changed {

@@ -1,4 +1,4 @@
-/// What one file of `Schemas/` says.
+/// The parsed contents of one file in `Schemas/`.
 struct SchemaFile {
     /// The path below `Schemas/`, without the extension.
     var path: String
@@ -25,7 +25,7 @@ struct Message {
     var versions: VersionRange
     /// Versions with compact lengths and tagged fields; `nil` when there are none.
     var flexible: VersionRange?
-    /// The newest version is not final: servers do not offer it.
+    /// Whether the newest version is unstable, so that servers do not advertise it.
     var isLatestUnstable: Bool
     var comments: [String]
     var fields: [Field]
@@ -40,7 +40,8 @@ struct Struct {
     var fields: [Field]
     /// Versions of the message in which some field may hold this struct.
     var versions: VersionRange
-    /// Versions that the schema itself gave to the struct; `nil` when it follows its users.
+    /// Whether the struct is declared in its own `struct` block, so that its versions are derived
+    /// from the fields that use it.
     var isShared: Bool
 }
 
@@ -52,11 +53,11 @@ struct Field {
     var nullable: VersionRange?
     var tag: Int?
     var defaultText: String?
-    /// Dropped, not refused, by a version that lacks it.
+    /// Whether versions that lack the field drop its value instead of rejecting it.
     var isIgnorable: Bool
-    /// Identifies its element within an array (told in the documentation only).
+    /// Whether the field identifies its element within an array. This is for documentation only.
     var isKey: Bool
-    /// A string with a 16-bit length in all versions.
+    /// Whether the string has a 16-bit length in all versions.
     var isNonflexible: Bool
     var comments: [String]
     var line: Int
@@ -95,7 +96,7 @@ indirect enum FieldType: Equatable, Sendable {
         }
     }
 
-    /// Bytes of a value of fixed width; `nil` for the others.
+    /// The encoded size of a fixed-width type in bytes; `nil` for other types.
     var fixedWidth: Int? {
         switch self {
         case .bool, .int8: 1
@@ -107,7 +108,7 @@ indirect enum FieldType: Equatable, Sendable {
         }
     }
 
-    /// The struct that this type is, or is an array of.
+    /// The name of the struct type, or of an array's struct element type.
     var structName: String? {
         switch self {
         case .structure(let name): name

@@ -1,4 +1,4 @@
-/// A line of a schema that cannot be understood.
+/// An error at a line of a schema.
 struct SchemaError: Error, CustomStringConvertible {
     var file: String
     var line: Int
@@ -27,7 +27,7 @@ struct SchemaParser {
 
     private init(file: String) { self.file = file }
 
-    /// Cuts the text in lines of words, with the comments that stand above or behind each.
+    /// Splits the text into lines of words, attaching the comments that precede or trail each line.
     private mutating func split(_ text: String) {
         var pending: [String] = []
         let all = text.split(separator: "\n", omittingEmptySubsequences: false)
@@ -232,11 +232,13 @@ struct SchemaParser {
         return FieldType.named[String(text)] ?? .structure(String(text))
     }
 
-    /// Checks that each struct exists, and gives shared ones the versions of those who use them.
+    /// Checks that each struct exists, and derives the versions of shared structs from the fields
+    /// that use them.
     private func resolveStructVersions(
         _ message: inout Message, _ line: Int
     ) throws(SchemaError) {
-        // Shared structs may use each other: twice as many rounds as structs settles any order.
+        // Shared structs may refer to each other. One more round than there are structs resolves
+        // any order.
         for _ in 0...message.structs.count {
             var used: [String: VersionRange] = [:]
             let fields =
@@ -267,7 +269,8 @@ struct SchemaParser {
 }
 
 extension Substring {
-    /// Where a comment begins: at the start of the line or after a space.
+    /// Returns the range of the first comment marker that is at the start of the line or follows a
+    /// space.
     fileprivate func firstRange(ofComment mark: String) -> Range<Index>? {
         var index = startIndex
         var previous: Character = " "

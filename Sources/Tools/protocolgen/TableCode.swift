@@ -23,7 +23,7 @@ struct TableCode {
         }.sorted { $0.key < $1.key }
     }
 
-    /// `APIKey.swift`.
+    /// Generates `APIKey.swift`.
     func apiKeys() -> String {
         var code = CodeWriter()
         code.header(source: "api", importing: [])
@@ -75,7 +75,7 @@ struct TableCode {
         entry.name.replacing("ID", with: "Id")
     }
 
-    /// `MessageCatalog.swift`.
+    /// Generates `MessageCatalog.swift`.
     func catalog() -> String {
         var code = CodeWriter()
         code.header(source: "", importing: [])
@@ -100,7 +100,7 @@ struct TableCode {
         return names.sorted()
     }
 
-    /// One union of records, such as `MetadataRecord`.
+    /// Generates one union of records, such as `MetadataRecord`.
     func union(_ name: String) -> String {
         let members: [(type: Int, message: Message)] = schemas.flatMap(\.messages).compactMap {
             guard case .record(let type, let union) = $0.kind, union == name else { return nil }

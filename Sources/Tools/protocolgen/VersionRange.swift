@@ -10,12 +10,12 @@ struct VersionRange: Equatable {
         return result.low <= result.high ? result : nil
     }
 
-    /// The smallest range that holds both.
+    /// Returns the smallest range that contains both ranges.
     func union(_ other: VersionRange) -> VersionRange {
         VersionRange(low: min(low, other.low), high: max(high, other.high))
     }
 
-    /// Parses `3`, `3-5` or, open to `top`, `3+`.
+    /// Parses `3`, `3-5`, or `3+`, which extends to `top`.
     init?(_ text: some StringProtocol, top: Int) {
         if text.hasSuffix("+") {
             guard let low = Int(text.dropLast()) else { return nil }
@@ -38,8 +38,8 @@ struct VersionRange: Equatable {
     /// `3-5`, or `3` for a single version.
     var text: String { low == high ? "\(low)" : "\(low)-\(high)" }
 
-    /// Swift that tells whether `version`, known to lie in `possible`, is in this range; `nil` when
-    /// it always is.
+    /// Returns a Swift condition that tests whether `version`, known to be in `possible`, is in
+    /// this range, or `nil` if it always is.
     func condition(within possible: VersionRange) -> String? {
         switch (low <= possible.low, high >= possible.high) {
         case (true, true): nil

@@ -6,7 +6,7 @@ struct MarkReport {
     private var reached: [Mark: Int] = [:]
     private var seeds: [Mark: Int] = [:]
 
-    /// Whether this build counts them.
+    /// Whether this build counts marks.
     static var isCounted: Bool {
         #if DEBUG || PLANTED_BUGS
             true
@@ -22,7 +22,7 @@ struct MarkReport {
         }
     }
 
-    /// Prints them, the rarest last; whether each was reached.
+    /// Prints the marks, rarest last. Returns whether all were reached.
     func tell() -> Bool {
         let order = Mark.allCases.sorted {
             (seeds[$1] ?? 0, reached[$1] ?? 0, $0.rawValue)

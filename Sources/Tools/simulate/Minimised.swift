@@ -1,9 +1,9 @@
 import ClusterSimulator
 
-/// `simulate --minimise`: the least of a world that fails, as a transcript that a test replays
-/// (Tests/ClusterSimulatorTests/Transcripts).
+/// `simulate --minimise`: reduces a failing simulation to a minimal one, printed as a transcript
+/// that a test replays (Tests/ClusterSimulatorTests/Transcripts).
 enum Minimised {
-    /// Whether a seed failed: 1, as of any run of seeds.
+    /// Minimises each failing seed. Returns 1 if any seed failed, like a normal run.
     static func run(_ seeds: AnySequence<UInt64>, _ way: Way) -> Int32 {
         var hasFailed = false
         for seed in seeds {
@@ -24,7 +24,8 @@ enum Minimised {
         return hasFailed ? 1 : 0
     }
 
-    /// What of a trace says how it went wrong: faults, and what nodes do and say.
+    /// Returns whether a trace line helps explain the failure: faults, and node actions and log
+    /// messages.
     private static func isTold(_ line: String) -> Bool {
         let text = line.drop { $0 != " " }.dropFirst()
         return [

@@ -6,15 +6,15 @@ import KafkaWire
 struct PlantedRun {
     /// The seeds to try, in order.
     var seeds: AnySequence<UInt64>
-    /// How often a bug is to be found, each time by seeds after those before.
+    /// How many times each bug must be found. Each search continues with the following seeds.
     var times: Int
-    /// After so many minutes a bug is given up.
+    /// The time limit for finding one bug, in minutes.
     var minutes: Int?
-    /// The worlds to try it in, unless it is known where it shows.
+    /// The simulation settings, unless a specific scenario is known to expose the bug.
     var way: Way
 
     #if DEBUG || PLANTED_BUGS
-        /// Whether every bug of these names (with commas between, or `all`) was found.
+        /// Searches for the named bugs (comma-separated, or `all`). Returns whether all were found.
         func run(_ names: String) throws -> Bool {
             var isFound = true
             for bug in try bugs(names) { isFound = find(bug) && isFound }
@@ -32,7 +32,7 @@ struct PlantedRun {
             }
         }
 
-        /// The worlds that have what a bug takes, where the command line does not say.
+        /// Returns the scenario that exposes the bug, unless the command line specifies one.
         private func way(of bug: PlantedBug) -> Way {
             guard way.shape == .any, !way.hasOperators else { return way }
             var way = way
@@ -51,7 +51,8 @@ struct PlantedRun {
             return way
         }
 
-        /// Says after how many seeds the bug was found, in the median and at most.
+        /// Searches for the bug, and prints the median and maximum number of seeds needed to find
+        /// it.
         private func find(_ bug: PlantedBug) -> Bool {
             let begun = Date()
             let way = way(of: bug)
@@ -62,7 +63,7 @@ struct PlantedRun {
                 if let minutes, Date().timeIntervalSince(begun) > Double(minutes) * 60 { break }
                 total += 1
                 let outcome = Simulation.run(way.options(seed), planted: bug)
-                // A world that breaks without the bug says nothing of it.
+                // Ignore a seed that also fails without the planted bug.
                 guard let violation = outcome.violations.first,
                     Simulation.run(way.options(seed)).violations.isEmpty
                 else { continue }

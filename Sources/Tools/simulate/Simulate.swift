@@ -2,7 +2,7 @@ import ClusterSimulator
 import Dispatch
 import Foundation
 
-/// `simulate`: whole clusters under faults, by seed.
+/// `simulate`: runs whole clusters under injected faults, determined by a seed.
 ///
 ///     simulate --minutes 3              random seeds for so long
 ///     simulate --seeds 1...1000         these seeds
@@ -12,7 +12,7 @@ import Foundation
 ///     simulate --seed 42 --dump log-0   the same, and what each node holds of a partition
 ///     simulate --seed 42 --minimise     the least of it that fails, and how to replay that
 ///     simulate --seed 42 --without crash,group --faults 3,9
-///                                       less of it, as --minimise tells
+///                                       a reduced run, as --minimise prints it
 ///     simulate --operators …            with operators at work: reassignments, lost disks, …
 ///     simulate --swift-clients …        with programs that have the production client
 ///     simulate --streams …              with a stream-processing application alone
@@ -46,7 +46,7 @@ import Foundation
                 while let seed = queue.next() { queue.add(run(seed, way)) }
                 ended.signal()
             }
-            // As much as a main thread has.
+            // The same stack size as a main thread.
             thread.stackSize = 8 << 20
             thread.start()
         }
@@ -61,7 +61,7 @@ import Foundation
         return total.violated == 0 && isWhole ? 0 : 1
     }
 
-    /// Runs one seed, and says what is to be said of it.
+    /// Runs one seed and prints its results.
     private static func run(_ seed: UInt64, _ way: Way) -> Simulation.Outcome {
         let options = way.options(seed)
         let outcome = Simulation.run(
@@ -85,10 +85,10 @@ import Foundation
     }
 }
 
-/// Writes a line at once: what was found is there to be read, whatever ends a long run.
+/// Writes a line unbuffered, so that findings are not lost if a long run is killed.
 func say(_ line: String) { FileHandle.standardOutput.write(Data((line + "\n").utf8)) }
 
-/// How a seed is run, and what is told of it.
+/// The settings for running a seed and reporting on it.
 struct Way: Sendable {
     var shape = SimulatedShape.any
     var without: [SimulatedPart] = []
@@ -99,7 +99,7 @@ struct Way: Sendable {
     var isVerbose = false
     var dump: String?
 
-    /// The world of a seed.
+    /// Returns the simulation options for a seed.
     func options(_ seed: UInt64) -> SimulationOptions {
         var options = SimulationOptions(
             seed: seed, shape: shape, hasOperators: hasOperators,
@@ -110,9 +110,9 @@ struct Way: Sendable {
     }
 }
 
-/// The seeds that are left to run, and what came of the others; for several threads.
+/// A thread-safe queue of the remaining seeds, with the totals of the completed ones.
 private final class SeedQueue: @unchecked Sendable {
-    // Sendable: all state is reached with `lock` held.
+    // `@unchecked Sendable` is sound because all state is accessed with `lock` held.
     private let lock = NSLock()
     private var left: AnyIterator<UInt64>
     private var sum = Totals()
@@ -123,7 +123,7 @@ private final class SeedQueue: @unchecked Sendable {
         deadline = minutes.map { Date() + Double($0) * 60 } ?? .distantFuture
     }
 
-    /// The next seed; `nil` once there is none, or the time is up.
+    /// Returns the next seed, or `nil` if none remains or the time limit has passed.
     func next() -> UInt64? {
         lock.withLock { Date() < deadline ? left.next() : nil }
     }
@@ -133,7 +133,7 @@ private final class SeedQueue: @unchecked Sendable {
     var totals: Totals { lock.withLock { sum } }
 }
 
-/// What all seeds came to.
+/// The aggregate results of all seeds.
 private struct Totals {
     var seeds = 0
     var violated = 0
@@ -141,12 +141,14 @@ private struct Totals {
     var faults = 0
     var events = 0
     var virtualSeconds = 0.0
-    /// Over the seeds in any order: equal for equal runs.
+    /// A hash of all seeds' traces that is independent of their order, and equal for identical
+    /// runs.
     var hash: UInt64 = 0
-    /// The least that one seed had.
+    /// The minimum counts of any one seed.
     var leastOperations = Int.max
     var leastFaults = Int.max
-    /// Seeds with less than a short world is to have: a world that stands still for long.
+    /// The number of seeds with fewer operations or faults than a short simulation should have,
+    /// which indicates a long stall.
     var lean = 0
     var marks = MarkReport()
 
@@ -168,8 +170,8 @@ private struct Totals {
         marks.add(outcome)
     }
 
-    /// What seeds had too little of for worlds of that shape; `nil` when at most one, or one in a
-    /// hundred, had.
+    /// Returns a message if too many seeds had too little activity for the shape, or `nil` if at
+    /// most one seed, or one in a hundred, did.
     func lack(of shape: SimulatedShape) -> String? {
         guard shape == .short, lean > max(1, seeds / 100) else { return nil }
         return "\(lean) of \(seeds) seeds had fewer than \(SimulatedShape.leastOperations) "
@@ -192,14 +194,14 @@ private struct Arguments {
     var seeds: AnySequence<UInt64>
     var minutes: Int?
     var way = Way()
-    /// Threads that run seeds.
+    /// The number of threads that run seeds.
     var jobs = 1
     var planted: String?
-    /// Whether the least world is looked for that fails.
+    /// Whether to search for a minimal failing simulation.
     var minimises = false
-    /// Whether rare paths are told of.
+    /// Whether to report how often rare paths were reached.
     var tellsMarks = false
-    /// How often a planted bug is to be found.
+    /// How many times a planted bug must be found.
     var times = 1
 
     init(_ words: some Sequence<String>) throws {

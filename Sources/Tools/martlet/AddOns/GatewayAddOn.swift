@@ -18,7 +18,7 @@ struct GatewayAddOn: AddOn {
     private var host: String
     private var port: Int
     private var isEncrypted: Bool
-    /// Whether a free port will do if `port` is in use.
+    /// Whether to fall back to a free port if `port` is in use.
     private var acceptsAnyPort: Bool
     private var allowedOrigins: [String]
     /// The `ssl.*` keys of an https listener.

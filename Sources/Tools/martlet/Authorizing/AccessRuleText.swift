@@ -1,7 +1,7 @@
 import KafkaSecurity
 import MartletClient
 
-/// Access rules as Kafka's tool writes them.
+/// Formats ACLs as Kafka's tool does.
 extension AccessRule {
     private var patternName: String {
         switch pattern {
@@ -21,15 +21,15 @@ extension AccessRule {
         permission.flatMap { ACLPermission(rawValue: $0.rawValue)?.name } ?? "ANY"
     }
 
-    /// What it is about.
+    /// The ACL's resource pattern.
     var resourceText: String { "ResourcePattern(\(resourceFields))" }
-    /// The same where the rule is a filter.
+    /// The resource pattern, formatted as a filter.
     var filterText: String { "ResourcePatternFilter(\(resourceFields))" }
     private var resourceFields: String {
         "resourceType=\(resourceName), name=\(name ?? "<any>"), patternType=\(patternName)"
     }
 
-    /// Who may do what, or may not.
+    /// The access control entry: principal, host, operation and permission.
     var entryText: String {
         "(principal=\(principal ?? "<any>"), host=\(host ?? "<any>"), operation=\(operationName), "
             + "permissionType=\(permissionName))"

@@ -1,13 +1,13 @@
 import KafkaSecurity
 import MartletClient
 
-/// What the options of `acls` say of rules, in Kafka's grammar.
+/// The ACLs specified by the options of `acls`, in Kafka's syntax.
 struct RuleOptions {
-    /// What rules are to be about, or are; a filter each.
+    /// One filter for each specified resource.
     let resources: [AccessRule]
-    /// The rules to add or to remove, by their resources; none for all of a resource.
+    /// The ACLs to add or remove, by resource. An empty list means all ACLs of that resource.
     private(set) var rules: [(resource: AccessRule, rules: [AccessRule])] = []
-    /// Whose rules are listed; empty for everybody's.
+    /// The principals whose ACLs are listed; empty for all principals.
     let principals: [String]
 
     private static let resourceOptions: [(name: String, resource: AccessRule.Resource)] = [
@@ -77,7 +77,7 @@ struct RuleOptions {
         .flag("--force", help: "Remove without asking."),
     ]
 
-    /// - Throws: `Failure` for options that do not go together, and for names that there are not.
+    /// - Throws: `Failure` for incompatible options and unknown names.
     init(_ options: ParsedOptions, action: String) throws(Failure) {
         try Self.check(options, action)
         let pattern = try Self.pattern(options, isAdding: action == "--add")
@@ -148,7 +148,7 @@ struct RuleOptions {
 
     // MARK: Rules
 
-    /// Who, from where, and whether they may.
+    /// A principal, a host and a permission.
     private struct Entry {
         let principal: String
         let host: String
@@ -242,7 +242,7 @@ struct RuleOptions {
 }
 
 extension ACLOperation {
-    /// `DescribeConfigs`, as the options have it.
+    /// The name as written in options, such as `DescribeConfigs`.
     fileprivate var pascalName: String {
         name.split(separator: "_").map { $0.prefix(1) + $0.dropFirst().lowercased() }.joined()
     }

@@ -1,19 +1,20 @@
 import MartletClient
 
-/// A tool's dealings with its cluster, one after the other: each blocks until it is done.
+/// A blocking admin client for tools, which runs one operation at a time.
 final class AdminSession: Sendable {
-    /// Whether controllers are asked (`--bootstrap-controller`, KIP-919), and ids of nodes are
-    /// theirs.
+    /// Whether requests are sent to controllers (`--bootstrap-controller`, KIP-919). Node IDs then
+    /// refer to controllers.
     let asksControllers: Bool
     private let admin: Admin
 
-    /// A session with the cluster of `--bootstrap-server` or, where the tool has that option, of
-    /// `--bootstrap-controller`, with the settings of `--command-config`, TLS and SASL among them.
+    /// Creates a session for `--bootstrap-server` or, if the tool supports it,
+    /// `--bootstrap-controller`. Applies the settings of `--command-config`, including TLS and
+    /// SASL.
     ///
     /// - Parameters:
-    ///   - option: what the tool calls `--bootstrap-server`.
-    ///   - id: the name that brokers log and count quotas by, unless the settings say one.
-    ///   - timeout: milliseconds for each call, whatever the settings say.
+    ///   - option: the tool's name for `--bootstrap-server`.
+    ///   - id: the client ID that brokers use for logs and quotas, unless the settings specify one.
+    ///   - timeout: the timeout of each call in milliseconds, which overrides the settings.
     convenience init(
         _ options: ParsedOptions, of option: String = "--bootstrap-server", id: String,
         timeout: Int? = nil
@@ -30,7 +31,7 @@ final class AdminSession: Sendable {
             timeout: timeout)
     }
 
-    /// The same, with what those options say.
+    /// Creates a session from already parsed option values.
     init(
         servers: String, areControllers: Bool = false, _ properties: [String: String], id: String,
         timeout: Int? = nil
@@ -50,7 +51,7 @@ final class AdminSession: Sendable {
         admin = try Admin(settings)
     }
 
-    /// What `body` asks the cluster for.
+    /// Runs `body` with the admin client and blocks until it returns.
     func ask<Value: Sendable>(
         _ body: @escaping @Sendable (Admin) async throws -> Value
     ) throws -> Value {
@@ -58,9 +59,9 @@ final class AdminSession: Sendable {
         return try blocking { try await body(admin) }
     }
 
-    /// The offset of each partition; partitions without one are left out.
+    /// Returns the offset of each partition, omitting partitions that have none.
     ///
-    /// - Throws: `Failure` for the first that cannot be asked for.
+    /// - Throws: `Failure` for the first partition whose lookup fails.
     func offsets(
         _ spec: OffsetSpec, of partitions: [TopicPartition]
     ) throws -> [TopicPartition: Offset] {
@@ -69,7 +70,7 @@ final class AdminSession: Sendable {
             .whole { "Partition \($0)" }.compactMapValues(\.offset)
     }
 
-    /// The partitions of topics, of all without a list.
+    /// Returns the partitions of `topics`, or of all topics if it is `nil`.
     ///
     /// - Throws: `Failure` for the first topic that cannot be described.
     func partitions(
@@ -78,7 +79,7 @@ final class AdminSession: Sendable {
         try ask { try await $0.describeTopics(topics) }.whole { "Topic '\($0)'" }.byPartition
     }
 
-    /// Ends the connections.
+    /// Closes the connections.
     func close() {
         let admin = admin
         blocking { await admin.close() }
@@ -86,12 +87,12 @@ final class AdminSession: Sendable {
 }
 
 extension Error {
-    /// The cause in words, as users of the command line are told.
+    /// The error message for command-line users.
     var cause: String { (self as? ClientError)?.words.description ?? "\(self)" }
 }
 
 extension ClientError {
-    /// What a user is told: Kafka's message first, and a remedy where there is one.
+    /// The error as shown to users: Kafka's message, followed by a remedy if there is one.
     var words: Failure {
         switch self {
         case .broker(let error, let message):
@@ -104,14 +105,14 @@ extension ClientError {
         }
     }
 
-    /// Whether the same may succeed in a moment: a node is away, or another one decides by now.
+    /// Whether a retry may soon succeed, because a node is unreachable or leadership has moved.
     var isPassing: Bool { isRetriable || kafkaError == .brokerNotAvailable }
 }
 
 extension Dictionary {
-    /// All that were found.
+    /// Unwraps all results.
     ///
-    /// - Throws: `Failure` for the first in order of which there is an error, naming it.
+    /// - Throws: `Failure` naming the first key, in sorted order, that has an error.
     func whole<Success>(_ name: (Key) -> String) throws(Failure) -> [Key: Success]
     where Key: Comparable, Value == Result<Success, ClientError> {
         var found: [Key: Success] = [:]
@@ -126,7 +127,7 @@ extension Dictionary {
 }
 
 extension [String: TopicDescription] {
-    /// The partitions of all of them.
+    /// The partitions of all topics.
     var byPartition: [TopicPartition: TopicDescription.Partition] {
         var found: [TopicPartition: TopicDescription.Partition] = [:]
         for (name, topic) in self {

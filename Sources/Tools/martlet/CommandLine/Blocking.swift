@@ -1,8 +1,8 @@
 import Dispatch
 import Synchronization
 
-/// Runs asynchronous work on the thread that calls, to its end. The threads of tasks, of which
-/// there are as many as cores, have no part in it: the caller may be one of them.
+/// Runs asynchronous work to completion on the calling thread. It does not use the cooperative
+/// thread pool, which has one thread per core, because the caller may be one of those threads.
 func blocking<Value: Sendable, Failure>(
     _ body: @escaping @Sendable () async throws(Failure) -> Value
 ) throws(Failure) -> Value {

@@ -1,16 +1,16 @@
 import KafkaText
 
-/// The options that all tools share, and what is in them.
+/// The options shared by all tools, and helpers to parse their values.
 enum ClientOptions {
     /// `--bootstrap-server` and `--command-config`.
     static let specs: [OptionSpec] = [.bootstrapServer, .commandConfig]
 
-    /// The settings in a properties file.
+    /// Reads the settings in a properties file.
     static func properties(_ path: String) throws(Failure) -> [String: String] {
         try TextFile.properties(path).valuesByKey
     }
 
-    /// `key=value` arguments as settings; a missing value is the empty text.
+    /// Parses `key=value` arguments into settings. A missing value is the empty string.
     static func pairs(_ arguments: [String]) -> [String: String] {
         var pairs: [String: String] = [:]
         for argument in arguments {

@@ -10,10 +10,10 @@
 enum Clocks {
     /// Milliseconds since 1970.
     static var wall: Int64 { milliseconds(CLOCK_REALTIME) }
-    /// Milliseconds of a clock that never goes back.
+    /// The monotonic clock, in milliseconds.
     static var monotonic: Int64 { milliseconds(CLOCK_MONOTONIC) }
 
-    /// Stops the calling thread for a while.
+    /// Suspends the calling thread for the given time.
     static func pause(milliseconds: Int) { usleep(UInt32(clamping: milliseconds * 1000)) }
 
     private static func milliseconds(_ clock: clockid_t) -> Int64 {
@@ -27,20 +27,22 @@ enum Clocks {
 struct Deadline {
     private let at: Int64
 
-    /// `milliseconds` from now.
+    /// Creates a deadline `milliseconds` from now.
     init(milliseconds: Int) { at = Clocks.monotonic + Int64(milliseconds) }
 
     var hasPassed: Bool { Clocks.monotonic >= at }
 }
 
-/// Whether the user has asked to stop (Ctrl-C, SIGTERM), for tools that end in good order.
+/// Tracks whether the user has requested a stop (Ctrl-C, SIGTERM), for tools that shut down
+/// gracefully.
 enum Interruption {
     nonisolated(unsafe) private static var flag: sig_atomic_t = 0
 
-    /// True once a signal has come.
+    /// True once a signal has been received.
     static var isRequested: Bool { flag != 0 }
 
-    /// From now on SIGINT and SIGTERM set the flag; the second one ends the process at once.
+    /// Installs handlers that set the flag on SIGINT and SIGTERM. A repeated signal terminates the
+    /// process immediately.
     static func watch() {
         for number in [SIGINT, SIGTERM] {
             signal(number) { number in

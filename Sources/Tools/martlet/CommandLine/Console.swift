@@ -6,10 +6,10 @@
     import Darwin
 #endif
 
-/// Where a tool's output goes: the process's standard output and error, or memory in tests.
+/// A tool's output streams: the process's standard output and error, or memory in tests.
 ///
-/// Standard output is buffered (64 KiB) and written when full, on `flush`, and before anything goes
-/// to standard error, so that the two keep their order.
+/// Standard output is buffered (64 KiB). It is written when the buffer is full, on `flush`, and
+/// before any write to standard error, so that the two stay in order.
 final class Console {
     private let captures: Bool
     private let isSilent: Bool
@@ -20,21 +20,21 @@ final class Console {
     private(set) var capturedErrors = ""
     /// False once standard output is closed at its other end (`| head`).
     private(set) var isOpen = true
-    /// Bytes gathered before they are written.
+    /// The size of the output buffer in bytes.
     static let bufferBytes = 64 << 10
 
-    /// `captures`: keep everything in memory instead of writing it.
-    /// `isSilent`: drop standard output. `input`: read from this in the place of standard input.
+    /// `captures` keeps all output in memory instead of writing it. `isSilent` discards standard
+    /// output. `input` is the descriptor to use as standard input.
     init(captures: Bool = false, isSilent: Bool = false, input: Int32 = 0) {
         self.input = input
         self.captures = captures
         self.isSilent = isSilent
     }
 
-    /// What went to standard output so far, as text.
+    /// The standard output captured so far.
     var output: String { String(decoding: capturedOutput + buffer, as: UTF8.self) }
 
-    /// Writes text to standard output, without a line end.
+    /// Writes text to standard output, without a newline.
     func write(_ text: String) {
         guard !isSilent else { return }
         buffer.append(contentsOf: text.utf8)
@@ -60,7 +60,7 @@ final class Console {
             _ = Self.writeAll(2, Array((line + "\n").utf8))
         }
     }
-    /// Writes what is buffered.
+    /// Writes the buffered output.
     func flush() {
         guard !buffer.isEmpty else { return }
         if captures {
@@ -85,7 +85,7 @@ final class Console {
     /// Whether both standard input and output are terminals, so that a prompt makes sense.
     var promptsForInput: Bool { !captures && isatty(0) == 1 && isatty(1) == 1 }
 
-    /// Columns of the terminal that standard output is; 80 where it does not say.
+    /// The width of standard output's terminal in columns; 80 if unknown.
     var width: Int {
         var size = winsize()
         guard ioctl(1, UInt(TIOCGWINSZ), &size) == 0, size.ws_col > 0 else { return 80 }

@@ -6,10 +6,12 @@
     import Darwin
 #endif
 
-/// Points in time in local time, by the patterns of Java's `SimpleDateFormat` in English.
+/// Formats timestamps in local time, using the patterns of Java's `SimpleDateFormat` with English
+/// names.
 ///
-/// A letter stands for a part of the time, as often as there are to be digits; text stands between
-/// single quotes, two of which are one. Weeks (`w`, `W`, `Y`) depend on the country: refused.
+/// A letter represents a field, and is repeated to set the number of digits. Literal text is
+/// enclosed in single quotes; two single quotes produce one. Week fields (`w`, `W`, `Y`) are
+/// locale-dependent and are rejected.
 struct DateFormat: Sendable {
     /// The pattern of Kafka's performance tools.
     static let standard = "yyyy-MM-dd HH:mm:ss:SSS"
@@ -21,7 +23,7 @@ struct DateFormat: Sendable {
     private var parts: [Part] = []
     private static let known = "GyMLdDFEuaHkKhmsSzZX"
 
-    /// Throws `Failure` for a letter that stands for nothing here, and for an open quote.
+    /// Throws `Failure` for an unsupported pattern letter or an unclosed quote.
     init(_ pattern: String) throws(Failure) {
         var rest = pattern[...]
         while let first = rest.first {
@@ -29,7 +31,7 @@ struct DateFormat: Sendable {
                 parts.append(.text(try Self.quoted(&rest, pattern)))
             } else if first.isASCII, first.isLetter {
                 let run = rest.prefix { $0 == first }
-                // Of time zones there is the short name alone.
+                // Only the short name of a time zone is supported.
                 guard Self.known.contains(first), run.count <= 3 || !"Xz".contains(first) else {
                     throw Failure(
                         "The date format '\(pattern)' has '\(run)'.",
@@ -44,7 +46,7 @@ struct DateFormat: Sendable {
         }
     }
 
-    /// Takes what stands in quotes off the front.
+    /// Removes the quoted literal at the start of `rest` and returns its text.
     private static func quoted(
         _ rest: inout Substring, _ pattern: String
     ) throws(Failure) -> String {
@@ -73,7 +75,7 @@ struct DateFormat: Sendable {
         return text(time, milliseconds: Int(fraction))
     }
 
-    /// The text of a time taken apart, with the milliseconds of its last second.
+    /// Formats a broken-down time and its millisecond fraction.
     func text(_ time: tm, milliseconds: Int) -> String {
         parts.map { part in
             switch part {
@@ -133,7 +135,7 @@ struct DateFormat: Sendable {
         return String(repeating: "0", count: max(0, count - digits.count)) + digits
     }
 
-    /// The distance from UTC: `+0130`, or `+01:30`.
+    /// Returns the UTC offset: `+0130`, or `+01:30`.
     private static func zone(_ time: tm, hasColon: Bool) -> String {
         let minutes = abs(Int(time.tm_gmtoff)) / 60
         return (time.tm_gmtoff < 0 ? "-" : "+") + padded(minutes / 60, 2) + (hasColon ? ":" : "")

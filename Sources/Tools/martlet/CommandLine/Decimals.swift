@@ -1,6 +1,7 @@
 /// Numbers with a fixed number of decimals, as `%.2f` writes them.
 enum Decimals {
-    /// `value` rounded half up to `digits` decimals (0 to 6); `NaN` and infinities by name.
+    /// Formats `value` rounded half up to `digits` decimals (0 to 6). `NaN` and infinities are
+    /// written by name.
     static func text(_ value: Double, _ digits: Int) -> String {
         guard value.isFinite else { return value.isNaN ? "NaN" : "Infinity" }
         var scale: Double = 1

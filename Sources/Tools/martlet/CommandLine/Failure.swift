@@ -1,10 +1,10 @@
-/// Why a tool stops with a non-zero exit code: what went wrong, and what to do about it.
+/// An error that ends a tool with a non-zero exit code, with its cause and a remedy.
 struct Failure: Error, Equatable, CustomStringConvertible {
     /// The cause, in a sentence.
     var message: String
     /// What the user can do, in a sentence.
     var remedy: String?
-    /// Whether the tool's usage helps.
+    /// Whether to print the tool's usage after the message.
     var showsUsage = false
 
     init(_ message: String, remedy: String? = nil) {
@@ -12,7 +12,7 @@ struct Failure: Error, Equatable, CustomStringConvertible {
         self.remedy = remedy
     }
 
-    /// A mistake on the command line.
+    /// Returns a failure for invalid command-line arguments.
     static func usage(_ message: String) -> Failure {
         var failure = Failure(message)
         failure.showsUsage = true

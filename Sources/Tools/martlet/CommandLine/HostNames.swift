@@ -6,23 +6,23 @@
     import Darwin
 #endif
 
-/// The system's names of hosts.
+/// Host name lookups through the system resolver.
 enum HostNames {
-    /// Whether it is an address, or a name that the system can resolve.
+    /// Returns whether `name` is an IP address or a resolvable host name.
     static func isKnown(_ name: String) -> Bool {
         var list: UnsafeMutablePointer<addrinfo>?
         guard getaddrinfo(name, nil, nil, &list) == 0 else { return false }
         freeaddrinfo(list)
         return true
     }
-    /// Whether it is an address of this machine, or a name of one.
+    /// Returns whether `name` is, or resolves to, an address of this machine.
     static func isLocal(_ name: String) -> Bool {
         var list: UnsafeMutablePointer<addrinfo>?
         guard getaddrinfo(name, nil, nil, &list) == 0 else { return false }
         defer { freeaddrinfo(list) }
         var next = list
         while let entry = next?.pointee {
-            // Only an own address can be bound.
+            // Only a local address can be bound.
             let descriptor = socket(entry.ai_family, entry.ai_socktype, entry.ai_protocol)
             defer { close(descriptor) }
             if descriptor >= 0, bind(descriptor, entry.ai_addr, entry.ai_addrlen) == 0 {

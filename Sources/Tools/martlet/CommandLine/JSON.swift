@@ -25,7 +25,7 @@ indirect enum JSON: Equatable {
         }
     }
 
-    /// The member of an object; `nil` for anything else.
+    /// Returns the named member, or `nil` if it is missing or the value is not an object.
     subscript(_ name: String) -> JSON? {
         guard case .object(let members) = self else { return nil }
         return members.first { $0.name == name }?.value
@@ -35,12 +35,12 @@ indirect enum JSON: Equatable {
         if case .array(let values) = self { return values }
         return nil
     }
-    /// The text of a string.
+    /// The value of a string.
     var stringValue: String? {
         if case .string(let value) = self { return value }
         return nil
     }
-    /// A whole number.
+    /// The value of an integer.
     var integerValue: Int64? {
         if case .integer(let value) = self { return value }
         return nil

@@ -11,7 +11,7 @@ struct JSONParser {
         rest = text[...].unicodeScalars
     }
 
-    /// The value that `text` holds; throws `Failure` when it is not JSON.
+    /// Parses `text`. Throws `Failure` if it is not valid JSON.
     static func parse(_ text: String) throws(Failure) -> JSON {
         var parser = JSONParser(text)
         let value = try parser.value(depth: 0)
@@ -21,7 +21,7 @@ struct JSONParser {
     }
 
     private func invalid(_ what: String) -> Failure {
-        // With a character behind it, a line that has just begun counts too.
+        // Append a character so that a line that has just started is counted too.
         let line = (text[..<rest.startIndex] + "x").textLines.count
         let near = Substring(rest).textLines.first?.prefix(20) ?? ""
         return Failure(

@@ -1,5 +1,5 @@
-/// Scripts of Apache Kafka that Martlet has no tool for yet. Links of their names say so, with a
-/// remedy, in the place of the shell's "No such file or directory".
+/// Apache Kafka scripts that Martlet has no equivalent for yet. Links with their names print an
+/// error and a remedy, instead of the shell's "No such file or directory".
 enum MissingTools {
     /// Names without `.sh`, and what to do instead.
     private static let remedies: [(names: [String], remedy: String)] = [
@@ -22,7 +22,7 @@ enum MissingTools {
     /// All names, with and without `.sh`.
     static var linkNames: [String] { remedies.flatMap(\.names).flatMap { [$0, $0 + ".sh"] } }
 
-    /// The error for a script that is not there; nil for any other name.
+    /// Returns the error for an unsupported script, or nil for any other name.
     static func failure(for name: String) -> Failure? {
         let plain = name.hasSuffix(".sh") ? String(name.dropLast(3)) : name
         return remedies.first { $0.names.contains(plain) }.map {

@@ -1,10 +1,10 @@
 /// One option of a tool, in Kafka's grammar.
 struct OptionSpec: Sendable {
-    /// What follows the option's name.
+    /// The kind of value that follows the option's name.
     enum Value: Sendable, Equatable {
-        /// Nothing: a flag.
+        /// No value: the option is a flag.
         case none
-        /// A value must follow; the text names it in the help.
+        /// A value must follow. The string is its label in the help.
         case required(String)
         /// A value may follow, unless the next argument is an option itself.
         case optional(String)
@@ -13,13 +13,14 @@ struct OptionSpec: Sendable {
     /// All spellings, the main one first: `--topic`, `-t`.
     let names: [String]
     let value: Value
-    /// What it is for, in one or two sentences.
+    /// The help text, in one or two sentences.
     let help: String
     /// The value when the option is not given.
     let defaultValue: String?
     /// Whether it may be given more than once.
     let isRepeatable: Bool
-    /// Old spellings and options that only scripts use are left out of the help.
+    /// Whether the help omits the option, as for deprecated spellings and options used only by
+    /// scripts.
     let isHidden: Bool
 
     private init(
@@ -47,7 +48,7 @@ struct OptionSpec: Sendable {
         OptionSpec(names, .required(label), help, defaultValue, isRepeatable, isHidden)
     }
 
-    /// An option whose value may be left out.
+    /// An option with an optional value.
     static func optionalValue(
         _ names: String..., label: String, help: String, isHidden: Bool = false
     ) -> OptionSpec {
@@ -59,20 +60,20 @@ struct OptionSpec: Sendable {
 }
 
 extension OptionSpec {
-    /// `--bootstrap-server`, as all tools have it.
+    /// `--bootstrap-server`, shared by all tools.
     static let bootstrapServer = OptionSpec.value(
         "--bootstrap-server", label: "host:port[,host:port]",
         help: "Servers to connect to; the first that answers is asked for the others.",
         default: nil)
-    /// `--bootstrap-controller`, as the tools have it that controllers can answer (KIP-919).
+    /// `--bootstrap-controller`, for tools whose requests controllers can handle (KIP-919).
     static let bootstrapController = OptionSpec.value(
         "--bootstrap-controller", label: "host:port[,host:port]",
         help: "Controllers to connect to in the place of brokers.")
-    /// `--command-config`, as all tools have it.
+    /// `--command-config`, shared by all tools.
     static let commandConfig = OptionSpec.value(
         "--command-config", label: "file",
         help: "Properties file with settings of the client (request.timeout.ms, client.id, ...).")
-    /// `--json`, where a script may want it.
+    /// `--json`, for tools whose output scripts may parse.
     static let json = OptionSpec.flag(
         "--json", help: "Print one JSON document instead of Kafka's text (Martlet only).")
     /// `--help`.

@@ -2,9 +2,9 @@ import KafkaText
 
 /// The options of one invocation, parsed by Kafka's rules.
 ///
-/// `--name value` and `--name=value` are the same; an option that takes a value takes the next
-/// argument whatever it looks like (`--time -1`). Names are spelled in full, but for tools with
-/// verbs: as with Kafka's, the beginning of a name will do where only one begins so.
+/// `--name value` and `--name=value` are equivalent. An option that requires a value consumes the
+/// next argument even if it looks like an option (`--time -1`). Names must be spelled in full,
+/// except in tools with verbs, which accept an unambiguous prefix as Kafka's do.
 struct ParsedOptions {
     /// One option as it was given.
     struct Occurrence: Equatable {
@@ -19,10 +19,10 @@ struct ParsedOptions {
     /// Arguments that are neither options nor values.
     let operands: [String]
 
-    /// Parses `arguments`; throws `Failure` naming the argument that does not fit.
+    /// Parses `arguments`. Throws `Failure` naming the invalid argument.
     ///
-    /// With `allowsOperands` false, an argument that belongs to no option is an error (Kafka's
-    /// tools pass over it in silence, which hides typing mistakes).
+    /// If `allowsOperands` is false, an argument that belongs to no option is an error. Kafka's
+    /// tools silently ignore it, which hides typos.
     init(
         _ arguments: [String], specs: [OptionSpec], allowsOperands: Bool = false,
         allowsAbbreviations: Bool = false
@@ -77,7 +77,8 @@ struct ParsedOptions {
         return Occurrence(name: spec.name, value: attached)
     }
 
-    /// The option of this name, or, with abbreviations, the only one that begins so.
+    /// Returns the option with this name or, if abbreviations are allowed, the only option with
+    /// this prefix.
     static func spec(
         _ name: String, in specs: [OptionSpec], _ allowsAbbreviations: Bool
     ) -> OptionSpec? {
@@ -101,18 +102,18 @@ struct ParsedOptions {
     /// Whether the option was given.
     func has(_ name: String) -> Bool { occurrences.contains { $0.name == name } }
 
-    /// The option's value, or its default.
+    /// Returns the option's value, or its default.
     func value(_ name: String) -> String? {
         if let found = occurrences.last(where: { $0.name == name }) { return found.value }
         return specs.first { $0.name == name }?.defaultValue
     }
 
-    /// All values of a repeatable option.
+    /// Returns all values of a repeatable option.
     func values(_ name: String) -> [String] {
         occurrences.filter { $0.name == name }.compactMap(\.value)
     }
 
-    /// The value of an option that must be given.
+    /// Returns the value of a required option.
     func required(_ name: String) throws(Failure) -> String {
         guard let value = value(name) else {
             throw .usage("Missing required argument \"\(name)\".")
@@ -120,7 +121,8 @@ struct ParsedOptions {
         return value
     }
 
-    /// The value as an integer in `range`; `nil` when the option is not given and has no default.
+    /// Returns the value as an integer in `range`, or `nil` if the option is absent and has no
+    /// default.
     func integer<T: FixedWidthInteger>(
         _ name: String, _ range: ClosedRange<T> = T.min...T.max
     ) throws(Failure) -> T? {

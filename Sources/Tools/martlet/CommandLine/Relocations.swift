@@ -1,9 +1,10 @@
-// On these the loader has turned the addresses in the dynamic section into real ones.
+// On these platforms, the loader has relocated the addresses in the dynamic section to absolute
+// ones.
 #if canImport(Glibc) && (arch(x86_64) || arch(arm64))
     @preconcurrency import Glibc
 
-    /// Takes the program's table of relocations out of the resident set: 4 MB that the loader has
-    /// read, and nobody reads again (ADR 24). Where the system refuses, they stay.
+    /// Evicts the program's relocation table from the resident set: 4 MB that only the loader reads
+    /// (ADR 24). If the system call fails, the pages stay resident.
     func unmapRelocations() {
         guard let start = dynamicEntry(DT_RELA), let size = dynamicEntry(DT_RELASZ) else { return }
         let page = UInt(getpagesize())
@@ -21,6 +22,6 @@
         return nil
     }
 #else
-    /// Nothing to do here.
+    /// Does nothing on other platforms.
     func unmapRelocations() {}
 #endif

@@ -1,14 +1,14 @@
 import Foundation
 
-/// What separates the parts of a text: a regular expression, as Kafka's tools take it.
+/// A separator given as a regular expression, as Kafka's tools accept it.
 ///
-/// Kafka's are those of `java.util.regex`. Foundation's engine, which is ICU's, has that grammar
-/// and takes the same of several matches. Swift's `Regex` takes CR LF for one character, and the
-/// broker's engine for names of topics is RE2's, without looking ahead or behind.
+/// Kafka uses `java.util.regex`. Foundation's engine (ICU) has the same syntax and picks the same
+/// match among several. Swift's `Regex` treats CR LF as one character, and the broker's engine for
+/// topic names follows RE2, which has no lookahead or lookbehind.
 ///
-/// A text without special characters is looked for as bytes, so that parts need not be UTF-8. A
-/// pattern that matches the empty text, such as `|` or `||`, would separate each character from the
-/// next: it is taken as it stands.
+/// A separator without special characters is matched as bytes, so the parts need not be UTF-8. A
+/// pattern that matches the empty string, such as `|` or `||`, would split between all characters,
+/// so it is matched literally.
 struct SeparatorPattern {
     private enum Kind {
         case bytes([UInt8])
@@ -16,7 +16,8 @@ struct SeparatorPattern {
     }
     private let kind: Kind
 
-    /// Throws for what is empty or no regular expression; `name` is what it is the value of.
+    /// Throws if `text` is empty or an invalid regular expression. `name` identifies the setting in
+    /// the error.
     init(_ text: String, _ name: String) throws(Failure) {
         guard !text.isEmpty else { throw Failure("\(name) may not be empty") }
         guard text.contains(where: { "\\^$.|?*+()[]{}".contains($0) }) else {
@@ -32,14 +33,14 @@ struct SeparatorPattern {
         kind = matchesNothing == nil ? .expression(expression) : .bytes(Array(text.utf8))
     }
 
-    /// The parts of a list: empty ones at the end do not count, as with `StringProtocol.listParts`.
+    /// Splits a list and drops trailing empty parts, like `StringProtocol.listParts`.
     func listParts(of text: [UInt8]) -> [[UInt8]] {
         var parts = parts(of: text)
         while !text.isEmpty, parts.last?.isEmpty == true { parts.removeLast() }
         return parts
     }
 
-    /// All parts, the empty ones too.
+    /// Returns all parts, including empty ones.
     func parts(of text: [UInt8]) -> [[UInt8]] {
         switch kind {
         case .bytes(let separator): Self.parts(of: text, separator)
@@ -67,7 +68,7 @@ struct SeparatorPattern {
         }
         let whole = NSRange(location: 0, length: units.length)
         for match in separator.matches(in: units as String, range: whole) {
-            // Where nothing stands before it, a match of nothing separates nothing.
+            // Skip a zero-length match at the start of a part.
             guard match.range.length > 0 || match.range.location > start else { continue }
             add(upTo: match.range.location)
             start = match.range.location + match.range.length

@@ -2,7 +2,7 @@ import Dispatch
 import ProcessSignals
 import Synchronization
 
-/// Waits for a signal that asks the process to stop, or for the node's own end.
+/// Waits for a termination signal or a fatal node failure.
 final class StopSignals: Sendable {
     private let received = DispatchSemaphore(value: 0)
     private let failure = Mutex<String?>(nil)
@@ -11,20 +11,20 @@ final class StopSignals: Sendable {
 
     init() { watch = TerminationWatch { [received] in received.signal() } }
 
-    /// The node cannot go on.
+    /// Reports that the node has failed.
     func nodeFailed(_ reason: String) {
         failure.withLock { $0 = reason }
         received.signal()
     }
 
-    /// Clients can connect.
+    /// Reports that clients can connect.
     func nodeServes() {
         serves.withLock { $0 = true }
         received.signal()
     }
 
-    /// Returns at the first signal, or with the reason why the node cannot go on; the next signal
-    /// takes its usual effect. Calls `ready` once clients can connect.
+    /// Blocks until the first signal and returns nil, or until the node fails and returns the
+    /// reason. The next signal has its default effect. Calls `ready` once clients can connect.
     func wait(_ ready: () -> Void) -> String? {
         received.wait()
         let begins = serves.withLock { value in

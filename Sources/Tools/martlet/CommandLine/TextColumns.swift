@@ -1,21 +1,21 @@
 /// Text in columns, as Kafka's tools print it.
 enum TextColumns {
-    /// The text with spaces on its right up to `width`; never cut.
+    /// Pads `text` with trailing spaces to `width`. Never truncates.
     static func pad(_ text: String, _ width: Int) -> String {
         text + String(repeating: " ", count: max(0, width - text.count))
     }
 
-    /// Cells padded to their widths (0: as they are), one space between.
+    /// Joins cells with one space, each padded to its width (0 for no padding).
     static func row(_ cells: [String], _ widths: [Int]) -> String {
         zip(cells, widths).map(pad).joined(separator: " ")
     }
 
-    /// The width of the widest text, at least `minimum`.
+    /// Returns the length of the longest string, at least `minimum`.
     static func width(_ texts: some Sequence<String>, atLeast minimum: Int) -> Int {
         texts.reduce(minimum) { max($0, $1.count) }
     }
 
-    /// A table whose columns are as wide as their widest cell, each ended by a tab.
+    /// Formats a table. Each column is as wide as its widest cell and ends with a tab.
     static func table(_ header: [String], _ rows: [[String]]) -> String {
         let widths = header.indices.map { column in
             width(rows.map { $0[column] }, atLeast: header[column].count)

@@ -8,18 +8,17 @@ import KafkaText
     import Darwin
 #endif
 
-/// Whole files as text, for small ones: properties, JSON.
+/// Reads and writes small text files, such as properties and JSON.
 enum TextFile {
-    /// Largest file that is read, in bytes.
+    /// The maximum file size to read, in bytes.
     static let limit = 64 << 20
 
-    /// The file's text, in whichever encoding it was saved; throws `Failure` naming the file and
-    /// the system's reason.
+    /// Reads a file, detecting its encoding. Throws `Failure` with the path and the system's error.
     static func read(_ path: String) throws(Failure) -> String {
         String(fileBytes: try bytes(path))
     }
 
-    /// The entries of a properties file, in its order.
+    /// Returns the entries of a properties file, in file order.
     static func properties(_ path: String) throws(Failure) -> [PropertiesFile.Entry] {
         let text = try read(path)
         do throws(PropertiesError) { return try PropertiesFile.parse(text) } catch {
@@ -27,7 +26,7 @@ enum TextFile {
         }
     }
 
-    /// The file's bytes.
+    /// Reads a file's bytes.
     static func bytes(_ path: String) throws(Failure) -> [UInt8] {
         let descriptor = open(path, O_RDONLY)
         guard descriptor >= 0 else { throw unreadable(path) }
@@ -50,10 +49,10 @@ enum TextFile {
         }
     }
 
-    /// Whether there is a file of that name.
+    /// Returns whether the file exists.
     static func exists(_ path: String) -> Bool { access(path, F_OK) == 0 }
 
-    /// Replaces the file's text, or makes the file; as a whole, by way of `path` with `.new`.
+    /// Creates or atomically replaces a file, through a temporary file with the suffix `.new`.
     static func write(_ path: String, _ text: String) throws(Failure) {
         let fresh = path + ".new"
         guard let file = fopen(fresh, "w") else { throw unwritable(path) }

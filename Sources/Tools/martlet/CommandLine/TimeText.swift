@@ -1,9 +1,9 @@
-/// Points in time and durations in ISO 8601, as Kafka's tools take them.
+/// ISO 8601 timestamps and durations, as Kafka's tools accept them.
 enum TimeText {
     private static let millisecondsOfDay: Int64 = 86_400_000
 
-    /// Milliseconds since 1970 of `yyyy-MM-ddTHH:mm:ss[.SSS]`, in UTC unless it ends with an
-    /// offset: `Z`, `+hh`, `+hhmm` or `+hh:mm`.
+    /// Parses `yyyy-MM-ddTHH:mm:ss[.SSS]` into milliseconds since 1970. The time is in UTC unless
+    /// it ends with an offset: `Z`, `+hh`, `+hhmm` or `+hh:mm`.
     static func dateTime(_ text: String) throws(Failure) -> Int64 {
         let pattern =
             #/
@@ -29,11 +29,11 @@ enum TimeText {
         return sign == "+" ? time - offset : time + offset
     }
 
-    /// `yyyy-MM-ddTHH:mm:ss[.S…]Z` of milliseconds since 1970; a fraction only where there is one.
+    /// Formats milliseconds since 1970 as `yyyy-MM-ddTHH:mm:ss[.S…]Z`, omitting a zero fraction.
     static func utc(_ milliseconds: Int64) -> String {
         var (day, time) = milliseconds.quotientAndRemainder(dividingBy: millisecondsOfDay)
         if time < 0 { (day, time) = (day - 1, time + millisecondsOfDay) }
-        // Close enough to begin with; never too late by more than a year.
+        // An initial estimate, which is never more than a year too late.
         var year = 1970 + day / 366
         while days(year + 1, 1, 1) <= day { year += 1 }
         while days(year, 1, 1) > day { year -= 1 }
@@ -53,7 +53,7 @@ enum TimeText {
         return "\(date)T\(clock)\(fraction.isEmpty ? "" : ".")\(fraction)Z"
     }
 
-    /// Milliseconds of `PnDTnHnMn.nS`, with a sign before the whole or before any part.
+    /// Parses `PnDTnHnMn.nS` into milliseconds. The whole duration and each part may have a sign.
     static func duration(_ text: String) throws(Failure) -> Int64 {
         let remedy = "Write PnDTnHnMnS, such as PT1H30M or P7D."
         let pattern =

@@ -1,38 +1,39 @@
 import ClientCore
 import KafkaText
 
-/// A tool of the command line: one subcommand of `martlet`, and a Kafka tool of its own name.
+/// A command-line tool: a subcommand of `martlet`, which can also be run under its Kafka name.
 protocol Tool: SendableMetatype {
     /// The subcommand, `topics`.
     static var name: String { get }
     /// Names under which Kafka ships the tool, without `.sh`: `kafka-topics`.
     static var kafkaNames: [String] { get }
-    /// What it does, in a sentence.
+    /// A one-sentence description of the tool.
     static var summary: String { get }
-    /// Its options, apart from `--help` and `--version`; those of its verbs too.
+    /// The tool's options, other than `--help` and `--version`. They also apply to its verbs.
     static var options: [OptionSpec] { get }
     /// Verbs, for tools that have them: `format`, `info`.
     static var verbs: [Verb] { get }
     /// Whether arguments that belong to no option are allowed.
     static var allowsOperands: Bool { get }
-    /// What the help calls them.
+    /// The label of the operands in the help.
     static var operands: String? { get }
-    /// Whether `@file` stands for the arguments in a file, one a line.
+    /// Whether `@file` expands to the arguments in a file, one per line.
     static var readsArgumentFiles: Bool { get }
-    /// The exit code of failures: another one where 1 says something of the result.
+    /// The exit code for failures. Tools that use 1 to report a result override it.
     static var failureCode: Int32 { get }
-    /// Runs it; the exit code is 0 for success. Failures go to standard error with `failureCode`.
+    /// Runs the tool and returns its exit code, 0 for success. Thrown errors are printed to
+    /// standard error and exit with `failureCode`.
     static func run(_ invocation: Invocation, _ console: Console) throws -> Int32
 }
 
-/// A verb of a tool, with the options that only it has.
+/// A verb of a tool, with its own options.
 struct Verb: Sendable {
     let name: String
     let summary: String
     var options: [OptionSpec] = []
 }
 
-/// What a tool is asked to do.
+/// The parsed command line of a tool.
 struct Invocation {
     /// The verb, for tools that have verbs; empty for others.
     var verb = ""
@@ -49,7 +50,7 @@ extension Tool {
     static var readsArgumentFiles: Bool { false }
     static var failureCode: Int32 { 1 }
 
-    /// Parses the arguments, answers `--help` and `--version`, runs the tool, reports failures.
+    /// Parses the arguments, handles `--help` and `--version`, runs the tool, and reports failures.
     static func main(_ arguments: [String], _ console: Console) -> Int32 {
         defer { console.flush() }
         do {
@@ -106,8 +107,8 @@ extension Tool {
         return Invocation(verb: name, options: parsed, arguments: arguments)
     }
 
-    /// The first argument that is neither an option nor an option's value: options that all verbs
-    /// share may stand before the verb.
+    /// Finds the verb: the first argument that is neither an option nor an option's value. Options
+    /// shared by all verbs may precede it.
     private static func findVerb(_ arguments: [String]) throws(Failure) -> (Int, Verb)? {
         let specs = options + verbs.flatMap(\.options)
         var place = 0

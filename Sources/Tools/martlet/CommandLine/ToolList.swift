@@ -17,17 +17,18 @@ enum ToolList {
         ConnectTool.self, GatewayTool.self,
     ]
 
-    /// Names under which the binary is one tool: `kafka-topics` and `kafka-topics.sh`, ...
+    /// The link names under which the binary runs a single tool: `kafka-topics`, `kafka-topics.sh`,
+    /// ...
     static var linkNames: [String] {
         all.flatMap { tool in tool.kafkaNames.flatMap { [$0, $0 + ".sh"] } }
     }
 
-    /// The tool of a link with this name.
+    /// Returns the tool for a link name.
     static func linked(_ name: String) -> (any Tool.Type)? {
         linkNames.contains(name) ? named(name) : nil
     }
 
-    /// The tool with this subcommand or Kafka name, `.sh` or not.
+    /// Returns the tool with this subcommand or Kafka name, with or without `.sh`.
     static func named(_ name: String) -> (any Tool.Type)? {
         let plain = name.hasSuffix(".sh") ? String(name.dropLast(3)) : name
         return all.first { $0.name == plain || $0.kafkaNames.contains(plain) }

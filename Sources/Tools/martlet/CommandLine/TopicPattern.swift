@@ -1,9 +1,9 @@
-/// A regular expression that whole topic names are matched against, as Kafka's tools take it: a
-/// comma means "or", spaces and quotes around it do not count.
+/// A regular expression that matches whole topic names, as in Kafka's tools: a comma means "or",
+/// and spaces and surrounding quotes are ignored.
 struct TopicPattern {
     private let regex: Regex<AnyRegexOutput>
 
-    /// Throws `Failure` when the text is no regular expression.
+    /// Throws `Failure` if `text` is not a valid regular expression.
     init(_ text: String) throws(Failure) {
         var pattern = text.filter { $0 != " " }
         pattern = String(pattern.map { $0 == "," ? "|" : $0 })
@@ -18,7 +18,7 @@ struct TopicPattern {
     func matches(_ name: String) -> Bool { (try? regex.wholeMatch(in: name)) != nil }
 }
 
-/// Topics that belong to Kafka itself.
+/// Kafka's internal topics.
 enum InternalTopics {
     static let names: Set = ["__consumer_offsets", "__transaction_state", "__share_group_state"]
 }

@@ -1,10 +1,10 @@
 /// Writes the help of a tool.
 enum Usage {
-    /// Columns of a line.
+    /// The line width in columns.
     private static let width = 100
     private static let indent = 32
 
-    /// The whole text, for one verb or for all.
+    /// Returns the help text for one verb, or for all verbs if `verb` is `nil`.
     static func text(of tool: any Tool.Type, verb: Verb?) -> String {
         var text = "\(tool.summary)\n\n"
         let end = (tool.operands.map { " \($0)" } ?? "") + " [options]"

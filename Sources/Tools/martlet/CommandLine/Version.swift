@@ -2,7 +2,7 @@
 enum Version {
     /// Version of Martlet.
     static let martlet = "0.1.0"
-    /// Release of Kafka whose protocol, formats and tools these are.
+    /// The Kafka release whose protocol, formats and tools Martlet implements.
     static let kafka = "4.4"
     /// The line that `--version` prints.
     static let text = "martlet \(martlet) (Kafka \(kafka))"

@@ -1,7 +1,7 @@
 import KafkaText
 import MartletClient
 
-/// `martlet acls`, `kafka-acls.sh`: who may do what.
+/// `martlet acls`, `kafka-acls.sh`: manages ACLs.
 enum ACLsTool: Tool {
     static let name = "acls"
     static let kafkaNames = ["kafka-acls"]

@@ -78,7 +78,7 @@ enum ApplicationResetTool: Tool {
         (options.value(option) ?? "").listParts().map { String($0).trimmed }.filter { !$0.isEmpty }
     }
 
-    /// Sees to it that nobody works meanwhile.
+    /// Ensures that the group has no active members, removing them if `--force` is given.
     private static func end(
         _ id: String, _ options: ParsedOptions, _ cluster: AdminSession, _ console: Console
     ) throws {
@@ -103,7 +103,7 @@ enum ApplicationResetTool: Tool {
             .whole { "Member \($0)" }
     }
 
-    /// Whether the application has made the topic for itself.
+    /// Returns whether the topic is an internal topic of the application.
     private static func isOwn(_ topic: String, of id: String) -> Bool {
         topic.hasBytePrefix("\(id)-")
             && [

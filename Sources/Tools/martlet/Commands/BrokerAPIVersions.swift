@@ -18,7 +18,7 @@ enum BrokerAPIVersionsTool: Tool {
 
 /// The list of APIs and versions, broker by broker.
 enum APIVersionsReport {
-    /// Prints it for all brokers of the cluster, or for its controllers where those are asked.
+    /// Prints the report for all brokers, or for the controllers if the session connects to them.
     static func run(_ cluster: AdminSession, _ console: Console) throws {
         for node in try cluster.ask({ try await $0.describeCluster() }).nodes {
             let name =
@@ -33,7 +33,7 @@ enum APIVersionsReport {
         }
     }
 
-    /// Kafka's layout: one API a line, in parentheses.
+    /// Formats the versions as Kafka does: one API per line, in parentheses.
     static func text(_ versions: [Int16: ClosedRange<Int16>]) -> String {
         var lines: [Int16: String] = [:]
         for (key, range) in versions { lines[key] = line(key, range) }

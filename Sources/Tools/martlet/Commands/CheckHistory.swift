@@ -1,6 +1,6 @@
 import HistoryChecker
 
-/// `martlet check-history`: what a recorded history says about the brokers that it was made with.
+/// `martlet check-history`: checks a recorded client history for anomalies caused by the brokers.
 enum CheckHistoryTool: Tool {
     static let name = "check-history"
     static let summary =

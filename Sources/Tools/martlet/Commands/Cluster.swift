@@ -124,7 +124,7 @@ extension AdminSession {
     func unregisterController(_ id: BrokerID) throws {
         do { try ask { try await $0.unregisterController(id) } } catch let error as ClientError {
             switch error {
-            // Nodes may know of it while the cluster's metadata.version does not.
+            // The nodes may support the API while the cluster's metadata.version does not.
             case .unsupportedRequest, .broker(.unsupportedVersion, _):
                 throw Failure(
                     "The target cluster does not support the controller unregistration API.")

@@ -2,7 +2,8 @@ import KafkaText
 
 /// Reads `--add-config`, `--add-config-file` and `--delete-config`.
 enum ConfigChanges {
-    /// Everything that `--alter` is asked to change: removals first, as Kafka sends them.
+    /// Returns the changes requested with `--alter`, deletions first, in the order that Kafka sends
+    /// them.
     static func parse(_ options: ParsedOptions) throws -> [(name: String, value: String?)] {
         var added: [(name: String, value: String?)] = []
         if let file = options.value("--add-config-file") {
@@ -19,7 +20,7 @@ enum ConfigChanges {
         return removed + added
     }
 
-    /// `k1=v1,k2=[v1,v2]`: commas and equals signs within brackets do not separate.
+    /// Parses `k1=v1,k2=[v1,v2]`. Commas and equals signs within brackets are not separators.
     static func additions(_ text: String) throws(Failure) -> [(name: String, value: String?)] {
         var pairs: [(name: String, value: String?)] = []
         for part in text.listParts(where: ungrouped(",")) {
@@ -39,7 +40,8 @@ enum ConfigChanges {
         return pairs
     }
 
-    /// Whether a scalar is the separator, outside of brackets; asked of each in turn.
+    /// Returns a stateful predicate that matches `separator` outside brackets. Call it on each
+    /// scalar in order.
     private static func ungrouped(
         _ separator: Unicode.Scalar
     ) -> (Unicode.Scalar) -> Bool {

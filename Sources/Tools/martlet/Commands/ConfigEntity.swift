@@ -1,13 +1,14 @@
 import MartletClient
 
-/// What `configs` is asked about: a type and, perhaps, a name.
+/// The entity that `configs` operates on: a type and an optional name.
 struct ConfigEntity: Equatable {
-    /// Kafka's word for the type, in the plural.
+    /// Kafka's name for the entity type, in the plural.
     var type: String
-    /// `nil`: all of that type; empty: the default of all.
+    /// The entity name. `nil` means all entities of the type; an empty string means the default
+    /// entity.
     var name: String?
 
-    /// Options that stand for a type with a name, and for a type with its default.
+    /// Shorthand options for a named entity, and for a type's default entity.
     private static let named = [
         ("--topic", "topics"), ("--client", "clients"), ("--user", "users"),
         ("--broker", "brokers"), ("--broker-logger", "broker-loggers"), ("--ip", "ips"),
@@ -19,8 +20,8 @@ struct ConfigEntity: Equatable {
     ]
     private static let types = named.map(\.1)
 
-    /// The entities that the options name: one, or a user and a client; throws `Failure` when they
-    /// name none or do not fit.
+    /// Returns the entities that the options specify: one, or a user and a client. Throws `Failure`
+    /// if they specify none or are inconsistent.
     static func parse(_ options: ParsedOptions) throws(Failure) -> [ConfigEntity] {
         let long = ["--entity-type", "--entity-name", "--entity-default"]
         let short = (named + defaults).filter { options.has($0.0) }
@@ -58,7 +59,7 @@ struct ConfigEntity: Equatable {
         return entities
     }
 
-    /// Names and defaults, in the order of their types.
+    /// Returns the entity names (empty for a default), in the order of their types.
     private static func names(_ options: ParsedOptions) -> [String] {
         let long = options.occurrences.filter {
             $0.name == "--entity-name" || $0.name == "--entity-default"
@@ -84,13 +85,13 @@ struct ConfigEntity: Equatable {
         }
     }
 
-    /// Whether there is a default for all of this type.
+    /// Whether this type has a default entity.
     var hasDefault: Bool { ["brokers", "users", "clients", "ips"].contains(type) }
 
-    /// The word for one of them.
+    /// The singular name of the type.
     var singular: String { String(type.dropLast()) }
 
-    /// The protocol's number; `nil` for quotas and credentials, which have APIs of their own.
+    /// The protocol's resource type; `nil` for quotas and credentials, which have their own APIs.
     var kind: ConfigResource.Kind? {
         switch type {
         case "topics": .topic
@@ -102,7 +103,7 @@ struct ConfigEntity: Equatable {
         }
     }
 
-    /// The source that marks a value as set at run time for this very entity.
+    /// Returns the config source of values set dynamically on this exact entity.
     func dynamicSource(of name: String) -> ConfigEntry.Source {
         switch kind {
         case .topic: .topic

@@ -1,7 +1,7 @@
 import MartletClient
 
 extension ConfigEntry {
-    /// Whether nobody has set it.
+    /// Whether the config has its default value.
     var isDefault: Bool { source == .default }
 
     /// The line that Kafka prints.
@@ -37,14 +37,14 @@ extension ConfigEntry.Source {
 }
 
 extension AdminSession {
-    /// All configs of each resource, with synonyms.
+    /// Returns all configs of each resource, with synonyms.
     func configs(of resources: [ConfigResource]) throws -> [ConfigResource: [ConfigEntry]] {
         guard !resources.isEmpty else { return [:] }
         return try ask { try await $0.describeConfigs(resources, includingSynonyms: true) }
             .whole(\.name)
     }
 
-    /// Sets configs of one resource, or takes them away (`nil`).
+    /// Sets configs of one resource. A `nil` value deletes the config.
     func alterConfigs(
         of resource: ConfigResource, _ changes: [(name: String, value: String?)]
     ) throws {
@@ -54,7 +54,7 @@ extension AdminSession {
         try ask { try await $0.alterConfigs(all) }[resource]?.get()
     }
 
-    /// Names of all resources of a kind that have configs (KIP-1142).
+    /// Returns the names of all resources of a kind that have configs (KIP-1142).
     func names(of kind: ConfigResource.Kind) throws -> [String] {
         try ask { try await $0.listConfigResources([kind]) }.map(\.name)
     }

@@ -143,7 +143,7 @@ enum ConfigsTool: Tool {
         _ name: String, _ kind: ConfigResource.Kind, _ cluster: AdminSession
     ) throws -> Bool {
         if name.isEmpty { return true }
-        // A group that has no configs of its own still has those of the broker.
+        // A group without its own configs still inherits the broker's.
         return try kind == .group || allNames(kind, cluster).contains(name)
     }
 }

@@ -46,7 +46,7 @@ enum ConnectMirrorMakerTool: Tool {
         guard let file = operands.first else {
             throw Failure.usage("Give the file with the flows.")
         }
-        // `--clusters east west` has the second one stand alone.
+        // In `--clusters east west`, the second cluster is parsed as an operand.
         let clusters = invocation.options.values("--clusters") + operands.dropFirst()
         var program = try MirrorProgram(file: file, clusters: clusters)
         program.build = Version.text

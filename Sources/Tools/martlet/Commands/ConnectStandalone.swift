@@ -74,7 +74,7 @@ enum ConnectTool: Tool {
     }
 }
 
-/// Runs a worker on the threads of tasks while the command line waits.
+/// Runs a worker asynchronously while the command blocks.
 enum ConnectLauncher {
     static func run(_ program: StandaloneProgram, _ console: Console) throws {
         try blocking { try await program.run(whenReady: tellReady) }
@@ -86,7 +86,8 @@ enum ConnectLauncher {
             "-daemon is not supported.", remedy: "Run martlet under systemd, nohup or '&'.")
     }
 
-    /// Says where the REST API is: on standard error, as standard output may be a sink.
+    /// Prints the REST API's address to standard error, because standard output may be used by a
+    /// sink.
     @Sendable static func tellReady(_ addresses: [String]) {
         let api = addresses.isEmpty ? "" : ": REST API at \(addresses.joined(separator: ", "))"
         Console().error("Martlet Connect is ready\(api)")

@@ -93,7 +93,7 @@ enum ConsoleConsumerTool: Tool {
             from: plan.start, properties)
     }
 
-    /// Prints what `poll` gives, until there is enough.
+    /// Prints the records from `poll` until a stop condition is met.
     private static func printRecords(
         _ plan: ConsumptionPlan, _ console: Console, isTest: Bool,
         _ poll: ((ConsumedRecord) throws -> Bool) throws -> Void

@@ -82,7 +82,7 @@ enum ConsoleProducerTool: Tool {
                 failures: failures)
             try send(parser, sender, console)
         } catch {
-            // What came before a bad line still goes out.
+            // Still send the records that preceded an invalid line.
             try? blocking { try await producer.close() }
             failures.report(to: console)
             throw error
@@ -112,7 +112,7 @@ enum ConsoleProducerTool: Tool {
             "Warning: \(old) is deprecated and will be removed in \(end). Use \(new) instead.")
     }
 
-    /// Properties of files, and of arguments, which win.
+    /// Merges properties from files and arguments. Arguments take precedence.
     static func merged(
         _ options: ParsedOptions, _ files: [String], _ arguments: [String]
     ) throws -> [String: String] {

@@ -83,7 +83,7 @@ enum ConsumerGroupsTool: Tool {
         }
     }
 
-    /// The groups that `--group` or `--all-groups` names, sorted.
+    /// Returns the sorted groups selected by `--group` or `--all-groups`.
     static func groups(_ options: ParsedOptions, _ cluster: AdminSession) throws -> [String] {
         guard options.has("--all-groups") else {
             return UTF8Set(options.values("--group")).sortedByBytes()

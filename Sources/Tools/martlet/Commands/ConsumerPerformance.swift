@@ -57,7 +57,7 @@ enum ConsumerPerformanceTool: Tool {
         let isDetailed = options.has("--show-detailed-stats")
         if !options.has("--hide-header") { console.print(header(isDetailed)) }
         let consumer = try Consumer(settings(options))
-        // From the first question on, averages are kept.
+        // The client tracks averages only after the first call of `metrics`.
         if options.has("--print-metrics") { _ = consumer.metrics() }
         let joining = JoinTime(Clocks.wall)
         let noted: @Sendable (RebalanceEvent) async -> Void = { joining.note($0, Clocks.wall) }
@@ -150,7 +150,7 @@ private final class JoinTime: Sendable {
     }
 
     var total: Int64 { state.withLock { $0.total } }
-    /// Since the last call.
+    /// Returns the time accumulated since the last call.
     func takeRound() -> Int64 {
         state.withLock { state in
             defer { state.round = 0 }
@@ -159,7 +159,7 @@ private final class JoinTime: Sendable {
     }
 }
 
-/// What was read, in Kafka's lines.
+/// Consumption statistics, in Kafka's output format.
 private struct ConsumptionReport: Sendable {
     private let joining: JoinTime
     private let format: DateFormat

@@ -110,7 +110,7 @@ enum DelegationTokensTool: Tool {
     ]
 
     private static func show(_ tokens: [DelegationToken], _ console: Console) throws(Failure) {
-        // In local time, as Kafka's tool has it.
+        // Dates are in local time, as in Kafka's tool.
         let dates = try DateFormat("yyyy-MM-dd'T'HH:mm")
         let rows = tokens.map { token in
             [

@@ -34,8 +34,7 @@ enum DeleteRecordsTool: Tool {
         return 0
     }
 
-    /// The offsets in the JSON text.
-    /// `nil` for all records.
+    /// Parses the offsets from JSON. A `nil` offset deletes all records.
     static func parse(_ text: String) throws(Failure) -> [TopicPartition: Offset?] {
         let document = try JSONParser.parse(text)
         let version = document["version"]?.integerValue ?? 1

@@ -1,12 +1,12 @@
 import MartletClient
 
-/// `martlet doctor`: what is wrong with a cluster, or will be.
+/// `martlet doctor`: diagnoses current and impending problems in a cluster.
 enum DoctorTool: Tool {
     static let name = "doctor"
     static let summary =
         "Look at a cluster for what is wrong or will be, with the cause, the effect and the "
         + "command that mends it (Martlet only)."
-    /// 1 says that there are findings.
+    /// Exit code 1 means that there are findings.
     static let failureCode: Int32 = 2
     /// `--metrics`
     static let metrics = OptionSpec.value(
@@ -29,7 +29,7 @@ enum DoctorTool: Tool {
         let metrics = try metrics(options)
         let file = options.value("--command-config")
         let properties = try file.map { try ClientOptions.properties($0) } ?? [:]
-        // Who does not answer in that time is a finding.
+        // A node that does not respond within this timeout is reported as a finding.
         let cluster = try AdminSession(options, id: name, timeout: 10_000)
         defer { cluster.close() }
         let queries = PictureQueries(
@@ -45,7 +45,7 @@ enum DoctorTool: Tool {
         return report.findings.isEmpty ? 0 : 1
     }
 
-    /// The options that the commands of remedies need.
+    /// Returns the connection options to include in suggested commands.
     private static func connection(_ options: ParsedOptions) throws(Failure) -> String {
         let given = ["--bootstrap-server", "--command-config"].compactMap { name in
             options.value(name).map { "\(name) \(Words.quoted($0))" }
@@ -54,7 +54,7 @@ enum DoctorTool: Tool {
         return given.joined(separator: " ")
     }
 
-    /// The addresses that `--metrics` gives, by broker.
+    /// Returns the addresses given with `--metrics`, by broker.
     static func metrics(_ options: ParsedOptions) throws(Failure) -> [Int32: BrokerAddress] {
         var addresses: [Int32: BrokerAddress] = [:]
         for argument in options.values("--metrics") {

@@ -19,7 +19,7 @@ enum FeatureLookup {
                 isRepeatable: true)
         ])
 
-    /// The level that a release or level name means.
+    /// Returns the metadata version for a release or level name.
     static func version(_ name: String, allowUnstable: Bool) throws(Failure) -> MetadataVersion {
         if let version = MetadataVersion(name: name, allowUnstable: allowUnstable) {
             return version
@@ -41,7 +41,7 @@ enum FeatureLookup {
         }
     }
 
-    /// Prints what each `--feature` depends on.
+    /// Prints the dependencies of each `--feature`.
     static func printDependencies(_ options: ParsedOptions, _ console: Console) throws(Failure) {
         let arguments = options.values("--feature")
         guard !arguments.isEmpty else { throw .usage("Missing required argument \"--feature\".") }
@@ -71,7 +71,7 @@ enum FeatureLookup {
         }
     }
 
-    /// `feature=level` taken apart.
+    /// Parses `feature=level`.
     static func nameAndLevel(_ text: String) throws(Failure) -> (name: String, level: Int16) {
         let parts = text.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
         guard parts.count == 2 else {

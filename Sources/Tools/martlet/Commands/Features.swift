@@ -92,7 +92,7 @@ enum FeaturesTool: Tool {
         return MetadataVersion(rawValue: level)?.description ?? "UNKNOWN \(level)"
     }
 
-    /// The levels that the options ask for, by feature.
+    /// Returns the levels requested by the options, by feature.
     static func updates(
         _ options: ParsedOptions, _ verb: String, _ console: Console
     ) throws(Failure) -> [String: Int16] {
@@ -114,7 +114,7 @@ enum FeaturesTool: Tool {
             try add(MetadataVersion.featureName, version.rawValue)
             for feature in Feature.allCases {
                 let level = feature.defaultLevel(at: version)
-                // What the release has and no node serves stays as it is.
+                // A feature that the release enables but no node supports is left unchanged.
                 let isLowered = verb != "upgrade" && feature.kafkaLevel(at: version) == 0
                 if level > 0 || isLowered { try add(feature.rawValue, level) }
             }
@@ -149,7 +149,7 @@ enum FeaturesTool: Tool {
         } catch let error as ClientError where error.kafkaError != nil {
             refusal = error
         }
-        // They change together or not at all.
+        // The updates are atomic, so they all have the same result.
         for (name, level) in updates.sorted(by: { $0.key < $1.key }) {
             if let refusal {
                 let what = verb == "disable" ? "disable \(name)" : "\(verb) \(name) to \(level)"

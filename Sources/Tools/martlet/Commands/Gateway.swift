@@ -4,7 +4,7 @@ import Logging
 import MartletGateway
 import RESTCore
 
-/// `martlet gateway`: a door for HTTP to any Kafka cluster.
+/// `martlet gateway`: an HTTP gateway to any Kafka cluster.
 enum GatewayTool: Tool {
     static let name = "gateway"
     static let summary = "Serve a Kafka cluster over HTTP: the REST API of v2 and v3, and events."

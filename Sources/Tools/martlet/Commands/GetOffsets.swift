@@ -73,7 +73,7 @@ enum GetOffsetsTool: Tool {
         if options.has("--json") { console.print(JSON.array(documents).text) }
     }
 
-    /// What `--time` says.
+    /// Parses the value of `--time`.
     static func time(_ text: String) throws(Failure) -> OffsetSpec {
         switch text {
         case "latest", "-1": return .latest
@@ -95,12 +95,12 @@ enum GetOffsetsTool: Tool {
     }
 }
 
-/// Which partitions of which topics are meant.
+/// A filter that selects topics and partitions.
 struct PartitionRule {
     let topic: TopicPattern
     let partitions: (Int32) -> Bool
 
-    /// The rules that `--topic-partitions`, or `--topic` and `--partitions`, give.
+    /// Parses the rules from `--topic-partitions`, or from `--topic` and `--partitions`.
     static func parse(_ options: ParsedOptions) throws(Failure) -> [PartitionRule] {
         if let text = options.value("--topic-partitions") {
             var rules: [PartitionRule] = []
@@ -120,7 +120,7 @@ struct PartitionRule {
         return [PartitionRule(topic: topic) { numbers.isEmpty || numbers.contains($0) }]
     }
 
-    /// One rule: `topic`, `topic:3`, `topic:1-4`, `topic:1-`, `topic:-4` or `:3`.
+    /// Parses one rule: `topic`, `topic:3`, `topic:1-4`, `topic:1-`, `topic:-4` or `:3`.
     static func rule(_ text: String) throws(Failure) -> PartitionRule {
         let parts = text.split(separator: ":", omittingEmptySubsequences: false)
         guard parts.count <= 2 else { throw Failure("Invalid rule specification: \(text)") }

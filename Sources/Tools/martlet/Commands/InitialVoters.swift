@@ -19,7 +19,7 @@ struct InitialVoters {
     let isStatic: Bool
     private let nodeID: Int32
 
-    /// Takes `--standalone`, `--initial-controllers` and `--no-initial-controllers`.
+    /// Parses `--standalone`, `--initial-controllers` and `--no-initial-controllers`.
     init(_ options: ParsedOptions, _ node: NodeProperties) throws(Failure) {
         let choices = ["--standalone", "--initial-controllers", "--no-initial-controllers"]
         for choice in choices {
@@ -83,15 +83,15 @@ struct InitialVoters {
     /// The id that this node's metadata directory must have, when it is a voter.
     var ownDirectoryID: KafkaUUID? { voters.first { $0.nodeID == nodeID }?.directoryID }
 
-    /// What Kafka calls the metadata directory.
+    /// Kafka's description of the metadata directory.
     var directoryKind: String {
         if voters.isEmpty { return "metadata directory" }
         return ownDirectoryID == nil
             ? "dynamic metadata directory" : "dynamic metadata voter directory"
     }
 
-    /// Sets `kraft.version` as the quorum is dynamic or static; throws when `--feature` says
-    /// something else.
+    /// Sets `kraft.version` according to whether the quorum is dynamic or static. Throws if
+    /// `--feature` conflicts with it.
     func setKRaftVersion(in features: inout [String: Int16]) throws(Failure) {
         let name = Feature.kraft.rawValue
         let wanted: Int16 = isStatic ? 0 : 1

@@ -5,7 +5,7 @@ import Logging
 /// event's fields.
 struct JSONLogHandler: LogHandler {
     var logLevel = Logger.Level.info
-    /// Lines that are no event of a part of the node belong to `root`.
+    /// Events without a component are attributed to `root`.
     var metadata: Logger.Metadata = ["component": "root"]
 
     subscript(metadataKey key: String) -> Logger.Metadata.Value? {

@@ -43,7 +43,7 @@ enum LeaderElectionTool: Tool {
         return try show(results, kind, options, console)
     }
 
-    /// The partitions that the options name; `nil` for all.
+    /// Returns the partitions selected by the options, or `nil` for all.
     private static func partitions(_ options: ParsedOptions) throws -> [TopicPartition]? {
         let scope = try options.exactlyOne(of: scopes, "The command")
         guard options.has("--topic") == options.has("--partition") else {
@@ -59,7 +59,7 @@ enum LeaderElectionTool: Tool {
         }
     }
 
-    /// The partitions in the JSON text.
+    /// Parses the partitions from JSON.
     static func parse(_ text: String) throws(Failure) -> [TopicPartition] {
         guard let entries = try JSONParser.parse(text)["partitions"]?.elements else {
             throw Failure("Replica election data is missing \"partitions\" field")

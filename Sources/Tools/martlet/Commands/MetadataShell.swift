@@ -33,7 +33,7 @@ enum MetadataShellTool: Tool {
         return 0
     }
 
-    /// Takes commands from standard input until it ends or `exit` comes.
+    /// Runs commands from standard input until end of input or `exit`.
     private static func converse(_ root: ShellNode, _ console: Console) throws {
         let prompts = console.promptsForInput
         var commands = ShellCommands(

@@ -1,20 +1,20 @@
 import Foundation
 import KafkaConfig
 
-/// What `storage` needs of a node's `server.properties`.
+/// The settings in a node's `server.properties` that `storage` needs.
 struct NodeProperties: Equatable {
     var nodeID: Int32
     /// `broker`, `controller` or both.
     var roles: [String]
-    /// All log directories, the metadata log's among them, sorted.
+    /// All log directories, including the metadata directory, sorted.
     var directories: [String]
-    /// Where the metadata log is.
+    /// The directory of the metadata log.
     var metadataDirectory: String
     /// `controller.quorum.voters`: a static quorum.
     var staticVoters: String
     /// The first of `controller.listener.names`.
     var controllerListener: String
-    /// Where this controller is reached; `nil` when the file does not say.
+    /// This controller's address; `nil` if the file does not specify one.
     var controllerAddress: (host: String, port: UInt16)?
     /// `unstable.feature.versions.enable`
     var allowsUnstable: Bool
@@ -26,15 +26,15 @@ struct NodeProperties: Equatable {
             && a.metadataDirectory == b.metadataDirectory
     }
 
-    /// Reads the file, and the environment over it, as the node does; throws `Failure` naming the
-    /// key that is missing or makes no sense.
+    /// Reads the file with environment overrides, as the node does. Throws `Failure` naming a
+    /// missing or invalid key.
     init(
         file: String, environment: [String: String] = ProcessInfo.processInfo.environment
     ) throws {
         try self.init(try ProvidedFiles.serverProperties(file, environment), file)
     }
 
-    /// Takes the keys of the file `name`.
+    /// Parses the properties of the file `name`.
     init(_ properties: [String: String], _ name: String) throws(Failure) {
         func list(_ key: String) -> [String] {
             (properties[key] ?? "").split(separator: ",").map { String($0).trimmed }

@@ -6,7 +6,7 @@ import MartletConnect
 import PostgresConnector
 import S3Connector
 
-/// Connectors to other systems, each from a target of its own.
+/// The built-in connectors to external systems, each defined in its own target.
 enum OtherSystems {
     static let connectors: [ConnectorPlugin] =
         PostgresConnectors.all + JMSConnectors.all + [

@@ -55,7 +55,7 @@ enum ProducerPerformanceTool: Tool {
         let settings = try settings(options)
         let producer = try Producer(settings)
         let prints = options.has("--print-metrics")
-        // From the first question on, averages are kept.
+        // The client tracks averages only after the first call of `metrics`.
         if prints { _ = producer.metrics() }
         let topic = load.topic
         _ = try blocking { try await producer.partitionCount(of: topic) }
@@ -77,7 +77,7 @@ enum ProducerPerformanceTool: Tool {
         return 0
     }
 
-    /// Milliseconds of each transaction; `nil` without transactions.
+    /// Returns the duration of each transaction in milliseconds, or `nil` without transactions.
     private static func duration(
         _ options: ParsedOptions, _ settings: ClientCore.ProducerSettings
     ) throws -> Int64? {
@@ -89,7 +89,7 @@ enum ProducerPerformanceTool: Tool {
         var properties = try ConsoleProducerTool.merged(
             options, ["--command-config", "--producer.config"],
             ["--command-property", "--producer-props"])
-        // Kafka's --producer-props takes all that follows it.
+        // Kafka's --producer-props consumes all the arguments that follow it.
         properties.merge(ClientOptions.pairs(options.operands)) { $1 }
         properties["bootstrap.servers"] =
             options.value("--bootstrap-server") ?? properties["bootstrap.servers"]

@@ -1,10 +1,9 @@
 import Foundation
 import KafkaConfig
 
-/// The files of this machine for config providers.
+/// Gives config providers access to local files.
 struct ProvidedFiles: ConfigFiles {
-    /// The keys of a node's `server.properties` and of the environment over it, as the node itself
-    /// reads them.
+    /// Reads a node's `server.properties` with environment overrides, as the node itself does.
     static func serverProperties(
         _ path: String, _ environment: [String: String] = ProcessInfo.processInfo.environment
     ) throws -> [String: String] {

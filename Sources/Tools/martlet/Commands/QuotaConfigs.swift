@@ -8,7 +8,7 @@ struct QuotaConfigs {
         "controller_mutation_rate",
     ]
     private static let ofAddresses = ["connection_creation_rate"]
-    /// By the word for the type: the name in the protocol, and what Kafka calls one.
+    /// Maps each entity type to its protocol name and Kafka's display name.
     private static let types = [
         "users": ("user", "user-principal"), "clients": ("client-id", "client-id"),
         "ips": ("ip", "ip"),
@@ -63,7 +63,7 @@ struct QuotaConfigs {
         }
     }
 
-    /// The quotas of the entities, and of no others that have more types.
+    /// Returns the quotas of the entities, excluding entities that have additional types.
     private func quotas(
         _ cluster: AdminSession
     ) throws -> [(entity: ClientQuotaEntity, values: [String: Double])] {
@@ -76,7 +76,7 @@ struct QuotaConfigs {
         return try cluster.ask { try await $0.listClientQuotas(wanted, isStrict: true) }
     }
 
-    /// `user-principal 'alice', the default client-id`
+    /// Formats an entity, such as `user-principal 'alice', the default client-id`.
     private static func subject(_ entity: ClientQuotaEntity) -> String {
         ["users", "clients", "ips"].compactMap { types[$0] }.compactMap { type, title in
             entity[type].map { name in
@@ -132,7 +132,7 @@ struct QuotaConfigs {
 
     // MARK: Alter
 
-    /// Throws unless such configs can be changed for such entities, all in one go.
+    /// Throws unless the changes are valid for these entities and can be applied in one request.
     func check(_ changes: [(name: String, value: String?)]) throws(Failure) {
         if entities[0].type == "ips" {
             return try refuse(changes.map(\.name), "connection quota configs", "added", ", ") {

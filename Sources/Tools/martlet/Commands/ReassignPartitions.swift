@@ -181,7 +181,8 @@ enum ReassignPartitionsTool: Tool {
         return brokers
     }
 
-    /// New places for all partitions, topic by topic, each with as many replicas as partition 0.
+    /// Proposes new assignments topic by topic. Every partition gets the replication factor of its
+    /// topic's partition 0.
     private static func place(
         _ current: [TopicPartition: [Int32]], _ brokers: [UsableBroker]
     ) throws -> [TopicPartition: [Int32]] {

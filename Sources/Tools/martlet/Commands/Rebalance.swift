@@ -1,7 +1,7 @@
 import KafkaWire
 import Rebalancing
 
-/// `martlet rebalance`: moves replicas and leaders to where they should be.
+/// `martlet rebalance`: balances replicas and leaders across brokers.
 enum RebalanceTool: Tool {
     static let name = "rebalance"
     static let summary =
@@ -170,7 +170,8 @@ enum RebalanceTool: Tool {
         return problems.isEmpty ? 0 : 1
     }
 
-    /// What is in a plan file was decided when it was made.
+    /// Rejects goal options, because the goals of an existing plan file were fixed when it was
+    /// created.
     private static func refuseGoals(_ options: ParsedOptions) throws(Failure) {
         if let option = options.occurrences.first(where: { one in
             goals.contains { $0.name == one.name }

@@ -68,7 +68,7 @@ enum ReplicaVerificationTool: Tool {
             let round = try verification.round()
             for (partition, difference) in round.differences {
                 say(text(partition, difference))
-                // What follows cannot be compared.
+                // After an offset mismatch, later batches cannot be compared.
                 if case .offsets = difference { return 1 }
                 differs = true
             }

@@ -6,8 +6,9 @@ import KafkaText
 
 /// `SCRAM-SHA-256=[name=alice,password=secret]` of `storage format --add-scram` (KIP-900).
 ///
-/// Between the brackets, parted by commas: `name`; `password`, or `salt` and `saltedpassword` in
-/// base64; `iterations`, `salt`. A value may stand in double quotes.
+/// The brackets contain comma-separated fields: `name`; either `password`, or `salt` and
+/// `saltedpassword` in base64; and optionally `iterations` and `salt`. A value may be enclosed in
+/// double quotes.
 struct ScramArgument {
     private let hash: ScramHash
     private let name: String
@@ -52,7 +53,7 @@ struct ScramArgument {
         self.iterations = iterations
     }
 
-    /// The record that brings the credential.
+    /// The metadata record that stores the credential.
     var record: UserScramCredentialRecord {
         let kept =
             switch secret {
@@ -70,7 +71,7 @@ struct ScramArgument {
         return (0..<20).map { _ in UInt8.random(in: 0...255, using: &generator) }
     }
 
-    /// The mechanism, and what the brackets hold.
+    /// Parses the mechanism and the fields in the brackets.
     private static func parts(
         _ argument: String
     ) throws(Failure) -> (mechanism: String, parts: [String: String]) {

@@ -1,6 +1,7 @@
 import Foundation
 
-/// `martlet secure`: an authority of one's own, certificates, and configurations that use them.
+/// `martlet secure`: creates a private certificate authority, certificates, and configurations that
+/// use them.
 enum SecureTool: Tool {
     static let name = "secure"
     static let summary = "Set up TLS and access rules: certificates, an admin, configurations."

@@ -4,12 +4,12 @@ import KafkaConfig
 import Logging
 import MartletServer
 
-/// Where the command line hands over to the server.
+/// Starts the server from the command line.
 enum ServerLauncher {
-    /// Starts a node and returns when it has stopped; the exit code of the process.
+    /// Runs a node until it stops, and returns the process's exit code.
     ///
-    /// SIGTERM and SIGINT stop the node in order; a second one ends the process at once. A node
-    /// that cannot go on stops by itself, with exit code 1.
+    /// SIGTERM and SIGINT shut the node down gracefully; a second signal terminates the process
+    /// immediately. After a fatal failure the node stops itself, with exit code 1.
     ///
     /// - Parameter isContainer: whether to apply the variables of Kafka's container images, and to
     ///   format new log directories as those images do.

@@ -5,9 +5,9 @@ import LogStorage
 import MetadataQuorum
 
 extension InitialVoters {
-    /// Writes what a controller's metadata directory begins with: `bootstrap.checkpoint` with the
-    /// first metadata records and, for a dynamic quorum, the snapshot at offset 0 with its version
-    /// and voters (KIP-853).
+    /// Writes the initial files of a controller's metadata directory: `bootstrap.checkpoint` with
+    /// the first metadata records and, for a dynamic quorum, the snapshot at offset 0 with the
+    /// KRaft version and the voters (KIP-853).
     func write(
         bootstrap records: [MetadataRecord], at version: MetadataVersion, in directory: String,
         _ node: NodeProperties, _ fileSystem: any FileSystem

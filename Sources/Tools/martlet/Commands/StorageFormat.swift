@@ -91,14 +91,15 @@ enum StorageFormat {
                 try voters.write(
                     bootstrap: records, at: version, in: directory, node, fileSystem)
             }
-            // Last, so that a directory is formatted only once all else is there.
+            // Written last, so that a directory counts as formatted only when all other files
+            // exist.
             try MetaProperties(
                 clusterID: clusterID, nodeID: BrokerID(node.nodeID), directoryID: id
             ).write(to: directory, in: fileSystem)
         }
     }
 
-    /// The records as Kafka prints its own objects.
+    /// Formats the records as Kafka's `toString` does.
     private static func text(_ records: [MetadataRecord], _ version: MetadataVersion) -> String {
         let texts = records.map { record in
             var text = "\(record)"
@@ -107,7 +108,7 @@ enum StorageFormat {
                     "FeatureLevelRecord(name='\(feature.name)', "
                     + "featureLevel=\(feature.featureLevel))"
             }
-            // Its keys are nobody's business.
+            // Omit the credential's keys, which are secret.
             if case .userScramCredentialRecord(let user) = record {
                 text =
                     "UserScramCredentialRecord(name='\(user.name)', mechanism=\(user.mechanism), "

@@ -4,7 +4,7 @@ import PosixFiles
 
 /// `martlet storage info`.
 enum StorageInfo {
-    /// Prints what the directories hold; 1 when something is wrong with them.
+    /// Prints the directories' metadata. Returns 1 if there are problems.
     static func run(_ node: NodeProperties, _ console: Console) throws -> Int32 {
         let fileSystem = PosixFileSystem()
         var problems: [String] = []

@@ -73,7 +73,8 @@ enum StreamsGroupsTool: Tool {
             default: break
             }
             let groups = try groups(options, cluster)
-            // Nobody knows them once the group is gone.
+            // Look up the internal topics first: they cannot be determined once the group is
+            // deleted.
             let own = try ownTopics(of: groups, options, cluster)
             let code =
                 try reset?.run(groups, cluster)
@@ -162,7 +163,7 @@ enum StreamsGroupsTool: Tool {
         return Set(try groups.values.flatMap { try $0.get().inputTopics }).sorted()
     }
 
-    /// The topics of the groups' own that are to be deleted with them.
+    /// Returns the groups' internal topics that the options select for deletion.
     private static func ownTopics(
         of groups: [String], _ options: ParsedOptions, _ cluster: AdminSession
     ) throws -> [String] {
@@ -199,9 +200,9 @@ extension AdminSession {
 }
 
 extension StreamsGroupDescription {
-    /// What the group reads that it does not write itself.
+    /// The source topics that the group does not write itself.
     var inputTopics: Set<String> { Set(subtopologies.flatMap(\.sourceTopics)) }
-    /// Its repartition topics and changelogs.
+    /// The group's repartition and changelog topics.
     var ownTopics: [String] {
         subtopologies.flatMap { $0.repartitionSourceTopics + $0.changelogTopics }
     }

@@ -22,7 +22,7 @@ enum TopicCreation {
         console.print("Created topic \(name).")
     }
 
-    /// The topic that the options ask for; throws `Failure` for what cannot be.
+    /// Returns the topic that the options describe. Throws `Failure` for invalid values.
     static func topic(_ options: ParsedOptions, _ name: String) throws(Failure) -> NewTopic {
         var topic = NewTopic(
             name, partitions: try options.integer("--partitions", 1...Int32.max),
@@ -34,7 +34,7 @@ enum TopicCreation {
         return topic
     }
 
-    /// `name=value` pairs with the spaces around both gone; the last of equal names counts.
+    /// Parses `name=value` pairs, trimming both sides. The last value of a repeated name wins.
     private static func configs(_ arguments: [String]) throws(Failure) -> [String: String] {
         var configs: [String: String] = [:]
         for argument in arguments {
@@ -50,7 +50,8 @@ enum TopicCreation {
         return configs
     }
 
-    /// Brokers of each partition; `nil` when the option is not given.
+    /// Parses `--replica-assignment` into the brokers of each partition. Returns `nil` if the
+    /// option is absent.
     static func assignment(_ options: ParsedOptions) throws(Failure) -> [[BrokerID]]? {
         guard let text = options.value("--replica-assignment"), !text.isEmpty else { return nil }
         var partitions: [[BrokerID]] = []
@@ -81,7 +82,7 @@ enum TopicCreation {
 }
 
 extension String {
-    /// Without the white space at both ends.
+    /// The string without leading and trailing whitespace.
     var trimmed: String {
         var text = self[...]
         while text.first?.isWhitespace == true { text.removeFirst() }

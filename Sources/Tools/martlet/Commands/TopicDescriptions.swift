@@ -38,7 +38,7 @@ enum TopicDescriptions {
         }
     }
 
-    /// Whether one of the filters given picks the partition.
+    /// Returns whether any of the given filters matches the partition.
     private static func matches(
         _ partition: TopicDescription.Partition, _ report: TopicReport, _ options: ParsedOptions,
         _ live: Set<BrokerID>
@@ -95,7 +95,7 @@ enum TopicDescriptions {
         }.whole { $0 }.values.sorted { $0.name < $1.name }
     }
 
-    /// What is being reassigned; nothing where the cluster does not say.
+    /// Returns the reassignments in progress, or none if the cluster does not support listing them.
     private static func reassignments(
         _ cluster: AdminSession
     ) throws -> [TopicPartition: OngoingReassignment] {

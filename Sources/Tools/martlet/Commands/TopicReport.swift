@@ -4,7 +4,7 @@ import MartletClient
 struct TopicReport {
     var topic: TopicDescription
     var configs: [ConfigEntry] = []
-    /// What is under way, of this topic and of others.
+    /// The reassignments in progress, for all topics.
     var reassignments: [TopicPartition: OngoingReassignment] = [:]
 
     private var changedConfigs: [ConfigEntry] { configs.filter { !$0.isDefault } }
@@ -27,7 +27,7 @@ struct TopicReport {
             + changedConfigs.map { "\($0.name)=\($0.value ?? "null")" }.joined(separator: ",")
     }
 
-    /// `min.insync.replicas`, 1 when the broker does not say.
+    /// `min.insync.replicas`, or 1 if the broker does not report it.
     var minInSyncReplicas: Int {
         configs.first { $0.name == "min.insync.replicas" }?.value.flatMap { Int($0) } ?? 1
     }
@@ -36,7 +36,7 @@ struct TopicReport {
         reassignments[TopicPartition(topic: topic.name, partition: partition.partition)]
     }
 
-    /// Replicas that the partition has or, in a reassignment, had before.
+    /// Returns the partition's replica count, excluding replicas that a reassignment is adding.
     func replicationFactor(of partition: TopicDescription.Partition) -> Int {
         let count = partition.replicas.count
         guard let move = reassignment(of: partition) else { return count }
@@ -45,7 +45,7 @@ struct TopicReport {
             ? count - move.adding.count : count
     }
 
-    /// The line that Kafka prints of a partition.
+    /// Returns the line that Kafka prints for a partition.
     func line(of partition: TopicDescription.Partition) -> String {
         var line = "\tTopic: \(topic.name)\tPartition: \(partition.partition)"
         line += "\tLeader: \(partition.leader?.description ?? "none")"
@@ -60,7 +60,7 @@ struct TopicReport {
             + "\tLastKnownElr: \(partition.lastKnownEligibleLeaders.map(Self.list) ?? "N/A")"
     }
 
-    /// The same as JSON.
+    /// The report as JSON.
     var json: JSON {
         .object([
             ("topic", .string(topic.name)), ("topicId", .string(topic.id.description)),

@@ -117,7 +117,8 @@ enum TopicsTool: Tool {
         }
     }
 
-    /// Names of all topics that `--topic` matches, sorted; empty when none does and none must.
+    /// Returns the sorted names of the topics that match `--topic`. Throws if none matches and
+    /// `mustExist` is set.
     static func names(
         _ options: ParsedOptions, _ cluster: AdminSession, mustExist: Bool
     ) throws -> [String] {

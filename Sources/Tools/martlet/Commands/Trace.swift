@@ -1,6 +1,6 @@
 import MartletClient
 
-/// `martlet trace`: what nodes still know of one record.
+/// `martlet trace`: shows the information that nodes still have about one record.
 enum TraceTool: Tool {
     static let name = "trace"
     static let summary =

@@ -68,7 +68,7 @@ enum TransactionsTool: Tool {
         return 0
     }
 
-    /// What the verb does, with its options checked.
+    /// Validates the verb's options and returns its action.
     private static func action(
         _ verb: String, _ options: ParsedOptions
     ) throws -> (AdminSession, Console) throws -> Void {
@@ -112,7 +112,7 @@ enum TransactionsTool: Tool {
         return TopicPartition(topic: topic, partition: number ?? 0)
     }
 
-    /// Runs `body`; an error of it becomes "`what`: cause".
+    /// Runs `body`, converting any error into the failure "`what`: cause".
     static func reporting<Value>(
         _ what: String, _ body: () throws -> Value
     ) throws(Failure) -> Value {

@@ -1,25 +1,25 @@
 import KafkaText
 
-/// What the console consumer is asked to do.
+/// The parsed options of the console consumer.
 struct ConsumptionPlan {
     var partition: Int32?
     var start: RecordReader.Start
-    /// Where to go on after an offset that is not in the log any more.
+    /// Where to resume if an offset is no longer in the log.
     var reset: RecordReader.Start
-    /// Records to print; `nil`: no end.
+    /// The number of records to print; `nil` for no limit.
     var maxMessages: Int?
-    /// Milliseconds without a record after which to stop; `nil`: never.
+    /// The idle time in milliseconds after which to stop; `nil` for no timeout.
     var timeout: Int64?
     var readCommitted: Bool
     var formatter: any RecordFormatter
-    /// Whether to go on after a record that cannot be printed.
+    /// Whether to continue after a record that cannot be printed.
     var skipsBadRecords: Bool
-    /// The group to be a member of; `nil`: read without one.
+    /// The consumer group to join; `nil` to consume without a group.
     var group: String?
     /// Settings of the consumer from files and arguments.
     var properties: [String: String]
 
-    /// Throws `Failure` for options that do not go together.
+    /// Throws `Failure` for incompatible options.
     init(_ options: ParsedOptions) throws {
         _ = try options.exactlyOne(of: ["--topic", "--include"], "The command")
         _ = try options.required("--bootstrap-server")
@@ -40,7 +40,7 @@ struct ConsumptionPlan {
         skipsBadRecords = options.has("--skip-message-on-error")
     }
 
-    /// Whether a record after the first `count` is wanted.
+    /// Returns whether to consume another record after `count` records.
     func wantsMore(after count: Int) -> Bool { maxMessages.map { count < $0 } ?? true }
 
     private static func check(_ options: ParsedOptions) throws(Failure) {
@@ -72,7 +72,7 @@ struct ConsumptionPlan {
         return given.first
     }
 
-    /// The consumer's settings, with those of the options.
+    /// Returns the consumer's properties, including those derived from options.
     func consumerProperties(_ servers: String) -> [String: String] {
         var all = properties
         all["bootstrap.servers"] = servers
@@ -98,7 +98,7 @@ struct ConsumptionPlan {
         switch text {
         case "earliest": return .earliest
         case "latest": return .latest
-        // The client takes `by_duration:…` and `none`, and refuses the rest.
+        // The client accepts `by_duration:…` and `none`, and rejects other values.
         default: return .asConfigured
         }
     }

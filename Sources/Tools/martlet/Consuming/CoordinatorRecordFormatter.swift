@@ -2,7 +2,7 @@ import KafkaWire
 
 /// Writes records as the console consumer prints them.
 protocol RecordFormatter {
-    /// Appends the record's text to `out`; throws when the record is not what it should be.
+    /// Appends the formatted record to `out`. Throws if the record is malformed.
     func write(_ record: ConsumedRecord, to out: inout [UInt8]) throws(Failure)
 }
 
@@ -11,8 +11,8 @@ struct NoFormatter: RecordFormatter {
     func write(_ record: ConsumedRecord, to out: inout [UInt8]) {}
 }
 
-/// Prints records of the coordinators' topics as JSON, one a line: those of some types, of which
-/// the value may be missing (a tombstone).
+/// Prints selected record types of the coordinators' topics as JSON, one per line. The value may be
+/// null (a tombstone).
 struct CoordinatorRecordFormatter: RecordFormatter {
     private let schemas: [RecordSchema]
 
@@ -24,7 +24,8 @@ struct CoordinatorRecordFormatter: RecordFormatter {
         schemas = known
     }
 
-    /// Kafka's formatter of this class name; `nil` for others.
+    /// Creates the equivalent of Kafka's formatter with this class name. Returns `nil` for other
+    /// names.
     init?(className: some StringProtocol) {
         switch className {
         case "OffsetsMessageFormatter": self.init(keys: ["LegacyOffsetCommit", "OffsetCommit"])

@@ -1,31 +1,32 @@
 import Foundation
 import KafkaConfig
 
-/// Kafka's own deserializers (`org.apache.kafka.common.serialization`), as far as they make text.
+/// Kafka's built-in deserializers (`org.apache.kafka.common.serialization`), reduced to producing
+/// text.
 enum Deserializer: String, CaseIterable {
     case string, long, integer, short, double, float, boolean, uuid, void
     /// Printable ASCII as it is, other bytes as `\xHH`.
     case bytes
-    /// The bytes as they are, where Java would print the address of an object.
+    /// Prints the raw bytes, where Java would print an object's address.
     case byteArray, byteBuffer
 
-    /// Takes a class name, with or without its package, or what it begins with: `Long`.
+    /// Accepts a class name with or without its package, or just the type prefix, such as `Long`.
     init?(className: String) {
         let package = "org.apache.kafka.common.serialization."
         var name = className.trimmed[...]
         if name.hasPrefix(package) { name = name.dropFirst(package.count) }
         let short = name.hasSuffix("Deserializer") ? name.dropLast(12) : name
         let known = Self.allCases.first { $0.rawValue.lowercased() == short.lowercased() }
-        // Classes of others that are called so make text of the bytes too.
+        // Third-party classes named `…StringDeserializer` are also treated as string deserializers.
         guard let found = known ?? (name.hasSuffix("StringDeserializer") ? .string : nil) else {
             return nil
         }
         self = found
     }
 
-    /// The text that stands for a value's bytes.
+    /// Returns the printable form of a serialized value.
     ///
-    /// - Throws: when these are no value of the type.
+    /// - Throws: if the bytes are not a valid value of the type.
     func text(_ bytes: [UInt8]) throws(Failure) -> [UInt8] {
         let text: String
         switch self {
@@ -55,7 +56,7 @@ enum Deserializer: String, CaseIterable {
         Failure("the \(rawValue) deserializer got \(found)")
     }
 
-    /// The bits of a number, the highest byte first.
+    /// Decodes a big-endian number of `size` bytes.
     private func number(_ bytes: [UInt8], size: Int) throws(Failure) -> UInt64 {
         guard bytes.count == size else { throw refusal("\(bytes.count) bytes, not \(size)") }
         return bytes.reduce(0) { $0 << 8 | UInt64($1) }

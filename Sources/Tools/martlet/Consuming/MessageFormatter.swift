@@ -31,10 +31,11 @@ struct MessageFormatter: RecordFormatter {
     private let valueDeserializer: Deserializer
     private let headersDeserializer: Deserializer
 
-    /// Takes `print.timestamp`, `print.key`, `print.offset`, `print.partition`, `print.headers`,
+    /// Accepts `print.timestamp`, `print.key`, `print.offset`, `print.partition`, `print.headers`,
     /// `print.epoch`, `print.delivery`, `print.value`, `key.separator`, `line.separator`,
     /// `headers.separator`, `null.literal`, `key.deserializer`, `value.deserializer` and
-    /// `headers.deserializer`. Deserializers that are not Kafka's own are Java classes: an error.
+    /// `headers.deserializer`. Throws for a deserializer that is not built into Kafka, because Java
+    /// classes cannot be loaded.
     init(_ properties: [String: String]) throws(Failure) {
         func deserializer(_ name: String) throws(Failure) -> Deserializer {
             guard let value = properties[name] else { return .string }
@@ -71,7 +72,8 @@ struct MessageFormatter: RecordFormatter {
 
     /// Appends the record's line to `out`.
     ///
-    /// Kafka ends each column but the last with the key separator, and the last with the line's.
+    /// As in Kafka, the last column ends with the line separator, and all others with the key
+    /// separator.
     func write(_ record: ConsumedRecord, to out: inout [UInt8]) throws(Failure) {
         var columns: [[UInt8]] = []
         if printsTimestamp {
@@ -105,7 +107,7 @@ struct MessageFormatter: RecordFormatter {
         out += lineSeparator
     }
 
-    /// What stands for a key or value; the deserializer never sees null.
+    /// Returns the printable form of a key or value. Null is never passed to the deserializer.
     private func text(
         _ bytes: [UInt8]?, _ deserializer: Deserializer, _ what: String, of record: ConsumedRecord
     ) throws(Failure) -> [UInt8] {

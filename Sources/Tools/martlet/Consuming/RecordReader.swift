@@ -2,18 +2,19 @@ import ClientCore
 import KafkaWire
 import MartletClient
 
-/// Reads records, as a member of a group, which commits what was handed on, or without one.
+/// Consumes records with or without a group. In a group, it commits the records that were delivered
+/// to the caller.
 final class RecordReader {
-    /// Where to begin without a group.
+    /// The start position when consuming without a group.
     enum Start: Equatable {
         case earliest
         case latest
         case offset(Int64)
-        /// Where `auto.offset.reset` says.
+        /// The position given by `auto.offset.reset`.
         case asConfigured
     }
 
-    /// What a group subscribes to.
+    /// The subscription of a group member.
     enum Topics {
         case name(String)
         case pattern(String)
@@ -21,9 +22,9 @@ final class RecordReader {
 
     private let consumer: Consumer
     private let commits: Bool
-    /// The last record that was handed on, and so what is committed at the end.
+    /// The last delivered record, which determines the final commit.
     private var last: ConsumerRecord?
-    /// Time for a topic to be made that does not exist yet.
+    /// How long to wait for a topic that does not exist yet.
     private static let patience = Duration.seconds(3)
 
     private init(_ settings: ConsumerSettings) throws {
@@ -38,9 +39,9 @@ final class RecordReader {
         return settings
     }
 
-    /// A member of a group.
+    /// Creates a reader that joins a group.
     ///
-    /// - Parameter properties: the consumer's settings under Kafka's names, `group.id` among them.
+    /// - Parameter properties: the consumer's settings under Kafka's names, including `group.id`.
     convenience init(_ topics: Topics, _ properties: [String: String]) throws {
         try self.init(try Self.settings(properties))
         switch topics {
@@ -53,9 +54,9 @@ final class RecordReader {
         }
     }
 
-    /// A reader of all partitions that topics have now, or of `only` one.
+    /// Creates a reader for all current partitions of the topics, or for `only` one.
     ///
-    /// - Throws: for a topic that does not exist after a while.
+    /// - Throws: if a topic still does not exist after the timeout.
     convenience init(
         topics: [String], only partition: Int32?, from start: Start, _ properties: [String: String]
     ) throws {
@@ -88,7 +89,7 @@ final class RecordReader {
         }
     }
 
-    /// Waits a little for records; hands them to `body` until it returns false.
+    /// Polls briefly, and passes each record to `body` until it returns false.
     func poll(_ body: (ConsumedRecord) throws -> Bool) throws {
         let consumer = consumer
         let batch = try blocking { () async throws(ClientError) in
@@ -101,13 +102,13 @@ final class RecordReader {
         }
     }
 
-    /// Ends it. In a group, records of the last batch that were not handed on stay to be read.
+    /// Closes the reader. In a group, undelivered records of the last batch are not committed.
     func close() throws {
         let consumer = consumer
         defer { blocking { await consumer.close() } }
         guard commits, let last else { return }
         let id = TopicPartition(topic: last.topic, partition: last.partition)
-        // A partition that went to another member is that one's affair.
+        // Skip a partition that was reassigned to another member.
         if consumer.assignment.contains(id) { try consumer.seek(id, to: last.offset + 1) }
     }
 

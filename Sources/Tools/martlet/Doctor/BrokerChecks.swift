@@ -1,6 +1,6 @@
 import KafkaWire
 
-/// Rules on what brokers are configured to, and on how they are reached.
+/// Checks of broker configuration and reachability.
 extension ClusterPicture {
     func absentBrokers() -> [Finding] {
         brokers.filter { $0.reach == .isAway }.map { broker in
@@ -84,13 +84,13 @@ extension ClusterPicture {
     }
 }
 
-/// A listener as `listeners` names it.
+/// One entry of the `listeners` config.
 struct ListenerText {
     /// `NAME://host:port`
     var text: String
     var securityProtocol: String
 
-    /// The listeners that a broker's configs name.
+    /// Parses the listeners from a broker's configs.
     static func all(_ settings: [String: String]) -> [ListenerText] {
         var protocols: [String: String] = [:]
         for pair in list(settings["listener.security.protocol.map"]) {

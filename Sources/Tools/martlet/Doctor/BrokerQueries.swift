@@ -3,12 +3,12 @@ import KafkaProtocol
 import MartletClient
 import MartletServer
 
-/// Asks each broker who it is and how it is set up.
+/// Queries each broker's identity and configuration.
 struct BrokerQueries {
     let session: CautiousSession
     let clusterID: String
 
-    /// The brokers behind the addresses that the cluster tells.
+    /// Probes the brokers at their advertised addresses.
     func brokers(_ nodes: [ClusterDescription.Node]) -> [ClusterPicture.Broker] {
         let asked = nodes.filter { !$0.isFenced && HostNames.isKnown($0.address.host) }
         let resources = asked.map { ConfigResource.broker($0.id) }
@@ -35,10 +35,10 @@ struct BrokerQueries {
         }
     }
 
-    /// What an error of a question to the broker's address says of it.
+    /// Classifies a broker's reachability from the error of a request to its address.
     private func reach(_ error: ClientError, _ id: BrokerID) -> ClusterPicture.Broker.Reach {
         switch error {
-        // Each broker describes itself alone.
+        // A broker rejects requests for another broker's configs.
         case .broker(.invalidRequest, _): return .leadsElsewhere("another broker of the cluster")
         case .disconnected(let reason): return .refuses(reason)
         case .timedOut: return .refuses("no answer in time")
@@ -48,7 +48,7 @@ struct BrokerQueries {
         }
     }
 
-    /// Whether the broker of that id belongs to this cluster.
+    /// Checks whether the broker at this ID's address belongs to this cluster.
     private func whoAnswers(for id: BrokerID) -> ClusterPicture.Broker.Reach {
         let answer = session.ask(.settings, "broker \(id)") {
             try await $0.send(DescribeClusterRequest(), to: .broker(id)).response
@@ -61,10 +61,10 @@ struct BrokerQueries {
 }
 
 extension ClusterPicture.Broker {
-    /// Takes the broker's configs.
+    /// Records the broker's configs.
     fileprivate mutating func take(_ entries: [ConfigEntry]) {
         for entry in entries { settings[entry.name] = entry.value }
-        // Apache Kafka's nodes have none of Martlet's keys, and serve their own.
+        // Skip Apache Kafka nodes: they have none of Martlet's keys and implement their own.
         guard settings["martlet.durability"] != nil else { return }
         let given = entries.filter { entry in
             entry.synonyms.contains { $0.name == entry.name && $0.source == .staticBroker }
@@ -77,7 +77,7 @@ extension ClusterPicture.Broker {
 }
 
 extension NodeMeasures {
-    /// Asks a broker's HTTP listener, on `address` or where its configs say.
+    /// Fetches a broker's metrics over HTTP, from `address` or else from its configured listener.
     static func ask(
         _ broker: ClusterPicture.Broker, at address: BrokerAddress?
     ) throws(MetricsQuery.Refusal) -> NodeMeasures {
@@ -92,7 +92,7 @@ extension NodeMeasures {
         return measures
     }
 
-    /// Where a broker answers HTTP, as its configs say.
+    /// Returns the address of a broker's HTTP listener, according to its configs.
     static func listener(
         of broker: ClusterPicture.Broker
     ) throws(MetricsQuery.Refusal) -> BrokerAddress {
@@ -116,7 +116,8 @@ extension NodeMeasures {
         return listener
     }
 
-    /// Whether they are the broker's, and not those of another node on the same machine.
+    /// Returns whether these metrics belong to the broker, and not to another node on the same
+    /// machine.
     private func isOf(_ broker: ClusterPicture.Broker) -> Bool {
         let known = [
             broker.address, broker.settings["listeners"], broker.settings["advertised.listeners"],

@@ -1,14 +1,14 @@
 import MartletClient
 
-/// A session with a cluster of which parts may not answer: what cannot be seen is noted, and the
-/// rest goes on.
+/// An admin session that tolerates partial failures: it records each failed query as a gap and
+/// continues.
 final class CautiousSession {
     let cluster: AdminSession
     private(set) var gaps: [ClusterPicture.Gap] = []
 
     init(_ cluster: AdminSession) { self.cluster = cluster }
 
-    /// Notes that something cannot be seen; once for each source and subject.
+    /// Records a gap, at most once per source and subject.
     func note(_ source: ClusterPicture.Source, _ subject: String, _ reason: String) {
         guard !gaps.contains(where: { $0.source == source && $0.subject == subject }) else {
             return
@@ -16,7 +16,7 @@ final class CautiousSession {
         gaps.append(.init(source: source, subject: subject, reason: reason))
     }
 
-    /// What `body` asks the cluster for; `nil` when it fails.
+    /// Runs `body` with the admin client. On failure, records a gap and returns `nil`.
     func ask<Value: Sendable>(
         _ source: ClusterPicture.Source, _ subject: String = "",
         _ body: @escaping @Sendable (Admin) async throws -> Value
@@ -27,7 +27,7 @@ final class CautiousSession {
         }
     }
 
-    /// Those results that are there; the others are noted.
+    /// Returns the successful results, and records a gap for each failure.
     func found<Key: Comparable, Value>(
         _ source: ClusterPicture.Source, _ results: [Key: Result<Value, ClientError>]?,
         _ subject: (Key) -> String

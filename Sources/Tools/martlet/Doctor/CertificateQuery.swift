@@ -4,16 +4,16 @@ import NIOCore
 import NIOPosix
 import NIOSSL
 
-/// Reads until when the certificate is valid that a TLS listener shows. Whether it is trusted is
-/// the client's affair, which has connected there already.
+/// Reads the expiry time of a TLS listener's certificate. It does not check trust, which is left to
+/// the client that has already connected there.
 enum CertificateQuery {
-    /// Why it cannot be read.
+    /// The reason the certificate cannot be read.
     struct Refusal: Error {
         let reason: String
     }
     private static let patience = TimeAmount.seconds(10)
 
-    /// When the certificate at `host:port` ends, in milliseconds since 1970.
+    /// Returns the expiry time of the certificate at `host:port`, in milliseconds since 1970.
     static func end(at text: String) throws(Refusal) -> Int64 {
         do {
             guard let address = try BrokerAddress.list(text).first else {
@@ -43,7 +43,7 @@ enum CertificateQuery {
                             if let own = chain.first {
                                 end.succeed(Int64(own.notValidAfter) * 1000)
                             }
-                            // Seen: there is nothing to say on this connection.
+                            // Only the certificate was needed, so abort the handshake.
                             verdict.succeed(.failed)
                         })
                     try channel.pipeline.syncOperations.addHandler(handler)

@@ -1,55 +1,57 @@
 import KafkaWire
 
-/// A cluster as it is seen from outside: all that the checks go by. Times are milliseconds since
-/// 1970 by the clock of this machine.
+/// A snapshot of a cluster as seen by a client, and the only input of the checks. Times are
+/// milliseconds since 1970 on the local clock.
 struct ClusterPicture {
-    /// The options with which a remedy's command reaches the cluster.
+    /// The connection options to include in suggested commands.
     var connection = "--bootstrap-server …"
     /// Registered brokers, by id.
     var brokers: [Broker] = []
-    /// By name.
+    /// The topics, by name.
     var topics: [String: Topic] = [:]
-    /// Of the partitions whose age mattered.
+    /// Record ages, for the partitions where a check needs them.
     var ages: [TopicPartition: Ages] = [:]
     var transactions: [HangingTransactionSeen] = []
     var certificates: [Certificate] = []
-    /// What changes from moment to moment.
+    /// The latest sample of the cluster's changing state.
     var now = Moment()
-    /// The same some seconds earlier, where something could not be told by one look.
+    /// A sample from a few seconds earlier, taken only if one sample was inconclusive.
     var before: Moment?
-    /// What could not be seen.
+    /// The information that could not be collected.
     var gaps: [Gap] = []
 
-    /// What can be asked only of some nodes, or not from everywhere.
+    /// A kind of information that may be unavailable from some nodes or some locations.
     enum Source: String {
         case settings, directories, metrics, offsets, groups, quorum, transactions, certificates
     }
 
-    /// Something that could not be seen.
+    /// A piece of information that could not be collected.
     struct Gap: Equatable {
         var source: Source
         /// `broker 2`, `group readers`; empty for the cluster.
         var subject: String
-        /// Half a sentence: `it does not answer`.
+        /// A clause for the report, such as `it does not answer`.
         var reason: String
     }
 
     struct Topic {
         var isInternal = false
         var minInSyncReplicas: Int64 = 1
-        /// Set for the topic itself.
+        /// Whether unclean elections are enabled by a topic-level override.
         var allowsUncleanElections = false
-        /// `nil`: for ever, as for the bytes of a partition; for compacted topics, too.
+        /// The retention limits by time and by partition size; `nil` if unlimited, as for compacted
+        /// topics.
         var retentionMs: Int64?
         var retentionBytes: Int64?
     }
 
     /// How old the records of a partition are, by their timestamps.
     struct Ages {
-        /// The first offset whose record is younger than a minute; the log's end without one.
+        /// The first offset whose record is less than a minute old; the log end offset if there is
+        /// none.
         var lastMinute: Int64
-        /// The first offset whose record has more than a fifth of `retention.ms` to live; `nil`
-        /// without a limit.
+        /// The first offset whose record has more than a fifth of `retention.ms` left; `nil` if
+        /// retention is unlimited.
         var safe: Int64?
     }
 
@@ -61,9 +63,9 @@ struct ClusterPicture {
     }
 
     struct Certificate {
-        /// Where it was shown.
+        /// The address that presented the certificate.
         var address: String
-        /// When it ends.
+        /// The expiry time.
         var end: Int64
     }
 }
@@ -80,17 +82,17 @@ extension ClusterPicture {
         var leader: Int32?
         var replicas: [Int32] = []
         var inSync: [Int32] = []
-        /// The first offset and the end; `nil` where the leader was not to be asked.
+        /// The log start and end offsets; `nil` if the leader could not be queried.
         var start: Int64?
         var end: Int64?
-        /// Bytes that replicas have less than the leader, by broker.
+        /// The number of bytes by which replicas trail the leader, by broker.
         var missing: [Int32: Int64] = [:]
     }
 
-    /// A group of consumers.
+    /// A consumer group.
     struct Group {
         var id: String
-        /// What its members read now.
+        /// The partitions currently assigned to its members.
         var assigned: [TopicPartition] = []
         var hasMembers = false
         var committed: [TopicPartition: Int64] = [:]
@@ -101,35 +103,36 @@ extension ClusterPicture {
         var id: Int32
         /// The id of its metadata directory, `nil` in a quorum of fixed voters.
         var directoryID: String?
-        /// Milliseconds since the leader heard of it; `nil`: never in this epoch.
+        /// Milliseconds since its last fetch from the leader; `nil` if it has not fetched in this
+        /// epoch.
         var silentMs: Int64?
     }
 
     struct Broker {
-        /// Whether its advertised address leads to it.
+        /// Whether the broker is reachable at its advertised address.
         enum Reach: Equatable {
             case answers
-            /// Registered, and the controller has lost it.
+            /// Registered, but fenced by the controller.
             case isAway
             case unknownHost
             case refuses(String)
-            /// Somebody else listens there.
+            /// Another node listens at that address.
             case leadsElsewhere(String)
         }
         var id: Int32
-        /// `host:port` as the cluster tells clients.
+        /// The advertised `host:port`.
         var address: String
         var reach = Reach.answers
-        /// Its own configs, by key.
+        /// The broker's configs, by key.
         var settings: [String: String] = [:]
-        /// Keys of its `server.properties` that it does not know, and those that have no effect.
+        /// The keys in its `server.properties` that are unknown, and those that have no effect.
         var unknownSettings: [String] = []
         var idleSettings: [String] = []
-        /// By path.
+        /// The log directories, by path.
         var directories: [String: Directory] = [:]
         var measures: NodeMeasures?
 
-        /// Bytes of all replicas.
+        /// The total size of all replicas in bytes.
         var bytes: Int64 {
             directories.values.reduce(0) { $0 + $1.replicas.values.reduce(0, +) }
         }
@@ -139,16 +142,16 @@ extension ClusterPicture {
         var hasFailed = false
         var totalBytes: Int64?
         var freeBytes: Int64?
-        /// Bytes of each replica.
+        /// The size of each replica in bytes.
         var replicas: [TopicPartition: Int64] = [:]
     }
 }
 
 extension ClusterPicture {
-    /// Brokers whose answers count.
+    /// The brokers that are reachable at their advertised address.
     var answering: [Broker] { brokers.filter { $0.reach == .answers } }
 
-    /// Time between the two looks in seconds, as a text.
+    /// The time between the two samples, formatted in seconds.
     var interval: String {
         let milliseconds = before.map { now.time - $0.time } ?? 0
         return "\((milliseconds + 500) / 1000) s"

@@ -1,4 +1,4 @@
-/// What the checks say of a picture, as text and as JSON.
+/// The findings of the checks for a `ClusterPicture`, as text and as JSON.
 struct DoctorReport {
     private let picture: ClusterPicture
     let findings: [(check: String, finding: Finding)]
@@ -8,14 +8,14 @@ struct DoctorReport {
         findings = checks.flatMap { check in check.find(picture).map { (check.name, $0) } }
     }
 
-    /// The checks that a gap concerns.
+    /// Returns the names of the checks affected by a gap.
     private func checks(_ gap: ClusterPicture.Gap) -> [String] {
         Check.all.filter { $0.source == gap.source }.map(\.name)
     }
 
     // MARK: Text
 
-    /// Findings of one check that are printed whole.
+    /// The maximum number of findings printed in full per check.
     static let shown = 5
 
     var text: String {
@@ -40,7 +40,7 @@ struct DoctorReport {
             + " in \(seen).\n"
     }
 
-    /// Checks in their order with what they found.
+    /// The findings grouped by check, in check order.
     private var byCheck: [(name: String, findings: [Finding])] {
         var all: [(name: String, findings: [Finding])] = []
         for (name, finding) in findings {

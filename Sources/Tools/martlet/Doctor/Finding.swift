@@ -1,24 +1,24 @@
-/// Something that is wrong, or will be.
+/// A current or impending problem.
 struct Finding: Equatable {
-    /// What is affected: `topic orders`, `broker 2`, `cluster`.
+    /// The affected entity: `topic orders`, `broker 2`, `cluster`.
     var subject: String
-    /// What is so, with its numbers.
+    /// The observed condition, with its figures.
     var cause: String
-    /// What comes of it.
+    /// The consequence of the problem.
     var effect: String
-    /// What to do.
+    /// The recommended fix.
     var remedy: String
-    /// The command that does it; `nil` where no single one can.
+    /// The command that applies the fix; `nil` if no single command can.
     var command: String?
 }
 
-/// One rule: looks at a picture and says what is wrong with it.
+/// A rule that inspects a `ClusterPicture` and returns findings.
 struct Check: Sendable {
-    /// What it is called in the output and in scripts.
+    /// The check's name in the output and in scripts.
     let name: String
-    /// What it finds, for the manual.
+    /// A description for the manual.
     let about: String
-    /// What it needs to see that may be out of sight.
+    /// The information that the check needs and that may be unavailable.
     let source: ClusterPicture.Source?
     let find: @Sendable (ClusterPicture) -> [Finding]
 

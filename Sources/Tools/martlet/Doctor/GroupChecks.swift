@@ -1,7 +1,7 @@
 import KafkaText
 import KafkaWire
 
-/// Rules on groups of consumers, and on transactions.
+/// Checks of consumer groups and transactions.
 extension ClusterPicture {
     func groupsWithoutCommits() -> [Finding] {
         guard let before else { return [] }
@@ -10,7 +10,7 @@ extension ClusterPicture {
             guard group.committed.isEmpty, let earlier, earlier.committed.isEmpty else {
                 return nil
             }
-            // What came while its members had the partition.
+            // Count the records appended to partitions that were assigned in both samples.
             let arrived = group.assigned.filter(earlier.assigned.contains).reduce(Int64(0)) {
                 $0 + max(0, (now.partitions[$1]?.end ?? 0) - (before.partitions[$1]?.end ?? .max))
             }
@@ -26,7 +26,7 @@ extension ClusterPicture {
         }
     }
 
-    /// Records between what was committed and the log's end.
+    /// Returns the number of records between the committed offset and the log end offset.
     private func lag(_ group: Group, _ id: TopicPartition, _ moment: Moment) -> Int64? {
         guard let committed = group.committed[id], let end = moment.partitions[id]?.end else {
             return nil
@@ -93,7 +93,8 @@ extension ClusterPicture {
         return texts.compactMap(\.self).joined(separator: ",")
     }
 
-    /// Whether the next record of the group goes before the group gets to it, at its pace.
+    /// Returns whether retention will delete the group's next records before it reads them at its
+    /// current rate.
     private func isEndangered(_ id: TopicPartition, _ group: Group) -> Bool {
         guard let committed = group.committed[id], let partition = now.partitions[id],
             let start = partition.start, let end = partition.end, committed >= start,
@@ -103,7 +104,7 @@ extension ClusterPicture {
         let pace = earlier.map { Double(committed - $0) } ?? 0
         let window = Double(before.map { now.time - $0.time } ?? 0)
         if let limit = topic.retentionMs, let safe = ages[id]?.safe, committed < safe {
-            // A fifth of the time is left, at most, in which to read what is that old.
+            // At most a fifth of the retention time remains to read these records.
             let needed = pace > 0 ? Double(safe - committed) / pace * window : .infinity
             if needed > Double(limit) / 5 { return true }
         }
@@ -158,7 +159,7 @@ extension ClusterPicture {
 }
 
 extension Int64 {
-    /// The product, or the greatest number there is.
+    /// Returns the product, or `.max` on overflow.
     fileprivate func multipliedOrMax(by factor: Int64) -> Int64 {
         let (product, overflows) = multipliedReportingOverflow(by: factor)
         return overflows ? .max : product

@@ -1,17 +1,17 @@
 import KafkaWire
 
-/// Rules on who has how much to do.
+/// Checks of how load is distributed.
 extension ClusterPicture {
-    /// How far above the mean a broker may be.
+    /// The maximum ratio of a broker's load to the mean.
     private static let tolerance = 1.3
-    /// A difference that matters to nobody.
+    /// The leader count difference below which skew is ignored.
     private static let fewLeaders: Int64 = 5
-    /// Records below which chance decides where they go.
+    /// The record count below which skew may be due to chance.
     private static let fewRecords: Int64 = 10_000
 
-    /// The broker with the most, of those that have far more than the mean.
+    /// Returns the most loaded of the brokers that are far above the mean.
     ///
-    /// - Parameter slack: by how much a broker may exceed the mean in any case.
+    /// - Parameter slack: the amount by which a broker may always exceed the mean.
     private func overloaded(
         _ amounts: [Int32: Int64], slack: (Int32) -> Int64
     ) -> (id: Int32, amount: Int64, mean: Int64)? {
@@ -53,7 +53,7 @@ extension ClusterPicture {
     func byteSkew() -> [Finding] {
         let holders = answering.filter { !$0.directories.isEmpty }
         let amounts = Dictionary(uniqueKeysWithValues: holders.map { ($0.id, $0.bytes) })
-        // A hundredth of its disks matters to no broker.
+        // Ignore differences below 1% of a broker's disk capacity.
         let slack = Dictionary(
             uniqueKeysWithValues: holders.map { broker in
                 let sizes = broker.directories.values.map { $0.totalBytes ?? 0 }
@@ -101,7 +101,8 @@ extension ClusterPicture {
 }
 
 extension ClusterPicture.Partition {
-    /// The leader, unless it stands in for a preferred replica that no election could choose now.
+    /// The current leader, or the preferred replica if it is out of the ISR and so cannot be
+    /// elected now.
     fileprivate var rightfulLeader: Int32? {
         guard let preferred = replicas.first, !inSync.contains(preferred) else { return leader }
         return preferred

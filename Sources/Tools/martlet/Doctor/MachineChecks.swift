@@ -1,6 +1,6 @@
 import KafkaWire
 
-/// Rules on disks, clocks and processes.
+/// Checks of disks, clocks and processes.
 extension ClusterPicture {
     /// The directories of all brokers, in order.
     private var directories: [(broker: Broker, path: String, Directory)] {
@@ -83,7 +83,7 @@ extension ClusterPicture {
         guard let last = clocks.min(by: { $0.ahead.upperBound < $1.ahead.upperBound }),
             let first = clocks.max(by: { $0.ahead.lowerBound < $1.ahead.lowerBound })
         else { return [] }
-        // At least so much, however long the answers were under way.
+        // A lower bound on the clock difference, regardless of network latency.
         let apart = first.ahead.lowerBound - last.ahead.upperBound
         guard apart > 1000 else { return [] }
         return [

@@ -3,15 +3,15 @@ import NIOCore
 import NIOHTTP1
 import NIOPosix
 
-/// Asks a node's HTTP listener.
+/// Queries a node's HTTP listener.
 enum MetricsQuery {
-    /// Why there is no answer.
+    /// The reason the request failed.
     struct Refusal: Error {
         let reason: String
     }
     private static let patience = TimeAmount.seconds(10)
 
-    /// The text that `http://host:port/path` answers.
+    /// Returns the response body of `http://host:port/path`.
     static func text(
         _ address: BrokerAddress, _ path: String = "/metrics"
     ) throws(Refusal) -> String {
@@ -48,7 +48,7 @@ enum MetricsQuery {
     }
 }
 
-/// Gathers the answer to one request.
+/// Collects the response to one request.
 private final class MetricsReader: ChannelInboundHandler {
     typealias InboundIn = HTTPClientResponsePart
     private let answer: EventLoopPromise<String>

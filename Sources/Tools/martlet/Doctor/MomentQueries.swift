@@ -1,12 +1,12 @@
 import KafkaText
 import MartletClient
 
-/// Looks at what changes from moment to moment: partitions, disks, groups, voters.
+/// Samples the cluster's changing state: partitions, disks, groups and voters.
 struct MomentQueries {
     let session: CautiousSession
 
-    /// - Parameter brokers: get the directories that they have now.
-    /// - Throws: when the cluster's topics are not told.
+    /// - Parameter brokers: updated with their current log directories.
+    /// - Throws: if the cluster's topics cannot be described.
     func look(_ brokers: inout [ClusterPicture.Broker]) throws -> ClusterPicture.Moment {
         var moment = ClusterPicture.Moment(time: Clocks.wall)
         moment.voters = voters()
@@ -16,7 +16,8 @@ struct MomentQueries {
                 inSync: partition.inSyncReplicas.map(\.rawValue))
         }
         let answering = Set(brokers.filter { $0.reach == .answers }.map(\.id))
-        // Committed offsets are read before the ends, so that no group seems to be beyond one.
+        // Read committed offsets before log end offsets, so that no group appears to be past the
+        // end.
         moment.groups = groups()
         let reachable = moment.partitions.filter { $0.value.leader.map(answering.contains) == true }
         for (id, offset) in offsets(.earliest, reachable.keys) {
@@ -97,7 +98,7 @@ struct MomentQueries {
         guard let quorum = session.ask(.quorum, "", { try await $0.describeQuorum() }) else {
             return []
         }
-        // Of itself the leader tells the time.
+        // The leader reports its current time as its own last caught-up timestamp.
         let now = quorum.voters.first { $0.id == quorum.leader }?.lastCaughtUpTimestamp
         return quorum.voters.map { voter in
             let silence = now.flatMap { now in voter.lastFetchTimestamp.map { max(0, now - $0) } }

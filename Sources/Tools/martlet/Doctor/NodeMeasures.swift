@@ -1,24 +1,26 @@
-/// What a node's `/metrics` says that no request of Kafka's protocol tells.
+/// Values from a node's `/metrics` that the Kafka protocol does not expose.
 struct NodeMeasures: Equatable {
-    /// Whose they are: a broker's id, and its `host:port` for other brokers.
+    /// The broker that reported the metrics: its ID and inter-broker `host:port`.
     var brokerID: Int32?
     var address: String?
-    /// By how many milliseconds the node's clock is ahead of this machine's, at least and at most.
+    /// The lower and upper bound of how far the node's clock is ahead of the local clock, in
+    /// milliseconds.
     var clock: ClosedRange<Int64>?
     var openFiles: Int64?
     var mostFiles: Int64?
     /// The device of each log directory.
     var devices: [String: Int64] = [:]
-    /// Logs that compaction has given up.
+    /// The number of logs marked uncleanable.
     var uncleanableLogs: Int64?
-    /// Milliseconds since the last round of compaction began that has ended; `nil` before one has.
+    /// Milliseconds since the start of the last completed cleaning pass; `nil` if none has
+    /// completed.
     var cleanerAge: Int64?
 }
 
 extension NodeMeasures {
-    /// Reads metrics in Prometheus' text format, by the names of `names=strimzi`.
+    /// Parses metrics in the Prometheus text format, using the names of `names=strimzi`.
     ///
-    /// - Parameter asked: when they were asked for and when they had come, in ms since 1970.
+    /// - Parameter asked: the times of the request and the response, in ms since 1970.
     init(_ text: String, asked: ClosedRange<Int64>) {
         for sample in MetricSample.all(in: text, named: Self.names) {
             let whole = Int64(exactly: sample.value.rounded())
@@ -54,7 +56,7 @@ struct MetricSample: Equatable {
     var labels: [String: String] = [:]
     var value: Double
 
-    /// The samples of some metrics; lines that are none are passed over.
+    /// Returns the samples of the named metrics, skipping all other lines.
     static func all(in text: String, named names: Set<String>) -> [MetricSample] {
         text.utf8.split(separator: UInt8(ascii: "\n")).compactMap { line in
             let name = line.prefix { $0 != UInt8(ascii: "{") && $0 != UInt8(ascii: " ") }
@@ -76,7 +78,7 @@ struct MetricSample: Equatable {
         self.value = value
     }
 
-    /// Takes `name="value"` and the comma after it.
+    /// Consumes `name="value"` and the comma after it.
     private static func label(_ rest: inout Substring) -> (String, String)? {
         let name = rest.prefix { $0 != "=" && $0 != "}" }
         guard !name.isEmpty, rest.dropFirst(name.count).hasPrefix("=\"") else { return nil }

@@ -1,19 +1,19 @@
 import MartletClient
 
-/// Gathers what the checks look at.
+/// Collects the `ClusterPicture` that the checks inspect.
 struct PictureQueries {
     let session: CautiousSession
-    /// What reaches the cluster, for the commands of remedies.
+    /// The connection options to include in suggested commands.
     let connection: String
-    /// Where brokers answer HTTP that are not reached where they say.
+    /// HTTP addresses that override the brokers' configured listeners.
     let metrics: [Int32: BrokerAddress]
     /// Whether the connection is encrypted.
     let usesTLS: Bool
-    /// Milliseconds between two looks.
+    /// The time between two samples, in milliseconds.
     let interval: Int
 
-    /// - Parameter waiting: called before a second look.
-    /// - Throws: when the cluster does not answer at all.
+    /// - Parameter waiting: called before a second sample is taken.
+    /// - Throws: if the cluster does not respond at all.
     func picture(_ waiting: () -> Void) throws -> ClusterPicture {
         let cluster = try session.cluster.ask {
             try await $0.describeCluster(includingFenced: true)
@@ -39,7 +39,7 @@ struct PictureQueries {
         return picture
     }
 
-    /// Whether there is what one look cannot tell: lags, replicas out of sync.
+    /// Returns whether a second sample is needed, to assess consumer lag or out-of-sync replicas.
     static func needsSecondLook(_ picture: ClusterPicture) -> Bool {
         let now = picture.now
         let away = Set(picture.brokers.filter { $0.reach == .isAway }.map(\.id))
@@ -95,7 +95,7 @@ struct PictureQueries {
         return topic
     }
 
-    /// The ages of what groups have not read.
+    /// Returns the record ages of the partitions that some group has not fully read.
     private func ages(_ picture: ClusterPicture) -> [TopicPartition: ClusterPicture.Ages] {
         var ends: [TopicPartition: Int64] = [:]
         for (id, committed) in picture.now.groups.flatMap(\.committed) {
@@ -114,7 +114,8 @@ struct PictureQueries {
         }
     }
 
-    /// The first offset of a record that is as late; `nil` in the result where none is.
+    /// Returns each partition's first offset at or after the given time; the value is `nil` if
+    /// there is none.
     private func offsets(_ times: [TopicPartition: Int64]) -> [TopicPartition: Int64?] {
         guard !times.isEmpty else { return [:] }
         let specs = times.mapValues { OffsetSpec.timestamp(max(0, $0)) }

@@ -1,6 +1,7 @@
-/// Rules on the voters of the metadata quorum.
+/// Checks of the metadata quorum's voters.
 extension ClusterPicture {
-    /// How long a voter may be silent; they fetch every half second.
+    /// The milliseconds without a fetch after which a voter counts as absent. Voters fetch every
+    /// half second.
     private static let patience: Int64 = 10_000
 
     func evenVoters() -> [Finding] {
@@ -50,7 +51,7 @@ extension ClusterPicture {
 
     private func isAway(_ voter: Voter) -> Bool {
         if let silent = voter.silentMs { return silent > Self.patience }
-        // Right after an election nobody has been heard of.
+        // No voter has fetched right after an election, so both samples must agree.
         return before?.voters.contains { $0.id == voter.id && $0.silentMs == nil } == true
     }
 }

@@ -1,6 +1,6 @@
 import KafkaWire
 
-/// Rules on topics and their replicas.
+/// Checks of topics and their replicas.
 extension ClusterPicture {
     /// The partitions of each topic, in order.
     private var partitionsByTopic: [(topic: String, partitions: [(number: Int32, Partition)])] {
@@ -65,7 +65,8 @@ extension ClusterPicture {
         }
     }
 
-    /// Partitions that get replicas on the brokers next to the one that they have.
+    /// Returns a command that adds replicas of these partitions on the brokers following their
+    /// current one.
     private func moreReplicas(_ topic: String, _ partitions: [(number: Int32, Partition)]) -> String
     {
         let ids = brokers.filter { $0.reach != .isAway }.map(\.id)
@@ -73,7 +74,7 @@ extension ClusterPicture {
             let first = partition.replicas[0]
             let place = ids.firstIndex(of: first) ?? 0
             let others = (ids[place...] + ids[..<place]).filter { $0 != first }
-            // Spread over all others, not always on the next ones.
+            // Rotate by partition number, to spread the new replicas over all other brokers.
             let turn = others.isEmpty ? 0 : Int(number) % others.count
             let replicas = [first] + (others[turn...] + others[..<turn]).prefix(2)
             return JSON.object([
@@ -143,13 +144,15 @@ extension ClusterPicture {
 
     private static let throttleKey = "follower.replication.throttled.rate"
 
-    /// Bytes a second that a broker may copy; `nil` without a bound.
+    /// Returns a broker's follower replication throttle in bytes per second, or `nil` if it is
+    /// unthrottled.
     private func throttle(of broker: Int32) -> Int64? {
         let text = brokers.first { $0.id == broker }?.settings[Self.throttleKey]
         return text.flatMap { Int64($0) }.flatMap { $0 == .max ? nil : $0 }
     }
 
-    /// Whether a replica was out of sync at both looks, and has not got a tenth nearer meanwhile.
+    /// Returns whether a replica was out of sync in both samples and reduced its lag by less than a
+    /// tenth.
     private func isStuck(_ replica: Int32, of id: TopicPartition, _ partition: Partition) -> Bool {
         guard let earlier = before?.partitions[id], earlier.replicas.contains(replica),
             !earlier.inSync.contains(replica), !partition.inSync.contains(replica)
@@ -161,7 +164,7 @@ extension ClusterPicture {
         return now > then - then / 10
     }
 
-    /// The command that sets a config.
+    /// Returns the command that sets a config.
     func alter(_ type: String, _ name: String, _ config: String) -> String {
         "martlet configs --alter --entity-type \(type) --entity-name \(Words.quoted(name)) "
             + "--add-config \(config) \(connection)"

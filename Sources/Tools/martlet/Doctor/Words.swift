@@ -1,11 +1,12 @@
-/// Numbers and lists as findings write them.
+/// Formats numbers and lists for findings.
 enum Words {
     /// `1 replica`, `3 replicas`.
     static func count(_ number: some BinaryInteger, _ noun: String) -> String {
         "\(number) \(noun)\(number == 1 ? "" : "s")"
     }
 
-    /// `1, 2 and 3`; of more than eight the first, and how many there are.
+    /// Formats a list as `1, 2 and 3`. More than eight items are shortened to seven and a count of
+    /// the rest.
     static func list(_ items: [some CustomStringConvertible]) -> String {
         let texts = items.map(\.description)
         guard texts.count > 1, let last = texts.last else { return texts.first ?? "" }
@@ -32,7 +33,7 @@ enum Words {
         return unit == 0 ? "\(count) bytes" : "\((number * 10).rounded() / 10) \(units[unit])"
     }
 
-    /// `90 s`, `12 min`, `3 h`, `20 days`: whole ones, rounded down.
+    /// Formats a duration in whole units, rounded down: `90 s`, `12 min`, `3 h`, `20 days`.
     static func duration(_ milliseconds: Int64) -> String {
         let seconds = milliseconds / 1000
         switch seconds {
@@ -43,12 +44,12 @@ enum Words {
         }
     }
 
-    /// A part of a whole in percent, rounded.
+    /// Formats a ratio as a rounded percentage.
     static func percent(_ part: some BinaryInteger, of whole: some BinaryInteger) -> String {
         "\(Int((100 * Double(part) / Double(max(1, whole))).rounded())) %"
     }
 
-    /// An argument as a shell takes it.
+    /// Quotes an argument for the shell, if necessary.
     static func quoted(_ argument: String) -> String {
         let isPlain = argument.utf8.allSatisfy {
             UInt8(ascii: "a")...UInt8(ascii: "z") ~= $0

@@ -7,7 +7,7 @@ enum DirectoryWalk {
         ".log", ".index", ".timeindex", ".txnindex", ".snapshot", ".checkpoint",
     ]
 
-    /// The file itself, or all files below the directory, sorted by path.
+    /// Returns `path` if it is a file, or else the supported files below it, sorted by path.
     static func files(_ path: String) throws -> [String] {
         let fileSystem = PosixFileSystem()
         guard let status = try fileSystem.status(path), status.isDirectory else { return [path] }

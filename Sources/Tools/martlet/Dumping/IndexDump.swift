@@ -1,11 +1,11 @@
 import KafkaRecords
 import KafkaWire
 
-/// What `dump-log` prints of indexes, producer snapshots and lists of aborted transactions.
+/// Prints indexes, producer snapshots and transaction indexes for `dump-log`.
 struct IndexDump {
-    /// Check without printing the entries.
+    /// Whether to check the entries without printing them.
     var verifiesOnly = false
-    /// Only what a broker checks when it starts.
+    /// Whether to run only the checks that a broker runs at startup.
     var sanityOnly = false
 
     let console: Console
@@ -29,8 +29,8 @@ struct IndexDump {
         return (directory + ["\(stem).log"]).joined(separator: "/")
     }
 
-    /// The entries of an offset index: offset and position. Trailing zeros of a preallocated file
-    /// are no entries.
+    /// Parses the offset and position of each offset index entry. The trailing zeros of a
+    /// preallocated file are ignored.
     static func offsetEntries(_ bytes: [UInt8], base: Int64) -> [(offset: Int64, position: Int)] {
         var entries: [(offset: Int64, position: Int)] = []
         for start in stride(from: 0, to: bytes.count - 7, by: 8) {
@@ -93,7 +93,7 @@ struct IndexDump {
         }
     }
 
-    /// Prints a `.timeindex` file: timestamps must grow, and be those of the batches.
+    /// Prints a `.timeindex` file: timestamps must increase and match those of the batches.
     func timeIndex(_ path: String) throws {
         let base = try Self.base(path)
         let file = try SegmentFile(path)
@@ -105,7 +105,7 @@ struct IndexDump {
             entries.append((integer(bytes, start, Int64.self), base + Int64(relative)))
         }
         if sanityOnly { return sanity(path, file.size, 12, entries.map(\.offset), base) }
-        // As above: nothing but the zeros of a preallocated file.
+        // An unused preallocated index holds one entry of zeros.
         if entries.count == 1, entries[0] == (0, base) { return }
         let log = try BatchTable(Self.logPath(path))
         var previous: Int64 = -1
@@ -134,7 +134,7 @@ struct IndexDump {
             return report.add(
                 path, "Indexed offset: \(entry.offset), found log offset: \(header.lastOffset)")
         }
-        // What a silent header does not tell is of the records.
+        // If the header has no maximum timestamp, the index entry is derived from the records.
         if header.maxTimestamp != entry.timestamp, !header.isSilentOnTime {
             report.add(
                 path, "Index timestamp: \(entry.timestamp), log timestamp: \(header.maxTimestamp)")
@@ -158,7 +158,7 @@ struct IndexDump {
         }
     }
 
-    /// Prints a `.snapshot` file of producers.
+    /// Prints a producer `.snapshot` file.
     func producerSnapshot(_ path: String) throws {
         let bytes = try TextFile.bytes(path)
         guard bytes.count >= 10 else { return report.add(path, "Snapshot is too short") }
@@ -217,7 +217,7 @@ private struct BatchTable {
         }
     }
 
-    /// The first batch whose last offset is `offset` or more.
+    /// Returns the first batch whose last offset is at least `offset`.
     func first(lastOffsetFrom offset: Int64) -> RecordBatchHeader? {
         var low = 0
         var high = headers.count

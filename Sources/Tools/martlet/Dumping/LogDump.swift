@@ -1,20 +1,20 @@
 import KafkaRecords
 import KafkaWire
 
-/// What `dump-log` prints of a file of batches.
+/// Prints a file of record batches for `dump-log`.
 struct LogDump {
     var printsContents = false
     var isDeep = false
     var skipsMetadata = false
-    /// Bytes of batches to read from each file.
+    /// The maximum number of bytes to read from each file.
     var maxBytes = Int(Int32.max)
-    /// Offsets that are missing between records are reported, as Kafka does; compaction makes them.
+    /// Whether to report offset gaps between records, as Kafka does. Compaction causes such gaps.
     var reportsGaps = true
     var parser: RecordText.Parser = RecordText.plain
-    /// Most bytes that one batch may decompress to.
+    /// The maximum decompressed size of one batch, in bytes.
     static let decompressedLimit = 1 << 30
 
-    /// Prints the batches of one file, and reports what is wrong with them.
+    /// Prints the batches of one file and reports any corruption.
     func run(_ path: String, _ console: Console, _ report: DamageReport) throws {
         let file = try SegmentFile(path)
         console.print(try Self.title(path))
@@ -90,7 +90,7 @@ struct LogDump {
         }
     }
 
-    /// The line of a batch.
+    /// Returns the summary line of a batch.
     static func line(_ batch: SegmentFile.Batch, isValid: Bool) -> String {
         let header = batch.header
         var line = ""

@@ -6,7 +6,7 @@ struct RecordDecoder {
     private let version: Int
     private let isFlexible: Bool
 
-    /// Decodes the fields of `schema` in `version`; bytes that are left over are not looked at.
+    /// Decodes the fields of `schema` in `version`. Trailing bytes are ignored.
     static func decode(
         _ schema: RecordSchema, _ version: Int, from reader: inout WireReader
     ) throws(WireError) -> JSON {
@@ -68,7 +68,7 @@ struct RecordDecoder {
             return .array(elements)
         case .structure:
             if isNullable {
-                // A byte below zero is null; within a tagged field it is a zero.
+                // Null is encoded as a negative byte, or as zero within a tagged field.
                 if field.tag == nil, try reader.readInt8() < 0 { return .null }
                 if field.tag != nil, try reader.readUnsignedVarint() == 0 { return .null }
             }
@@ -103,7 +103,7 @@ struct RecordDecoder {
         }
     }
 
-    /// The value that a tagged field has when it is not written.
+    /// Returns the value of a tagged field that is absent.
     private func defaultValue(_ field: RecordSchema.Field) -> JSON? {
         if field.defaultText == "null" { return .null }
         switch field.type {
@@ -138,7 +138,7 @@ enum Base64 {
         return String(decoding: out, as: UTF8.self)
     }
 
-    /// The bytes of padded base64; `nil` for anything else.
+    /// Decodes padded base64. Returns `nil` for invalid input.
     static func decode(_ text: String) -> [UInt8]? {
         let characters = Array(text.utf8)
         guard characters.count % 4 == 0 else { return nil }

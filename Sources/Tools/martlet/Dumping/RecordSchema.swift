@@ -1,6 +1,7 @@
 /// The fields of one record type as `Schemas/` describes them, for decoders that print any record.
 struct RecordSchema: Sendable {
-    /// What stands before the name: `record 3 of MetadataRecord`, `key 1`, `value 1`, `data`.
+    /// The declaration that precedes the name: `record 3 of MetadataRecord`, `key 1`, `value 1`,
+    /// `data`.
     enum Kind: Equatable, Sendable {
         case record(Int, union: String)
         case key(Int)
@@ -8,7 +9,7 @@ struct RecordSchema: Sendable {
         case data
     }
 
-    /// Versions in which something is so, both ends included.
+    /// An inclusive range of versions.
     struct Versions: Equatable, Sendable {
         var low: Int
         var high: Int
@@ -57,7 +58,7 @@ struct RecordSchema: Sendable {
     var versions: Versions
     var flexible: Versions?
     var fields: [Field]
-    /// Fields of the structs within, by name.
+    /// The fields of the nested structs, by struct name.
     var structs: [String: [Field]]
 }
 
@@ -67,7 +68,7 @@ extension RecordSchema {
         "bytes",
     ]
 
-    /// A name as Kafka spells it: `topicId` where ours is `topicID`.
+    /// Returns Kafka's spelling of a name, such as `topicId` for `topicID`.
     static func kafkaName(_ name: String) -> String {
         var text = ""
         var rest = name[...]
@@ -79,8 +80,8 @@ extension RecordSchema {
         return text
     }
 
-    /// All types in a text of the notation of `Schemas/`. Traps on a text that is not in it: the
-    /// texts are ours, and a test parses them all.
+    /// Parses all types from source in the notation of `Schemas/`. Traps on invalid input, because
+    /// the schemas are built in and a test parses all of them.
     static func parse(_ text: String) -> [RecordSchema] {
         var parser = Parser(text)
         var schemas: [RecordSchema] = []
@@ -175,7 +176,7 @@ extension RecordSchema.FieldType {
         }
     }
 
-    /// The struct that this is, or is an array of.
+    /// The name of the struct type, or of an array's struct element type.
     var structName: String? {
         switch self {
         case .scalar: nil

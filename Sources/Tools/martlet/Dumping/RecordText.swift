@@ -3,7 +3,7 @@ import KafkaWire
 
 /// How `dump-log` prints keys and values.
 enum RecordText {
-    /// What is printed of a record: `nil` where nothing is.
+    /// The printable key and value of a record; `nil` for a part that is omitted.
     typealias Parts = (key: String?, value: String?)
     /// Turns a record's key and value to text.
     typealias Parser = (Record) throws(Failure) -> Parts
@@ -14,7 +14,7 @@ enum RecordText {
         schemas.first { $0.name == name }
     }
 
-    /// Bytes as UTF-8 text, what is not UTF-8 replaced.
+    /// Decodes the key and value as UTF-8, replacing invalid sequences.
     static func plain(_ record: Record) -> Parts {
         (
             record.key.map { String(decoding: $0, as: UTF8.self) },
@@ -22,12 +22,13 @@ enum RecordText {
         )
     }
 
-    /// Records of `__cluster_metadata`: frame version, type, version, fields (KIP-746).
+    /// Decodes a record of `__cluster_metadata`: frame version, type, version, fields (KIP-746).
     static func clusterMetadata(_ record: Record) -> Parts {
         (nil, framed(record, union: "MetadataRecord", hasFrameVersion: true, "at"))
     }
 
-    /// Records of `__remote_log_metadata` (KIP-405), as JSON where Kafka prints Java objects.
+    /// Decodes a record of `__remote_log_metadata` (KIP-405) as JSON, where Kafka prints Java
+    /// objects.
     static func remoteLogMetadata(_ record: Record) -> Parts {
         let union = schemas.lazy.compactMap { schema -> String? in
             guard case .record(_, let union) = schema.kind, union != "MetadataRecord" else {
@@ -62,7 +63,7 @@ enum RecordText {
         }
     }
 
-    /// `PartitionChangeRecord` as `PARTITION_CHANGE_RECORD`.
+    /// Converts `PartitionChangeRecord` to `PARTITION_CHANGE_RECORD`.
     static func constantName(_ name: String) -> String {
         var text = ""
         for character in RecordSchema.kafkaName(name) {
@@ -72,9 +73,11 @@ enum RecordText {
         return text
     }
 
-    /// Records of `__consumer_offsets`, `__transaction_state` and `__share_group_state`.
+    /// Returns a parser for records of `__consumer_offsets`, `__transaction_state` or
+    /// `__share_group_state`.
     ///
-    /// `keys` picks the coordinator by the name of one of its keys: type numbers overlap.
+    /// `names` selects the coordinator's schemas, because type numbers overlap between
+    /// coordinators.
     static func coordinator(
         _ names: [String], _ adjust: @escaping (inout JSON, RecordSchema) -> Void = { _, _ in }
     ) -> Parser {
@@ -118,7 +121,8 @@ enum RecordText {
 }
 
 extension RecordText {
-    /// Records of `__consumer_offsets`; members of consumer groups with what their bytes mean.
+    /// Parses records of `__consumer_offsets`, including the subscriptions and assignments of
+    /// consumer group members.
     static var offsets: Parser {
         let apart = ["TransactionLog", "ShareSnapshot", "ShareUpdate"]
         let names = schemas.map(\.name).filter { name in !apart.contains { name.hasPrefix($0) } }
@@ -137,14 +141,14 @@ extension RecordText {
         }
     }
 
-    /// Records of `__transaction_state`, with the status by name.
+    /// Parses records of `__transaction_state`, showing the status by name.
     static var transactions: Parser {
         coordinator(["TransactionLogKey", "TransactionLogValue"]) { value, _ in
             value = namingStatus(value)
         }
     }
 
-    /// A transaction's value with its status by name; any other value as it is.
+    /// Replaces a transaction's numeric status with its name. Other values are returned unchanged.
     static func namingStatus(_ value: JSON) -> JSON {
         let states = [
             "Empty", "Ongoing", "PrepareCommit", "PrepareAbort", "CompleteCommit", "CompleteAbort",
@@ -157,14 +161,14 @@ extension RecordText {
         }
     }
 
-    /// Records of `__share_group_state`.
+    /// Parses records of `__share_group_state`.
     static var shareState: Parser {
         coordinator([
             "ShareSnapshotKey", "ShareSnapshotValue", "ShareUpdateKey", "ShareUpdateValue",
         ])
     }
 
-    /// The content of a member's bytes; the bytes themselves when they are not what they should be.
+    /// Decodes a member's subscription or assignment. Malformed bytes are returned unchanged.
     private static func protocolData(_ value: JSON, _ name: String) -> JSON {
         guard let bytes = value.stringValue.flatMap(Base64.decode), let schema = schema(name) else {
             return value
@@ -178,7 +182,7 @@ extension RecordText {
         }
     }
 
-    /// A control record's content behind its metadata, as Kafka words it.
+    /// Formats a control record's contents as Kafka prints them after the record's metadata.
     static func control(_ record: Record) -> String {
         do {
             let key = record.key ?? []
@@ -213,7 +217,8 @@ extension RecordText {
 }
 
 extension JSON {
-    /// The object with one member's value changed; anything else as it is.
+    /// Returns the object with one member transformed. Values without that member are returned
+    /// unchanged.
     func replacing(_ name: String, _ change: (JSON) -> JSON) -> JSON {
         guard case .object(var members) = self,
             let index = members.firstIndex(where: { $0.name == name })

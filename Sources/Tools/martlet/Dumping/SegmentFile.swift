@@ -9,16 +9,16 @@ import KafkaRecords
 
 /// A file of record batches (`.log`, `.checkpoint`), read one batch at a time.
 final class SegmentFile {
-    /// A batch with its place in the file.
+    /// A batch and its position in the file.
     struct Batch {
         var header: RecordBatchHeader
-        /// First byte in the file.
+        /// The byte position of the batch in the file.
         var position: Int
         var bytes: [UInt8]
     }
 
     let path: String
-    /// Bytes in the file.
+    /// The file size in bytes.
     let size: Int
     private let descriptor: Int32
 
@@ -34,7 +34,7 @@ final class SegmentFile {
     }
     deinit { if descriptor >= 0 { close(descriptor) } }
 
-    /// Up to `count` bytes from `position`; fewer at the end of the file.
+    /// Reads `count` bytes at `position`, or fewer at the end of the file.
     func read(at position: Int, count: Int) throws(Failure) -> [UInt8] {
         let wanted = max(0, min(count, size - position))
         var failure = false
@@ -57,9 +57,9 @@ final class SegmentFile {
         return bytes
     }
 
-    /// The batch that begins at `position`; `nil` when none is all there before `limit`.
+    /// Returns the batch at `position`, or `nil` if it is not complete before `limit`.
     ///
-    /// Throws `BatchError` for a header that makes no sense.
+    /// Throws `BatchError` for an invalid header.
     func batch(at position: Int, limit: Int = .max) throws -> Batch? {
         let end = min(size, limit)
         let head = try read(at: position, count: min(RecordBatchHeader.byteCount, end - position))
@@ -73,17 +73,17 @@ final class SegmentFile {
     }
 }
 
-/// What a dump found wrong.
+/// The problems found during a dump.
 final class DamageReport {
     private(set) var notes: [String] = []
     private let console: Console
 
     init(_ console: Console) { self.console = console }
 
-    /// Whether nothing is wrong.
+    /// Whether no problem was found.
     var isEmpty: Bool { notes.isEmpty }
 
-    /// Reports a fault of a file at once, on standard error.
+    /// Records a problem with a file and immediately prints it to standard error.
     func add(_ path: String, _ what: String) {
         notes.append("\(path): \(what)")
         console.error("\(path): \(what)")

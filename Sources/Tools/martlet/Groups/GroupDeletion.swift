@@ -3,9 +3,9 @@ import MartletClient
 
 /// `--delete` and `--delete-offsets` of `consumer-groups` and `streams-groups`.
 enum GroupDeletion {
-    /// Deletes the groups; 1 when one of them is left.
+    /// Deletes the groups. Returns 1 if any deletion fails.
     ///
-    /// - Parameter kind: what they are called: `consumer`.
+    /// - Parameter kind: the group type shown in messages, such as `consumer`.
     static func deleteGroups(
         _ groups: [String], _ kind: String, _ cluster: AdminSession, _ console: Console
     ) throws -> Int32 {
@@ -32,9 +32,9 @@ enum GroupDeletion {
         return 1
     }
 
-    /// Deletes offsets of one group and prints what came of each; 1 when one of them is left.
+    /// Deletes offsets of one group and prints each result. Returns 1 if any deletion fails.
     ///
-    /// - Parameter topics: with or without partitions.
+    /// - Parameter topics: topic names, each with or without a partition list.
     static func deleteOffsets(
         _ options: ParsedOptions, _ names: [String], _ cluster: AdminSession, _ console: Console
     ) throws -> Int32 {
@@ -70,7 +70,7 @@ enum GroupDeletion {
     private static let partialFailure =
         "Encountered some partition-level error, see the follow-up details."
 
-    /// What became of the offset of one partition, or of those of a topic.
+    /// The deletion result for one partition or a whole topic.
     private struct Row {
         var topic: String
         var partition = GroupReports.missing

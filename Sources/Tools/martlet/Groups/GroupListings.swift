@@ -10,7 +10,7 @@ enum GroupListings {
         let groups = try cluster.ask {
             try await $0.listGroups(states: stateNames, types: typeNames)
         }.filter { group in
-            // Brokers before KIP-848 pass over the filter.
+            // Brokers that predate KIP-848 ignore the type filter.
             group.isOfConsumers && group.groupType.map(types.contains) ?? true
         }
         if options.has("--json") {
@@ -32,7 +32,7 @@ enum GroupListings {
         for group in groups { line(group.id, group.typeName, group.stateName) }
     }
 
-    /// A group as `--json` prints it.
+    /// Returns a group's `--json` representation.
     static func json(_ group: GroupListing) -> JSON {
         .object([
             ("group", .string(group.id)), ("type", .string(group.typeName)),

@@ -3,7 +3,7 @@ import MartletClient
 /// `consumer-groups --describe --members`.
 struct GroupMembersTable {
     private let group: GroupDescription
-    /// False for a group of which only the header is printed.
+    /// False if only the header is printed for this group.
     private let hasRows: Bool
     private var members: [GroupDescription.Member] { group.members }
 
@@ -12,14 +12,14 @@ struct GroupMembersTable {
         self.hasRows = hasRows
     }
 
-    /// Members of both protocols, as in a group that is being migrated (KIP-848).
+    /// Whether the group has members of both protocols, as during a migration (KIP-848).
     private var isMixed: Bool {
         hasRows && members.contains { upgraded($0) == true }
             && members.contains { upgraded($0) == false }
     }
 
-    /// Whether the member speaks the consumer protocol; `nil` in a classic group, and where the
-    /// broker does not say.
+    /// Returns whether the member uses the consumer protocol; `nil` in a classic group, or if the
+    /// broker does not report it.
     private func upgraded(_ member: GroupDescription.Member) -> Bool? {
         group.epoch == nil ? nil : member.isClassic.map { !$0 }
     }
@@ -37,7 +37,7 @@ struct GroupMembersTable {
             header += isMixed ? ["UPGRADED"] : []
             widths += verboseWidths
         } else {
-            // The count of partitions ends with a space even where nothing follows.
+            // The partition count is followed by a space even when it is the last column.
             header.append("")
             widths.append(0)
         }

@@ -1,14 +1,14 @@
 import KafkaText
 import MartletClient
 
-/// A word of the brokers.
+/// An enumeration whose values brokers send as strings.
 protocol BrokerWord: RawRepresentable, CaseIterable where RawValue == String {
-    /// Stands for words that are none of them.
+    /// The case for unrecognized strings.
     static var unknown: Self { get }
 }
 
 extension BrokerWord {
-    /// The one of this name, in any case; `unknown` for others.
+    /// Creates the case with this name, ignoring letter case, or else `unknown`.
     init(named name: String) {
         self = Self.allCases.first { $0.rawValue.lowercased() == name.lowercased() } ?? .unknown
     }
@@ -42,19 +42,20 @@ enum GroupType: String, BrokerWord {
 }
 
 extension GroupListing {
-    /// `nil` when the broker does not say.
+    /// The group's type; `nil` if the broker does not report it.
     var groupType: GroupType? { type.isEmpty ? nil : GroupType(named: type) }
     var typeName: String { GroupType(named: type).rawValue }
     var stateName: String { GroupState(named: state).rawValue }
 
-    /// Whether it is a group of consumers, of either protocol.
+    /// Whether this is a consumer group, using either protocol.
     var isOfConsumers: Bool {
         groupType != .share && groupType != .streams && ["", "consumer"].contains(protocolType)
     }
 }
 
 extension AdminSession {
-    /// Groups of consumers by id, each with its own result: groups of others are refused.
+    /// Describes consumer groups, with one result per ID. Groups with another protocol type yield
+    /// an error.
     func describeConsumerGroups(
         _ ids: [String]
     ) throws -> UTF8Dictionary<Result<GroupDescription, ClientError>> {
@@ -75,6 +76,6 @@ extension AdminSession {
 extension GroupDescription {
     var groupState: GroupState { GroupState(named: state) }
 
-    /// Whether it is a group of consumers, or one of which nobody knows.
+    /// Whether this is a consumer group, or a group whose protocol type is unknown.
     fileprivate var isOfConsumers: Bool { ["", "consumer"].contains(protocolType) }
 }

@@ -7,10 +7,10 @@ struct GroupOffsetsTable {
         var partition: TopicPartition
         var committed: CommittedOffset?
         var logEndOffset: Offset?
-        /// `nil`: nobody has the partition.
+        /// The member that owns the partition; `nil` if it is unassigned.
         var member: GroupDescription.Member?
 
-        /// Records to be read still; `nil` unless both offsets are known.
+        /// The number of unread records; `nil` unless both offsets are known.
         var lag: Int64? {
             guard let committed, let logEndOffset else { return nil }
             return logEndOffset.rawValue - committed.offset.rawValue
@@ -33,7 +33,8 @@ struct GroupOffsetsTable {
     let group: String
     let rows: [Row]
 
-    /// Partitions of the members, those with the most first, then what nobody has.
+    /// Returns the members' partitions, starting with the member that has the most, followed by the
+    /// unassigned partitions.
     static func rows(
         of group: GroupDescription, _ cluster: AdminSession
     ) throws -> [Row] {
@@ -84,6 +85,6 @@ struct GroupOffsetsTable {
 }
 
 extension CommittedOffset {
-    /// Of the last record read; `nil` when the consumer did not say.
+    /// The leader epoch of the last consumed record; `nil` if the consumer did not commit one.
     fileprivate var knownEpoch: Int32? { leaderEpoch == .none ? nil : leaderEpoch.rawValue }
 }

@@ -1,8 +1,8 @@
 import MartletClient
 
-/// `consumer-groups --describe`: what is printed of each group, and in which form.
+/// `consumer-groups --describe`: selects and prints the report for each group.
 struct GroupReports {
-    /// Stands for what is not known.
+    /// The placeholder for an unknown value.
     static let missing = "-"
 
     private let groups: [String]
@@ -17,7 +17,7 @@ struct GroupReports {
         self.console = console
     }
 
-    /// Prints the groups in the order of their names; 1 when one of them could not be described.
+    /// Prints the groups, sorted by name. Returns 1 if any could not be described.
     func run() throws -> Int32 {
         let descriptions = try cluster.describeConsumerGroups(groups)
         var documents: [JSON] = []
@@ -74,7 +74,8 @@ struct GroupReports {
             .first { $0.id == group.coordinator }?.address
     }
 
-    /// Says on standard error what is special about the group's state; whether there is a table.
+    /// Prints any notice about the group's state to standard error. Returns whether there are rows
+    /// to print.
     private func announces(_ group: GroupDescription, rows: Int) throws -> Bool {
         switch group.groupState {
         case .dead:
@@ -91,7 +92,7 @@ struct GroupReports {
     }
 }
 
-/// The group itself: coordinator, strategy, state, members.
+/// A group's summary: coordinator, assignment strategy, state and member count.
 struct GroupStateTable {
     private let group: GroupDescription
     private let address: BrokerAddress?
@@ -141,7 +142,7 @@ struct GroupStateTable {
 }
 
 extension JSON {
-    /// A whole number, or null.
+    /// Returns an integer, or null for `nil`.
     static func optional(_ number: (some BinaryInteger)?) -> JSON {
         number.map { .integer(Int64($0)) } ?? .null
     }

@@ -1,13 +1,14 @@
 import KafkaText
 import KafkaWire
 
-/// A CSV file of offsets, as `--export` writes it: `topic,partition,offset` for the one group of
-/// the command line, or `group,topic,partition,offset`. Spreadsheets may save it with semicolons or
-/// tabs in the place of commas.
+/// A CSV file of offsets, as `--export` writes it: `topic,partition,offset` for a single group
+/// given on the command line, or `group,topic,partition,offset`. Semicolons and tabs are also
+/// accepted as separators, because spreadsheets may save them.
 struct OffsetPlanFile: Equatable {
     private var plans: UTF8Dictionary<[TopicPartition: Offset]> = [:]
 
-    /// Reads the file's text; `groups` are those of the command line, `path` is for messages.
+    /// Parses the file's contents. `groups` are those on the command line; `path` is used in error
+    /// messages.
     init(_ text: String, _ path: String, groups: [String]) throws(Failure) {
         let lines = text.textLines.enumerated().filter { !String($0.element).trimmed.isEmpty }
         let separator = CSVLine.separator(in: lines.first?.element ?? "")
@@ -38,13 +39,13 @@ struct OffsetPlanFile: Equatable {
         }
     }
 
-    /// The offsets of a group; `nil` when the file does not name it.
+    /// Returns a group's offsets, or `nil` if the file does not list the group.
     func offsets(of group: String) -> [TopicPartition: Offset]? { plans[group] }
 }
 
 /// A line of comma-separated values: cells with commas, quotes or line ends are quoted (RFC 4180).
 enum CSVLine {
-    /// The line, without its end.
+    /// Formats cells as a line, without a newline.
     static func text(_ cells: [String]) -> String {
         cells.map { cell in
             guard
@@ -60,12 +61,12 @@ enum CSVLine {
         }.joined(separator: ",")
     }
 
-    /// What separates the cells of a line: the first of comma, semicolon and tab that is in it.
+    /// Detects a line's separator: comma, semicolon or tab, in that order of preference.
     static func separator(in line: Substring) -> Unicode.Scalar {
         [",", ";", "\t"].first(where: line.unicodeScalars.contains) ?? ","
     }
 
-    /// The cells of a line, without empty ones at its end; `place` is for messages.
+    /// Splits a line into cells, dropping trailing empty ones. `place` is used in error messages.
     static func cells(
         _ line: String, _ place: String, separator: Unicode.Scalar = ","
     ) throws(Failure) -> [String] {

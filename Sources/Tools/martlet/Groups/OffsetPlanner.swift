@@ -31,7 +31,7 @@ struct OffsetPlanner {
         }
     }
 
-    /// The new offset of each partition; `nil` when the file says nothing of the group.
+    /// Returns the new offset of each partition, or `nil` if the plan file does not list the group.
     func offsets(
         for partitions: [TopicPartition], _ scenario: OffsetReset.Scenario
     ) throws -> [TopicPartition: Offset]? {
@@ -56,7 +56,8 @@ struct OffsetPlanner {
     private func found(
         at time: Int64, _ partitions: [TopicPartition]
     ) throws -> [TopicPartition: Offset] {
-        // Negative times have meanings of their own in ListOffsets; nothing is that old.
+        // Clamp to 0: negative timestamps have special meanings in ListOffsets, and no record is
+        // that old.
         let offsets = try cluster.offsets(.timestamp(max(0, time)), of: partitions)
         let later = partitions.filter { offsets[$0] == nil }.sorted()
         for partition in later {
@@ -96,7 +97,7 @@ struct OffsetPlanner {
         return wanted
     }
 
-    /// Brings offsets that are not in the log to its start or end, with a warning for each.
+    /// Clamps each offset to its log's range, with a warning for each one that changes.
     private func limited(
         _ wanted: [TopicPartition: Offset]
     ) throws -> [TopicPartition: Offset] {

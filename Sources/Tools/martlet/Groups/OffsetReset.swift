@@ -1,19 +1,19 @@
 import KafkaText
 import MartletClient
 
-/// `--reset-offsets` of `consumer-groups` and `streams-groups`: plans new offsets and, when told
-/// so, commits them.
+/// `--reset-offsets` of `consumer-groups` and `streams-groups`: plans new offsets and, with
+/// `--execute`, commits them.
 struct OffsetReset {
-    /// What groups of a kind are called, and how their topics are named on the command line.
+    /// The option names and lookups that differ between consumer groups and streams groups.
     struct Kind: Sendable {
         var topic: String
         var allTopics: String
-        /// The states of groups.
+        /// Looks up the states of groups.
         var states:
             @Sendable (AdminSession, [String]) throws -> UTF8Dictionary<
                 Result<GroupState, ClientError>
             >
-        /// The partitions that all topics of a group stand for.
+        /// Returns the partitions that the `allTopics` option selects for a group.
         var partitions: @Sendable (AdminSession, String) throws -> [TopicPartition]
 
         static let consumers = Kind(
@@ -42,7 +42,7 @@ struct OffsetReset {
     enum Scope: Equatable {
         case allTopics
         case topics([String])
-        /// Those that the file names.
+        /// The partitions listed in the plan file.
         case file
     }
 
@@ -81,7 +81,8 @@ struct OffsetReset {
     private let options: ParsedOptions
     private let console: Console
 
-    /// Checks the options, reads the file and warns when nothing says whether to execute.
+    /// Validates the options and reads the plan file. Warns if neither `--execute` nor `--dry-run`
+    /// is given.
     init(_ options: ParsedOptions, _ console: Console, _ kind: Kind = .consumers) throws {
         self.kind = kind
         try options.forbid("--execute", with: ["--dry-run"])
@@ -104,7 +105,7 @@ struct OffsetReset {
         self.console = console
     }
 
-    /// The scenario that the options name; `nil` for none, or several.
+    /// Returns the scenario selected by the options, or `nil` unless exactly one is given.
     static func scenario(_ options: ParsedOptions) throws -> Scenario? {
         let given = scenarios.filter(options.has)
         guard given.count == 1, let name = given.first else { return nil }
@@ -135,7 +136,7 @@ struct OffsetReset {
         return .file
     }
 
-    /// Resets the groups, prints the new offsets; 1 when a group was left out.
+    /// Resets the groups and prints the new offsets. Returns 1 if any group was skipped.
     func run(_ groups: [String], _ cluster: AdminSession) throws -> Int32 {
         let states = try kind.states(cluster, groups)
         var plan: [(group: String, offsets: [TopicPartition: Offset])] = []

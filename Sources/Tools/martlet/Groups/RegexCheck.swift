@@ -1,8 +1,8 @@
 import Coordinators
 
-/// `consumer-groups --validate-regex`: what the broker would say of a subscription's pattern.
+/// `consumer-groups --validate-regex`: checks a subscription pattern as the broker would.
 enum RegexCheck {
-    /// The line that is printed.
+    /// Returns the line to print.
     static func verdict(on regex: String) -> String {
         let subject = "The regular expression `\(regex)` is"
         do {

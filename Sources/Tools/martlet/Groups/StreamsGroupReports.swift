@@ -1,7 +1,7 @@
 import KafkaText
 import MartletClient
 
-/// `streams-groups --describe`: what is printed of each group, and in which form.
+/// `streams-groups --describe`: selects and prints the report for each group.
 struct StreamsGroupReports {
     private let cluster: AdminSession
     private let console: Console
@@ -13,7 +13,7 @@ struct StreamsGroupReports {
         self.console = console
     }
 
-    /// Prints the groups in the order of their names; 1 when one of them could not be described.
+    /// Prints the groups, sorted by name. Returns 1 if any could not be described.
     func run(_ groups: [String]) throws -> Int32 {
         let descriptions = try cluster.describeStreamsGroups(groups)
         var documents: [JSON] = []
@@ -147,7 +147,7 @@ struct StreamsGroupReports {
 }
 
 extension StreamsGroupDescription.Task {
-    /// As Kafka Streams names it: `0_3`.
+    /// The task ID in Kafka Streams' format, such as `0_3`.
     fileprivate var text: String { "\(subtopology)_\(partition)" }
 }
 

@@ -3,12 +3,12 @@ import MartletClient
 
 /// `--topic name` and `--topic name:0,1`: partitions of topics.
 struct TopicArguments {
-    /// The partitions, sorted, each once.
+    /// The partitions, sorted and deduplicated.
     private(set) var partitions: [TopicPartition] = []
-    /// Topics without partitions of which the cluster knows nothing, with the reason.
+    /// The topics given without a partition list that could not be described, with the reason.
     private(set) var failures: [(topic: String, error: Failure)] = []
 
-    /// Throws `Failure` for an argument that is neither form.
+    /// Resolves the arguments to partitions. Throws `Failure` for a malformed argument.
     static func partitions(
         _ arguments: [String], _ cluster: AdminSession
     ) throws -> TopicArguments {
@@ -37,7 +37,7 @@ struct TopicArguments {
         return found
     }
 
-    /// The partitions, unless a topic is unknown: then its error.
+    /// Returns the partitions, or throws the error of the first unknown topic.
     func get() throws(Failure) -> [TopicPartition] {
         if let failure = failures.first { throw failure.error }
         return partitions

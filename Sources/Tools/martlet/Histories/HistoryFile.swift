@@ -6,7 +6,7 @@
     import Darwin
 #endif
 
-/// The lines of a history, read as they come: the file is never held.
+/// Streams the lines of a history file without holding the whole file in memory.
 struct HistoryFile {
     let path: String
 
@@ -27,7 +27,7 @@ struct HistoryFile {
         }
     }
 
-    /// The texts of the lines with these numbers.
+    /// Returns the lines with these numbers.
     func lines(_ numbers: Set<Int>) throws(Failure) -> [Int: String] {
         var texts: [Int: String] = [:]
         guard path != "-", !numbers.isEmpty else { return texts }

@@ -1,6 +1,6 @@
 import HistoryChecker
 
-/// A line of a history as JSON (docs/CHECK-HISTORY.md), made into the event that it is.
+/// Parses one JSON line of a history (docs/CHECK-HISTORY.md) into an event.
 struct HistoryLine {
     private let fields: JSON
     private let type: String
@@ -13,7 +13,8 @@ struct HistoryLine {
         self.type = type
     }
 
-    /// The event; `nil` for an empty line and for a type that carries no claim (`note`).
+    /// Returns the line's event, or `nil` for an empty line or a type with nothing to check
+    /// (`note`).
     static func event(_ text: String) throws(Failure) -> HistoryEvent? {
         guard text.contains(where: { !$0.isWhitespace }) else { return nil }
         return try HistoryLine(text).event()

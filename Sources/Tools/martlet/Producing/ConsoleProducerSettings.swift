@@ -1,8 +1,8 @@
 import ClientCore
 import KafkaRecords
 
-/// The settings of the console producer: options, where these say nothing properties, and defaults
-/// of its own.
+/// Builds the console producer's settings. Options override properties, which override the tool's
+/// defaults.
 enum ConsoleProducerSettings {
     /// Options of the tool, with the property of Kafka's producer that each sets.
     private static let mergedOptions = [
@@ -26,7 +26,7 @@ enum ConsoleProducerSettings {
                 remedy: "Kafka's console producer cannot begin a transaction either.")
         }
         var properties = defaults
-        // Nothing more comes while one record is waited for.
+        // With `--sync`, no other record can join a batch, so lingering is pointless.
         if options.has("--sync") { properties["linger.ms"] = "0" }
         properties.merge(given) { $1 }
         for (option, key) in mergedOptions where options.has(option) {
@@ -37,13 +37,14 @@ enum ConsoleProducerSettings {
         var settings = ProducerSettings(network: .init(bootstrap: []))
         do throws(ClientError) {
             try settings.apply(properties)
-            // Says what is wrong with settings that do not go together, before anything is read.
+            // Report incompatible settings before any input is read.
             try settings.validate()
         } catch { throw Failure("\(error).") }
         return settings
     }
 
-    /// The option decides even when it is not given, as in Kafka's tool.
+    /// Returns the codec. As in Kafka's tool, omitting the option selects `none` and overrides the
+    /// properties.
     private static func codec(_ options: ParsedOptions) throws(Failure) -> String {
         guard options.has("--compression-codec") else { return "none" }
         let given = options.value("--compression-codec") ?? ""

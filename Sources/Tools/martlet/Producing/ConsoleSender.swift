@@ -2,11 +2,11 @@ import ClientCore
 import MartletClient
 import Synchronization
 
-/// Hands the records of the console producer to the client, from a thread that may wait.
+/// Passes the console producer's records to the client, from a thread that may block.
 struct ConsoleSender {
     let producer: Producer
     let topic: String
-    /// Whether each record is waited for before the next.
+    /// Whether to wait for each send to complete before the next.
     let isSynchronous: Bool
     let failures: ProducerFailures
 
@@ -16,7 +16,7 @@ struct ConsoleSender {
         do {
             try hand(record)
         } catch let error as ClientError {
-            // Other lines may be well.
+            // Continue, because other lines may succeed.
             failures.note(error)
         }
     }
@@ -36,7 +36,7 @@ struct ConsoleSender {
     }
 }
 
-/// Records that were not sent, to be told now and then.
+/// Collects failed sends, to be reported periodically.
 final class ProducerFailures: Sendable {
     private struct State {
         var untold: [(error: ClientError, count: Int)] = []
@@ -44,7 +44,7 @@ final class ProducerFailures: Sendable {
     }
     private let state = Mutex(State())
 
-    /// All so far.
+    /// The total number of failures so far.
     var total: Int { state.withLock { $0.total } }
 
     func note(_ error: ClientError) {
@@ -58,7 +58,7 @@ final class ProducerFailures: Sendable {
         }
     }
 
-    /// Prints those that have come since the last time.
+    /// Prints the failures since the last report.
     func report(to console: Console) {
         let news = state.withLock { state in
             defer { state.untold = [] }

@@ -6,13 +6,13 @@
     import Darwin
 #endif
 
-/// Lines of a file descriptor, read in large pieces; `\n`, `\r` and `\r\n` end a line.
+/// Reads lines from a file descriptor in large chunks. A line ends with `\n`, `\r` or `\r\n`.
 struct InputLines {
-    /// What there is to do next.
+    /// The result of `next`.
     enum Event: Equatable {
-        /// A line, without its end.
+        /// A line, without its terminator.
         case line([UInt8])
-        /// Nothing has come for as long as was asked.
+        /// No input arrived within the timeout.
         case idle
         /// The input has ended.
         case end
@@ -22,15 +22,15 @@ struct InputLines {
     private var buffer: [UInt8] = []
     private var start = 0
     private var isAtEnd = false
-    /// The last line ended in `\r`: a `\n` right after it belongs to it.
+    /// Whether the last line ended in `\r`, so that an immediately following `\n` must be skipped.
     private var skipsLineFeed = false
-    /// Bytes asked for in one read.
+    /// The number of bytes requested per read.
     private static let chunk = 256 << 10
 
     /// Reads from `descriptor` (0: standard input).
     init(descriptor: Int32) { self.descriptor = descriptor }
 
-    /// The next line, or `idle` after `milliseconds` (-1: wait for ever).
+    /// Returns the next line, or `idle` after `milliseconds` (-1 waits indefinitely).
     mutating func next(milliseconds: Int) throws(Failure) -> Event {
         while true {
             if let line = takeLine() { return .line(line) }
@@ -56,7 +56,7 @@ struct InputLines {
             guard let base = bytes.baseAddress, start < bytes.count else { return nil }
             let count = bytes.count - start
             let feed = memchr(base + start, 10, count).map { UnsafeRawPointer($0) - base }
-            // A carriage return counts only before the line feed, if there is one.
+            // Search for a carriage return only up to the first line feed.
             let limit = feed.map { $0 - start } ?? count
             let mark = memchr(base + start, 13, limit).map { UnsafeRawPointer($0) - base }
             return mark ?? feed

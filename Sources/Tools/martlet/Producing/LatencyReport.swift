@@ -1,6 +1,6 @@
 import Synchronization
 
-/// Counts what `producer-perf-test` sends, and tells it in the words of Kafka's tool.
+/// Collects the statistics of `producer-perf-test` and formats them as Kafka's tool does.
 final class LatencyReport: Sendable {
     private struct Window {
         var begin: Int64
@@ -32,9 +32,9 @@ final class LatencyReport: Sendable {
     private let state: Mutex<State>
     private let sampling: Int
     private let interval: Int64
-    /// Whether it is of the records after a warm-up.
+    /// Whether the report covers only the records after the warm-up.
     private let isSteadyState: Bool
-    /// Most latencies that are kept to compute percentiles from.
+    /// The maximum number of latency samples kept for percentiles.
     private static let sampleLimit = 500_000
 
     /// - Parameter interval: milliseconds between lines of progress.
@@ -46,7 +46,7 @@ final class LatencyReport: Sendable {
         state = Mutex(State(total: Window(begin: now), window: Window(begin: now)))
     }
 
-    /// Counts a record that has ended; in milliseconds.
+    /// Records a completed send. Times are in milliseconds.
     func record(latency: Int64, size: Int, now: Int64) {
         state.withLock { state in
             if state.total.count % sampling == 0 { state.samples.append(latency) }
@@ -61,10 +61,11 @@ final class LatencyReport: Sendable {
         }
     }
 
-    /// Tells nothing more but the total: another report has begun.
+    /// Suppresses further progress lines, because another report has started. The total is still
+    /// reported.
     func stopProgress() { state.withLock { $0.tellsProgress = false } }
 
-    /// Lines of progress that have not been printed.
+    /// Returns and clears the pending progress lines.
     func takeLines() -> [String] {
         state.withLock { state in
             defer { state.lines = [] }
@@ -79,7 +80,7 @@ final class LatencyReport: Sendable {
             + "avg latency, \(Decimals.text(Double(window.longest), 1)) ms max latency."
     }
 
-    /// The line at the end.
+    /// Returns the final summary line.
     func total(now: Int64) -> String {
         state.withLock { state in
             let (records, megabytes) = state.total.rates(now)

@@ -11,7 +11,7 @@ struct LineParser {
     private var headersKeySeparator = Array(":".utf8)
     private var nullMarker: [UInt8]?
 
-    /// Takes `parse.key`, `key.separator`, `parse.headers`, `headers.delimiter`,
+    /// Accepts `parse.key`, `key.separator`, `parse.headers`, `headers.delimiter`,
     /// `headers.separator` (a regular expression), `headers.key.separator`, `ignore.error` and
     /// `null.marker`.
     init(_ properties: [String: String]) throws(Failure) {
@@ -47,7 +47,7 @@ struct LineParser {
         }
     }
 
-    /// The record in a line; `number` counts from 1 and is for errors.
+    /// Parses a line into a record. `number` is the 1-based line number for error messages.
     func record(_ line: [UInt8], number: Int) throws(Failure) -> ConsoleRecord {
         if !parseKey, !parseHeaders, nullMarker == nil {
             return ConsoleRecord(key: nil, value: line)
@@ -109,7 +109,7 @@ struct LineParser {
         return .init(key: String(decoding: key, as: UTF8.self), value: nullable(value))
     }
 
-    /// Where `needle`, which is not empty, first lies in `bytes`.
+    /// Returns the index of the first occurrence of the non-empty `needle` in `bytes`.
     static func find(_ needle: [UInt8], in bytes: ArraySlice<UInt8>) -> Int? {
         guard let first = needle.first else { return nil }
         var start = bytes.startIndex

@@ -2,13 +2,13 @@ import ClientCore
 import KafkaWire
 import MartletClient
 
-/// What `producer-perf-test` is to send.
+/// The workload of `producer-perf-test`.
 struct PerformanceLoad: Sendable {
     let topic: String
     let count: Int
-    /// Records at the beginning that do not count for the steady state.
+    /// The number of initial records excluded from the steady-state results.
     let warmup: Int
-    /// Records a second at most; none without a positive number.
+    /// The maximum records per second; unlimited unless positive.
     let throughput: Double
     let payloads: Payloads
     let keys: Keys
@@ -32,7 +32,7 @@ struct PerformanceLoad: Sendable {
     }
 }
 
-/// The keys of the records.
+/// Generates record keys.
 struct Keys: Sendable {
     private enum Kind {
         case none
@@ -68,7 +68,7 @@ struct Keys: Sendable {
     }
 }
 
-/// What `producer-perf-test` sends.
+/// Generates record values for `producer-perf-test`.
 struct Payloads: Sendable {
     private enum Kind {
         case random(Int)
@@ -94,8 +94,8 @@ struct Payloads: Sendable {
         }
     }
 
-    /// What stands between the delimiters, as it is: with CR LF, the CR belongs to the line. A
-    /// delimiter at either end of the file has no payload before or behind it.
+    /// Splits the payload file at the delimiter, without trimming: with CR LF, the CR stays in the
+    /// payload. A delimiter at either end of the file does not produce an empty payload.
     private static func payloads(_ options: ParsedOptions) throws -> [[UInt8]] {
         let text = try TextFile.read(try options.required("--payload-file"))
         let given = options.value("--payload-delimiter") ?? "\\n"
@@ -107,8 +107,8 @@ struct Payloads: Sendable {
         return payloads
     }
 
-    /// The payload of the record with this number. A random one differs from the one before in a
-    /// few letters, so that making it costs next to nothing.
+    /// Returns the payload of record `index`. A random payload differs from the previous one in at
+    /// most one letter, so it is very cheap to generate.
     mutating func next(_ index: Int) -> [UInt8] {
         switch kind {
         case .random(let size):

@@ -2,11 +2,11 @@ import ClientCore
 import KafkaWire
 import MartletClient
 
-/// Sends what `producer-perf-test` is to send, and tells how fast that went.
+/// Sends the workload of `producer-perf-test` and reports throughput and latency.
 struct PerformanceRun: Sendable {
     private let producer: Producer
     private let load: PerformanceLoad
-    /// Milliseconds of each transaction; `nil` without.
+    /// The duration of each transaction in milliseconds; `nil` without transactions.
     private let transactionDuration: Int64?
     private let interval: Int64
     private let printer: SendableConsole
@@ -61,14 +61,14 @@ struct PerformanceRun: Sendable {
         }
     }
 
-    /// Has the producer take the record, and the reports told how long it took to be written.
+    /// Enqueues the record, and adds its latency to the reports when the send succeeds.
     nonisolated(nonsending)
         private func hand(
             over record: ProducerRecord, _ sent: Int64, _ report: LatencyReport,
             _ steady: LatencyReport?
         ) async throws
     {
-        // Not the record itself, which would live until its end.
+        // Capture only the size. Capturing the record would keep it alive until the send completes.
         let size = record.value?.count ?? 0
         let done: @Sendable (Result<RecordMetadata, ClientError>) -> Void = { result in
             guard case .success = result else { return }
@@ -76,12 +76,12 @@ struct PerformanceRun: Sendable {
             report.record(latency: now - sent, size: size, now: now)
             steady?.record(latency: now - sent, size: size, now: now)
         }
-        // Most of the time there is room, and nothing to wait for.
+        // Fast path: the buffer usually has room, so no suspension is needed.
         if try producer.tryEnqueue(record, whenDone: done) { return }
         try await producer.enqueue(record, whenDone: done)
     }
 
-    /// Waits while more has been sent than the throughput allows.
+    /// Sleeps if sending is ahead of the target throughput.
     private func pace(_ sent: Int, since begin: Int64) async throws {
         let due = begin + Int64(Double(sent) * 1000 / load.throughput)
         let early = due - Clocks.wall
@@ -89,9 +89,10 @@ struct PerformanceRun: Sendable {
     }
 }
 
-/// The console as the tool's asynchronous part uses it.
+/// Wraps the console for use by a tool's asynchronous code.
 struct SendableConsole: @unchecked Sendable {
-    // Sendable: the tool's own thread waits while the asynchronous part prints.
+    // `@unchecked Sendable` is sound because the tool's thread is blocked while the asynchronous
+    // code prints.
     private let console: Console
     init(_ console: Console) { self.console = console }
 

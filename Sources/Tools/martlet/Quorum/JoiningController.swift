@@ -2,7 +2,7 @@ import LogStorage
 import MartletClient
 import PosixFiles
 
-/// A controller that shall become a voter, as its own machine knows it (KIP-853).
+/// A controller to be added as a voter, as described by its local configuration (KIP-853).
 struct JoiningController {
     let nodeID: Int32
     /// The id of its metadata directory.
@@ -10,8 +10,8 @@ struct JoiningController {
     /// One for each of `controller.listener.names`.
     let endpoints: [VoterEndpoint]
 
-    /// Reads the controller's properties, and its formatted directory; throws `Failure` naming
-    /// what is missing.
+    /// Reads the controller's properties and its formatted directory. Throws `Failure` naming the
+    /// missing item.
     init(file: String) throws {
         let properties = try ProvidedFiles.serverProperties(file)
         nodeID = try Self.nodeID(properties)
@@ -90,7 +90,7 @@ struct JoiningController {
         return found
     }
 
-    /// `NAME://host:port`; without a host it is `localhost`.
+    /// Parses `NAME://host:port`. The host defaults to `localhost`.
     private static func endpoint(_ text: String) -> VoterEndpoint? {
         guard let colon = text.firstIndex(of: ":"), text[colon...].hasPrefix("://"),
             let last = text.lastIndex(of: ":"), last > colon,
@@ -103,7 +103,7 @@ struct JoiningController {
             address: BrokerAddress(host: host.isEmpty ? "localhost" : String(host), port: port))
     }
 
-    /// Makes it a voter; returns once that is committed.
+    /// Adds the controller as a voter. Returns once the change is committed.
     func join(_ cluster: AdminSession) throws {
         let (id, directory) = (BrokerID(nodeID), directoryID)
         let listeners = Dictionary(

@@ -1,13 +1,14 @@
 import MartletClient
 
-/// A controller that shall be a voter no more, and perhaps not registered either.
+/// Removes a controller from the voters, and optionally unregisters it.
 struct QuorumRemoval {
     let nodeID: BrokerID
     /// The id of its metadata directory.
     let directoryID: KafkaUUID
     let unregisters: Bool
 
-    /// Returns once both are committed; throws `Failure` saying how to go on.
+    /// Returns once both changes are committed. Throws `Failure` with instructions for finishing
+    /// the removal.
     func run(_ cluster: AdminSession) throws {
         let (id, directory) = (nodeID, directoryID)
         do { try cluster.ask { try await $0.removeRaftVoter(id, directory: directory) } } catch {

@@ -1,6 +1,6 @@
 import MartletClient
 
-/// The metadata quorum as its leader describes it (KIP-595, KIP-853), in Kafka's text.
+/// The metadata quorum as its leader describes it (KIP-595, KIP-853), in Kafka's output format.
 struct QuorumReport {
     private typealias Replica = QuorumDescription.Replica
 
@@ -29,8 +29,8 @@ struct QuorumReport {
 
     // MARK: Status
 
-    /// How far the voter is behind that is furthest behind, in records and in milliseconds (-1
-    /// while the leader does not know).
+    /// Returns the lag of the slowest voter, in records and in milliseconds (-1 if the leader does
+    /// not know yet).
     private func greatestLag() throws(Failure) -> (records: Int64, milliseconds: Int64) {
         let leader = try leader()
         guard let last = quorum.voters.min(by: { $0.logEndOffset < $1.logEndOffset }),
@@ -43,7 +43,7 @@ struct QuorumReport {
         return (records, now.saturatingDifference(then))
     }
 
-    /// What `describe --status` prints.
+    /// Returns the output of `describe --status`.
     func status(clusterID: String) throws(Failure) -> String {
         let lag = try greatestLag()
         let lines = [
@@ -79,14 +79,15 @@ struct QuorumReport {
         "LastCaughtUpTimestamp", "Status",
     ]
 
-    /// All members with their parts: the leader, the other voters, the observers.
+    /// Returns all members with their roles: the leader, the other voters, then the observers.
     private func members() throws(Failure) -> [(replica: Replica, status: String)] {
         [(try leader(), "Leader")]
             + quorum.voters.filter { $0.id != quorum.leader }.map { ($0, "Follower") }
             + quorum.observers.map { ($0, "Observer") }
     }
 
-    /// What `describe --replication` prints; with `now` (ms since 1970) the times are relative.
+    /// Returns the output of `describe --replication`. If `now` (ms since 1970) is given, times are
+    /// relative.
     func replication(now: Int64?) throws(Failure) -> String {
         let leader = try leader()
         var rows: [[String]] = []
@@ -114,7 +115,7 @@ struct QuorumReport {
         return "\(now.saturatingDifference(timestamp)) ms ago"
     }
 
-    /// Everything in one document.
+    /// Returns the status and replication details as one JSON document.
     func json(clusterID: String) throws(Failure) -> JSON {
         let lag = try greatestLag()
         let leader = try leader()
@@ -141,9 +142,9 @@ struct QuorumReport {
     }
 }
 
-/// Where a controller listens.
+/// A controller's listener endpoint.
 struct VoterEndpoint: Equatable, CustomStringConvertible {
-    /// In capitals.
+    /// The listener name, in upper case.
     var listener: String
     var address: BrokerAddress
 

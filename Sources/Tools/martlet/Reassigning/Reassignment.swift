@@ -1,17 +1,18 @@
 import MartletClient
 
-/// What `reassign-partitions --execute`, `--verify` and `--cancel` do with a plan.
+/// Implements `reassign-partitions --execute`, `--verify` and `--cancel` for a plan.
 struct Reassignment {
     /// How a plan is executed.
     struct Settings {
-        /// Start although other reassignments are under way.
+        /// Whether to start even if other reassignments are in progress.
         var isAdditional = false
-        /// Bytes a second between brokers; `nil`: no limit.
+        /// The inter-broker throttle in bytes per second; `nil` for no limit.
         var throttle: Int64?
-        /// Bytes a second between directories; `nil`: no limit.
+        /// The throttle for moves between log directories, in bytes per second; `nil` for no limit.
         var directoryThrottle: Int64?
         var allowsReplicationFactorChange = true
-        /// Time for brokers to get the replicas whose directory the plan names, in milliseconds.
+        /// How long to wait for brokers to create the replicas whose directory the plan specifies,
+        /// in milliseconds.
         var moveMilliseconds = 10_000
     }
 
@@ -101,7 +102,7 @@ struct Reassignment {
         }
     }
 
-    /// Asks again until every broker has the replica that it shall move.
+    /// Starts the directory moves, retrying until every broker has the replica to move.
     private func move(_ directories: [ReplicaPlace: String], milliseconds: Int) throws {
         let deadline = Deadline(milliseconds: milliseconds)
         var pending = directories
@@ -125,7 +126,7 @@ struct Reassignment {
 
     // MARK: Verify
 
-    /// Prints how far the reassignment is; removes throttles once all is done.
+    /// Prints the reassignment's progress, and removes the throttles once it is complete.
     func verify(preservesThrottles: Bool) throws {
         let ongoing = try queries.ongoing()
         let rest = plan.partitions.filter { ongoing[$0] == nil }
@@ -178,7 +179,7 @@ struct Reassignment {
 
     // MARK: Cancel
 
-    /// Cancels what of the plan is under way.
+    /// Cancels the plan's reassignments and directory moves that are in progress.
     func cancel(preservesThrottles: Bool, moveMilliseconds: Int) throws {
         guard !queries.asksControllers || plan.directories.isEmpty else {
             throw Failure(
@@ -211,7 +212,8 @@ struct Reassignment {
         }
         try move(moving, milliseconds: moveMilliseconds)
         guard !preservesThrottles else { return }
-        // Of the brokers, controllers tell only what is in the plan or was under way.
+        // Controllers do not list brokers, so use only those in the plan or in the cancelled
+        // reassignments.
         let brokers =
             queries.asksControllers
             ? active.flatMap { ongoing[$0]?.replicas ?? [] } : try queries.brokers().map(\.id)

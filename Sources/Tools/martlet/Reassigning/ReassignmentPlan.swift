@@ -12,14 +12,15 @@ struct ReplicaPlace: Hashable, Comparable, CustomStringConvertible {
     var description: String { "\(partition)-\(broker)" }
 }
 
-/// Where partitions shall be: what `--reassignment-json-file` holds and `--generate` proposes.
+/// A target replica assignment, as read from `--reassignment-json-file` or proposed by
+/// `--generate`.
 struct ReassignmentPlan: Equatable {
-    /// Stands for a directory that the broker chooses.
+    /// The placeholder that lets the broker choose the directory.
     static let anyDirectory = "any"
 
     /// The brokers of each partition, its preferred leader first; in the order of the file.
     var targets: [(partition: TopicPartition, replicas: [Int32])] = []
-    /// Directories that replicas shall be in, where the plan says so.
+    /// The target directories of replicas, where the plan specifies one.
     var directories: [ReplicaPlace: String] = [:]
 
     var partitions: [TopicPartition] { targets.map(\.partition).sorted() }
@@ -29,13 +30,13 @@ struct ReassignmentPlan: Equatable {
 
     static func == (a: ReassignmentPlan, b: ReassignmentPlan) -> Bool { a.json == b.json }
 
-    /// A plan of these replicas.
+    /// Creates a plan from a replica assignment.
     init(_ replicas: [TopicPartition: [Int32]], directories: [ReplicaPlace: String] = [:]) {
         targets = replicas.sorted { $0.key < $1.key }.map { ($0.key, $0.value) }
         self.directories = directories
     }
 
-    /// Reads the JSON text; throws `Failure` naming what does not fit.
+    /// Parses the JSON. Throws `Failure` naming the invalid entry.
     init(json text: String) throws(Failure) {
         let document = try JSONParser.parse(text)
         try Self.checkVersion(document)
@@ -83,7 +84,7 @@ struct ReassignmentPlan: Equatable {
         guard version == 1 else { throw Failure("Not supported version field value \(version)") }
     }
 
-    /// The topics in the text of `--topics-to-move-json-file`.
+    /// Parses the topics from the contents of `--topics-to-move-json-file`.
     static func topics(json text: String) throws(Failure) -> [String] {
         let document = try JSONParser.parse(text)
         try checkVersion(document)
@@ -101,7 +102,8 @@ struct ReassignmentPlan: Equatable {
         return topics
     }
 
-    /// Throws unless the plan can be carried out: it has partitions, each once, with replicas.
+    /// Throws unless the plan is executable: it is not empty, lists each partition once, and gives
+    /// each one distinct replicas.
     func checkForExecution() throws(Failure) {
         guard !targets.isEmpty else {
             throw Failure("Partition reassignment list cannot be empty")
@@ -130,7 +132,7 @@ struct ReassignmentPlan: Equatable {
         Dictionary(grouping: list) { $0 }.filter { $0.value.count > 1 }.keys.sorted()
     }
 
-    /// The plan as Kafka writes it.
+    /// The plan in Kafka's JSON format.
     var json: String {
         let partitions = targets.sorted { $0.partition < $1.partition }.map { target in
             JSON.object([

@@ -1,6 +1,6 @@
 import MartletClient
 
-/// A reassignment that is under way, with brokers as plans have them.
+/// A reassignment in progress, with plain broker IDs as in plans.
 struct OngoingReassignment: Equatable {
     /// All brokers, those that are being added and removed included.
     var replicas: [Int32]
@@ -8,22 +8,22 @@ struct OngoingReassignment: Equatable {
     var removing: [Int32]
 }
 
-/// Where a replica's log is on its broker, and where it is being moved to.
+/// The current log directory of a replica, and the directory that it is being moved to.
 struct ReplicaDirectories: Equatable {
     var current: String?
     var future: String?
 }
 
-/// What `reassign-partitions` and `rebalance` ask the cluster.
+/// The cluster requests of `reassign-partitions` and `rebalance`.
 struct ReassignmentQueries {
     private let cluster: AdminSession
 
-    /// Whether controllers are asked, who know reassignments alone.
+    /// Whether the session connects to controllers, which support only the reassignment requests.
     var asksControllers: Bool { cluster.asksControllers }
 
     init(_ cluster: AdminSession) { self.cluster = cluster }
 
-    /// All reassignments that are under way.
+    /// Returns all reassignments in progress.
     func ongoing() throws -> [TopicPartition: OngoingReassignment] {
         try cluster.ask { try await $0.listPartitionReassignments() }.mapValues {
             OngoingReassignment(
@@ -32,7 +32,7 @@ struct ReassignmentQueries {
         }
     }
 
-    /// The brokers of each partition of the topics; topics that do not exist are left out.
+    /// Returns the replicas of each partition of the topics, skipping topics that do not exist.
     func replicas(ofTopics topics: [String]) throws -> [TopicPartition: [Int32]] {
         guard !topics.isEmpty else { return [:] }
         let known = try cluster.ask { try await $0.describeTopics(topics) }.filter { _, topic in
@@ -44,12 +44,13 @@ struct ReassignmentQueries {
         }
     }
 
-    /// The brokers of the cluster, by id, with their racks.
+    /// Returns the IDs and racks of the cluster's brokers.
     func brokers() throws -> [(id: Int32, rack: String?)] {
         try cluster.ask { try await $0.describeCluster().nodes }.map { ($0.id.rawValue, $0.rack) }
     }
 
-    /// Where the replicas are; those of which no broker knows have no directory.
+    /// Returns the log directories of the replicas. A replica that no broker reports has no
+    /// directory.
     func directories(of places: [ReplicaPlace]) throws -> [ReplicaPlace: ReplicaDirectories] {
         var found = Dictionary(uniqueKeysWithValues: places.map { ($0, ReplicaDirectories()) })
         for (place, path, replica) in try replicas(at: places) {
@@ -62,7 +63,7 @@ struct ReassignmentQueries {
         return found
     }
 
-    /// How many bytes there are of each replica; of those that are not there yet, none.
+    /// Returns the size of each replica in bytes, omitting replicas that do not exist yet.
     func sizes(of places: [ReplicaPlace]) throws -> [ReplicaPlace: Int64] {
         var sizes: [ReplicaPlace: Int64] = [:]
         for (place, _, replica) in try replicas(at: places) where !replica.isFuture {
@@ -93,7 +94,8 @@ struct ReassignmentQueries {
         return found
     }
 
-    /// Starts reassignments, or cancels them (`nil`); the partitions that were refused, with why.
+    /// Starts reassignments, or cancels those whose target is `nil`. Returns the rejected
+    /// partitions with their errors.
     func alter(
         _ targets: [TopicPartition: [Int32]?], allowsReplicationFactorChange: Bool
     ) throws -> [(partition: TopicPartition, error: ClientError)] {
@@ -107,8 +109,8 @@ struct ReassignmentQueries {
         }
     }
 
-    /// Asks brokers to move replicas between directories; those that a broker does not have yet
-    /// are not in the answer. Throws for any other refusal.
+    /// Requests replica moves between log directories and returns those that started. Replicas that
+    /// a broker does not have yet are omitted. Throws for any other error.
     func move(_ directories: [ReplicaPlace: String]) throws -> [ReplicaPlace] {
         var started: [ReplicaPlace] = []
         for (broker, places) in Self.byBroker(Array(directories.keys)) {

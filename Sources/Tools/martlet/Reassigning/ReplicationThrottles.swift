@@ -1,6 +1,6 @@
 import MartletClient
 
-/// Limits on what reassignments copy: a rate for brokers, and the replicas that it holds for.
+/// Replication throttles for reassignments: a rate per broker, and the replicas that it applies to.
 struct ReplicationThrottles {
     private static let leaderReplicas = "leader.replication.throttled.replicas"
     private static let followerReplicas = "follower.replication.throttled.replicas"
@@ -22,7 +22,7 @@ struct ReplicationThrottles {
         self.console = console
     }
 
-    /// The moves that are under way and those that `targets` adds to them.
+    /// Returns the moves in progress, merged with those that `targets` requires.
     static func moves(
         ongoing: [TopicPartition: OngoingReassignment], targets: [TopicPartition: [Int32]],
         current: [TopicPartition: [Int32]]
@@ -40,7 +40,8 @@ struct ReplicationThrottles {
         return moves
     }
 
-    /// The configs of each topic: `partition:broker` for all that read, and for all that write.
+    /// Returns each topic's throttled replicas as `partition:broker` lists: sources as leaders,
+    /// destinations as followers.
     static func replicas(
         _ moves: [TopicPartition: Move]
     ) -> [(topic: String, leaders: String, followers: String)] {
@@ -56,7 +57,7 @@ struct ReplicationThrottles {
         }
     }
 
-    /// Limits the copying between brokers to `rate` bytes a second.
+    /// Throttles inter-broker replication to `rate` bytes per second.
     func limit(_ moves: [TopicPartition: Move], to rate: Int64) throws {
         for (topic, leaders, followers) in Self.replicas(moves) {
             try cluster.alterConfigs(
@@ -71,7 +72,7 @@ struct ReplicationThrottles {
         console.print("The inter-broker throttle limit was set to \(rate) B/s")
     }
 
-    /// Limits the copying between directories of `brokers` to `rate` bytes a second.
+    /// Throttles moves between the log directories of `brokers` to `rate` bytes per second.
     func limitDirectories(of brokers: Set<Int32>, to rate: Int64) throws {
         try alter(brokers, [(Self.directoryRate, "\(rate)")])
         console.print("The replica-alter-dir throttle limit was set to \(rate) B/s")
@@ -85,7 +86,7 @@ struct ReplicationThrottles {
         }
     }
 
-    /// Removes all limits from `brokers` and from the topics of the plan.
+    /// Removes all throttles from `brokers` and from the plan's brokers and topics.
     func clear(_ plan: ReassignmentPlan, brokers: [Int32]) throws {
         let all = Set(brokers).union(plan.targets.flatMap(\.replicas))
         let names = all.sorted().map(String.init).joined(separator: ",")

@@ -1,17 +1,17 @@
 import KafkaWire
 
-/// Shows how far an execution is: a line that is written over where standard error is a terminal,
-/// else a line on standard output now and then.
+/// Displays a rebalance's progress. It overwrites one line if standard error is a terminal, and
+/// otherwise periodically prints a line to standard output.
 struct RebalanceDisplay {
     private let plan: ReassignmentPlan
     private let console: Console
-    /// Bytes of each partition, as large as it was last seen.
+    /// The largest size seen so far for each partition, in bytes.
     private var sizes: [TopicPartition: Int64] = [:]
-    /// Brokers that copy a partition.
+    /// The brokers that are copying each partition.
     private var copies: [TopicPartition: [Int32]] = [:]
     private var lastLine = ""
     private var lastShown = Int64.min
-    /// Least time between two lines of output, in milliseconds.
+    /// The minimum time between two lines of output, in milliseconds.
     private static let pauseMilliseconds: Int64 = 5000
 
     init(_ plan: ReassignmentPlan, _ console: Console) {
@@ -19,14 +19,14 @@ struct RebalanceDisplay {
         self.console = console
     }
 
-    /// The replicas whose sizes `show` wants.
+    /// Returns the replicas whose sizes `show` needs.
     func places(_ progress: RebalanceExecution.Progress) -> [ReplicaPlace] {
         progress.underWay.flatMap { partition, one in
             one.replicas.map { ReplicaPlace(broker: $0, partition: partition) }
         }
     }
 
-    /// Writes the line where there is news.
+    /// Writes the progress line if it has changed.
     mutating func show(
         _ progress: RebalanceExecution.Progress, _ found: [ReplicaPlace: Int64]
     ) {
@@ -61,7 +61,7 @@ struct RebalanceDisplay {
         let now = Clocks.monotonic
         guard line != lastLine else { return }
         if console.showsProgress {
-            // Over the last one, if there is one.
+            // Overwrite the previous line, if any.
             console.error((lastLine.isEmpty ? "" : "\u{1B}[1A\u{1B}[2K") + line + ".")
         } else {
             guard now - Self.pauseMilliseconds >= lastShown else { return }
@@ -72,7 +72,7 @@ struct RebalanceDisplay {
         lastShown = now
     }
 
-    /// The last line.
+    /// Prints the final line.
     func end(_ progress: RebalanceExecution.Progress) {
         console.print(
             "\(progress.done.count) of \(RebalanceReport.count(plan.targets.count, "partition")) "

@@ -1,32 +1,32 @@
 import MartletClient
 
-/// Carries a plan out, some partitions at a time, and shows how far it is.
+/// Executes a plan, several partitions at a time, and displays its progress.
 ///
-/// What is done and what is not is read from the cluster alone, so that another run with the same
-/// plan goes on where one was stopped, whatever stopped it.
+/// Progress is derived solely from the cluster, so rerunning the same plan resumes after any
+/// interruption.
 struct RebalanceExecution {
     struct Settings {
-        /// Bytes a second that each broker may copy; `nil`: no limit.
+        /// The bytes per second that each broker may copy; `nil` for no limit.
         var throttle: Int64?
-        /// Partitions that change at the same time.
+        /// The maximum number of partitions reassigned at the same time.
         var concurrency = 50
-        /// Pause between two looks, in milliseconds.
+        /// The polling interval, in milliseconds.
         var pollMilliseconds = 500
-        /// Time for the cluster to answer again after it did not, in milliseconds.
+        /// How long to retry transient failures, in milliseconds.
         var patienceMilliseconds = 120_000
     }
 
-    /// How far a plan is.
+    /// The progress of a plan.
     struct Progress: Equatable {
-        /// Partitions that are as they should be, with those that are gone.
+        /// The partitions that match the plan, including deleted ones.
         var done: Set<TopicPartition> = []
-        /// Partitions that are on their way to where they should be.
+        /// The partitions being reassigned to their planned replicas.
         var underWay: [TopicPartition: OngoingReassignment] = [:]
-        /// The others.
+        /// The partitions whose reassignment has not started.
         var waiting: [TopicPartition] = []
         /// Partitions that do not exist any more.
         var gone: [TopicPartition] = []
-        /// Partitions that are on their way elsewhere.
+        /// The partitions being reassigned to replicas other than the planned ones.
         var diverted: [TopicPartition] = []
 
         init(
@@ -69,9 +69,10 @@ struct RebalanceExecution {
         throttles = ReplicationThrottles(cluster, console)
     }
 
-    /// How far the plan is now.
+    /// Returns the plan's current progress.
     func progress() throws -> Progress {
-        // First what is under way: what ends in between is then seen as done.
+        // List the reassignments first, so that one that completes between the two requests is seen
+        // as done.
         let ongoing = try queries.ongoing()
         let current = try queries.replicas(ofTopics: Set(plan.partitions.map(\.topic)).sorted())
         let progress = Progress(plan, current, ongoing)
@@ -86,7 +87,7 @@ struct RebalanceExecution {
 
     // MARK: Execute
 
-    /// Carries the plan out; false when it was interrupted before the end.
+    /// Executes the plan. Returns false if it was interrupted.
     func run(_ settings: Settings) throws -> Bool {
         try plan.checkForExecution()
         var progress = try progress()
@@ -115,7 +116,7 @@ struct RebalanceExecution {
         guard let rate = settings.throttle, progress.done.count < plan.targets.count else { return }
         let current = try queries.replicas(ofTopics: Set(plan.partitions.map(\.topic)).sorted())
         let rest = plan.replicas.filter { !progress.done.contains($0.key) }
-        // A broker that is away sends nothing, and cannot be told either.
+        // An offline broker sends no data and cannot be reconfigured.
         let alive = Set(try queries.brokers().map(\.id))
         let moves = ReplicationThrottles.moves(
             ongoing: progress.underWay, targets: rest, current: current
@@ -126,7 +127,7 @@ struct RebalanceExecution {
         try throttles.limit(moves, to: rate)
     }
 
-    /// Starts as many of those that wait as may be under way together.
+    /// Starts waiting reassignments, up to the concurrency limit.
     private func start(_ progress: Progress, _ settings: Settings) throws {
         let room = settings.concurrency - progress.underWay.count
         guard room > 0, !progress.waiting.isEmpty else { return }
@@ -144,7 +145,7 @@ struct RebalanceExecution {
         }
     }
 
-    /// Lets brokers be away for a while.
+    /// Runs `body`, retrying transient errors such as unreachable brokers until the timeout.
     private func patiently<Value>(
         _ settings: Settings, _ body: () throws -> Value
     ) throws -> Value {
@@ -169,7 +170,7 @@ struct RebalanceExecution {
 
     // MARK: Verify, cancel
 
-    /// Prints how far the plan is; whether it is done. Removes throttles once it is.
+    /// Prints the plan's progress and returns whether it is complete. If so, removes the throttles.
     func verify() throws -> Bool {
         let progress = try progress()
         for (partition, target) in plan.replicas.sorted(by: { $0.key < $1.key }) {
@@ -194,7 +195,7 @@ struct RebalanceExecution {
         return isDone
     }
 
-    /// Stops what is under way: those partitions stay where they were.
+    /// Cancels the reassignments in progress. Those partitions keep their original replicas.
     func cancel() throws {
         let active = try progress().underWay.keys.sorted()
         let none: [TopicPartition: [Int32]?] = Dictionary(

@@ -1,13 +1,13 @@
 import MartletClient
 import Rebalancing
 
-/// What `rebalance` asks the cluster, beyond what `reassign-partitions` does.
+/// The cluster requests that `rebalance` needs in addition to those of `reassign-partitions`.
 struct RebalanceQueries {
     private let cluster: AdminSession
 
     init(_ cluster: AdminSession) { self.cluster = cluster }
 
-    /// All brokers and partitions. Brokers that are registered and away are among them.
+    /// Returns the layout of all partitions and all registered brokers, including offline ones.
     ///
     /// - Parameter isMovable: which topics a plan may change.
     func layout(_ isMovable: (String) -> Bool) throws -> ClusterLayout {
@@ -21,7 +21,8 @@ struct RebalanceQueries {
         return ClusterLayout(nodes, disks: disks, topics: topics.values, isMovable: isMovable)
     }
 
-    /// Has the first replica lead each partition that another one leads; what could not be done.
+    /// Elects the preferred leader of each partition where needed. Returns a message for each
+    /// failure.
     func electPreferred(_ partitions: [TopicPartition]) throws -> [String] {
         guard !partitions.isEmpty else { return [] }
         let results = try cluster.ask { try await $0.electLeaders(.preferred, partitions) }

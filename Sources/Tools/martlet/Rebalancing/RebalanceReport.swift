@@ -1,12 +1,12 @@
 import KafkaWire
 import Rebalancing
 
-/// A rebalance in words: what a plan moves, and what brokers hold before and after it.
+/// Describes a rebalance: the plan's moves, and each broker's load before and after.
 struct RebalanceReport {
     let layout: ClusterLayout
     let plan: RebalancePlan
 
-    /// Bytes as people write them: `12.5 MB`.
+    /// Formats a byte count for display: `12.5 MB`.
     static func bytes(_ count: Int64) -> String {
         let units = ["B", "kB", "MB", "GB", "TB", "PB"]
         var value = Double(count)
@@ -27,7 +27,7 @@ struct RebalanceReport {
         list.map(String.init).joined(separator: ",")
     }
 
-    /// One line: how much goes where.
+    /// A one-line summary of the changes and the data to copy.
     var summary: String {
         guard !plan.changes.isEmpty else { return "Nothing to do: all is where it should be." }
         let replicas = plan.changes.reduce(0) { $0 + $1.added.count }
@@ -38,7 +38,7 @@ struct RebalanceReport {
             + "\(Self.count(leaders, "preferred leader")) to change."
     }
 
-    /// The whole text.
+    /// The full report.
     var text: String {
         var lines = plan.changes.map { change in
             let what = change.isReorder ? "leader" : Self.bytes(change.movedBytes)
@@ -68,7 +68,7 @@ struct RebalanceReport {
             ["BROKER", "RACK", "TAKES-REPLICAS", "REPLICAS", "LEADERS", "BYTES"], rows)
     }
 
-    /// The plan with what it costs, for scripts.
+    /// The plan and its cost as JSON, for scripts.
     var json: JSON {
         let before = layout.holdings
         let after = layout.applying(plan).holdings

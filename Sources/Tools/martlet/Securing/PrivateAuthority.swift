@@ -4,21 +4,22 @@ import KafkaSecurity
 import SwiftASN1
 import X509
 
-/// A certificate authority of one's own: `ca.pem`, which all trust, and `ca.key`, which signs.
+/// A private certificate authority: the trusted certificate `ca.pem` and the signing key `ca.key`.
 struct PrivateAuthority {
     private let key: P256.Signing.PrivateKey
     private let subject: DistinguishedName
     private let identifier: SubjectKeyIdentifier
-    /// What clients and nodes trust, in PEM.
+    /// The CA certificate that clients and nodes trust, in PEM.
     let certificate: String
-    /// The key that signs, in PEM.
+    /// The signing key, in PEM.
     var keyText: String { key.pemRepresentation }
 
     private static let days = 3650
-    /// Of what it signs: what Apple's and others' clients take at most.
+    /// The validity of issued certificates in days: the maximum that Apple's and some other clients
+    /// accept.
     private static let signedDays = 825
 
-    /// A new one.
+    /// Creates a new authority.
     init() throws {
         key = P256.Signing.PrivateKey()
         subject = try DistinguishedName { CommonName("Martlet authority") }
@@ -38,9 +39,9 @@ struct PrivateAuthority {
         self.certificate = try certificate.serializeAsPEM().pemString
     }
 
-    /// One that was made before.
+    /// Loads an existing authority.
     ///
-    /// - Throws: `Failure` for texts that are none.
+    /// - Throws: `Failure` if the certificate or the key is not valid PEM.
     init(certificate text: String, key keyText: String) throws(Failure) {
         do {
             let certificate = try Certificate(pemEncoded: text)
@@ -55,9 +56,9 @@ struct PrivateAuthority {
         }
     }
 
-    /// Key and certificate of a node or a client, in PEM.
+    /// Issues a key and certificate for a node or a client, in PEM.
     ///
-    /// - Parameter hosts: names and addresses by which it is reached; none for a client.
+    /// - Parameter hosts: the node's host names and addresses; empty for a client.
     func identity(_ name: String, hosts: [String] = []) throws -> String {
         let own = P256.Signing.PrivateKey()
         let publicKey = Certificate.PrivateKey(own).publicKey

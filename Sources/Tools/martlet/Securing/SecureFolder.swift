@@ -1,9 +1,9 @@
 import Foundation
 
-/// The files of `martlet secure`. What is there is never written again.
+/// The directory of files that `martlet secure` creates. Existing files are never overwritten.
 final class SecureFolder {
     let path: String
-    /// What was made, in order: names and what they are for.
+    /// The name and purpose of each created file, in order.
     private(set) var made: [(name: String, purpose: String)] = []
 
     init(_ path: String) { self.path = path }
@@ -13,7 +13,7 @@ final class SecureFolder {
         FileManager.default.fileExists(atPath: location(of: name))
     }
 
-    /// Writes a file that only its owner may read, where there is none.
+    /// Creates a file that only its owner can read, unless it already exists.
     private func make(_ name: String, _ purpose: String, _ text: () throws -> String) throws {
         guard !exists(name) else { return }
         let files = FileManager.default
@@ -28,7 +28,8 @@ final class SecureFolder {
         made.append((name, purpose))
     }
 
-    /// Names of files and users: letters, digits, dots, underscores, hyphens.
+    /// Validates a file or user name, which may contain letters, digits, dots, underscores and
+    /// hyphens.
     func checked(name: String) throws(Failure) -> String {
         let isName = name.allSatisfy {
             $0.isASCII && ($0.isLetter || $0.isNumber || "._-".contains($0))
@@ -67,7 +68,7 @@ final class SecureFolder {
         var seen: Set<String> = []
         let hosts = (hosts + ["localhost", "127.0.0.1"]).filter { seen.insert($0).inserted }
         try make("\(name).pem", "key and certificate of a node") {
-            // All nodes are one user to access rules.
+            // All nodes share one principal for ACLs.
             try authority().identity("node", hosts: hosts)
         }
     }

@@ -1,9 +1,9 @@
 import KafkaText
 
-/// A pattern for one part of a path: `?`, `*`, `{a,b}`, `[a-z]`, `[!a-z]`, and `\` before a sign
-/// that stands for itself.
+/// A pattern for one path component: `?`, `*`, `{a,b}`, `[a-z]`, `[!a-z]`, and `\` to escape a
+/// character.
 ///
-/// What makes no sense as a pattern stands for itself as a whole.
+/// A malformed pattern is matched literally.
 struct Glob: Equatable {
     private enum Token: Equatable {
         case literal(Character)
@@ -14,9 +14,9 @@ struct Glob: Equatable {
         case set([ClosedRange<Character>], isNegated: Bool)
     }
 
-    /// The only name that matches, where there is but one.
+    /// The only matching name, if the pattern has no wildcards.
     let literal: String?
-    /// Each of them is a match; empty for a literal.
+    /// The alternative patterns, any of which may match; empty for a literal.
     private let alternatives: [[Token]]
 
     init(_ text: String) {
@@ -32,7 +32,7 @@ struct Glob: Equatable {
         alternatives = signs == nil ? tokens : []
     }
 
-    /// The signs of tokens that are all literals.
+    /// Returns the tokens' characters if they are all literals.
     private static func signs(_ tokens: [Token]) -> [Character]? {
         var signs: [Character] = []
         for token in tokens {
@@ -42,14 +42,14 @@ struct Glob: Equatable {
         return signs
     }
 
-    /// Whether the name matches as a whole.
+    /// Returns whether the whole name matches.
     func matches(_ name: String) -> Bool {
         if let literal { return name.hasSameBytes(as: literal) }
         let name = Array(name)
         return alternatives.contains { Self.matches($0[...], name[...]) }
     }
 
-    /// The texts that `{a,b}` stands for; `nil` when braces do not fit together.
+    /// Expands `{a,b}` into its alternatives. Returns `nil` if the braces are nested or unclosed.
     private static func expand(_ text: [Character]) -> [[Character]]? {
         var whole: [[Character]] = [[]]
         var group: [[Character]]?
@@ -100,7 +100,7 @@ struct Glob: Equatable {
         return tokens
     }
 
-    /// What follows a `[`, up to its `]`.
+    /// Parses a character set, from after its `[` through its `]`.
     private static func set(_ rest: inout ArraySlice<Character>) -> Token? {
         var ranges: [ClosedRange<Character>] = []
         let isNegated = rest.first == "!" || rest.first == "^"

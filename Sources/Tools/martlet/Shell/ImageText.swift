@@ -3,7 +3,7 @@ import KafkaProtocol
 import KafkaSecurity
 import KafkaWire
 
-/// What the metadata hold, each in one line as Kafka's own objects describe themselves.
+/// Formats metadata objects as single lines, like the `toString` of Kafka's classes.
 enum ImageText {
     /// `[a, b]`
     static func list(_ values: [some CustomStringConvertible]) -> String {
@@ -68,7 +68,7 @@ enum ImageText {
 
     // MARK: Security
 
-    /// The name of a number that this version knows.
+    /// Returns the name of an enumerated value, or `UNKNOWN`.
     private static func name<Term: RawRepresentable>(
         _: Term.Type, _ number: Int8, _ name: KeyPath<Term, String>
     ) -> String where Term.RawValue == Int8 {
@@ -95,7 +95,7 @@ enum ImageText {
             + "iterations=\(credential.iterations))"
     }
 
-    /// With the brackets where Kafka has them.
+    /// Formats a token, reproducing Kafka's placement of parentheses.
     static func text(_ token: DelegationTokenRecord) -> String {
         "DelegationTokenDatatokenId=\(token.tokenID)(owner=\(token.owner)"
             + "(tokenRequester=\(token.requester)"

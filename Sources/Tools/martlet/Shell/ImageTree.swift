@@ -2,18 +2,18 @@ import ClusterController
 import KafkaText
 import KafkaWire
 
-/// Up to where a metadata log was read.
+/// The position up to which a metadata log was read.
 struct ImageProvenance: Equatable {
     /// The last offset that the image contains; -1 when it contains none.
     var offset: Int64 = -1
     var epoch: Int32 = -1
-    /// When that was written, in milliseconds since 1970.
+    /// The time at which that offset was written, in milliseconds since 1970.
     var timestamp: Int64 = 0
 }
 
 /// The metadata as a tree, with the names of Kafka's shell.
 enum ImageTree {
-    /// `/`: what there is to see.
+    /// Returns the root directory, `/`.
     static func root(_ image: MetadataImage, _ provenance: ImageProvenance) -> ShellNode {
         .directory([
             (

@@ -12,16 +12,16 @@ struct MetadataFiles {
     private(set) var provenance = ImageProvenance()
     /// Version 0, type 3.
     private static let snapshotHeaderKey: [UInt8] = [0, 0, 0, 3]
-    /// Most bytes that one batch may decompress to.
+    /// The maximum decompressed size of one batch, in bytes.
     private static let decompressedLimit = 1 << 30
 
-    /// A snapshot (`….checkpoint`), or a segment of the log.
+    /// Loads a snapshot (`….checkpoint`) or a log segment.
     init(file path: String) throws {
         try load(path)
     }
 
-    /// The newest snapshot in a directory and what the log has after it; the directory may be the
-    /// one above `__cluster_metadata-0`, too.
+    /// Loads the newest snapshot in a directory and the log records after it. `path` may also be
+    /// the parent of `__cluster_metadata-0`.
     init(directory path: String) throws {
         let fileSystem = PosixFileSystem()
         let inside = "\(path)/\(QuorumReplica.topicPartition)"
@@ -38,7 +38,7 @@ struct MetadataFiles {
             if snapshot.endOffset > .zero { try load("\(directory)/\(snapshot.fileName)") }
             provenance.offset = max(provenance.offset, snapshot.endOffset.rawValue - 1)
         }
-        // The last segment that begins before the first offset that is wanted, and all after it.
+        // Start with the last segment whose base offset is at or below the next offset needed.
         let next = provenance.offset + 1
         let first = segments.lastIndex { (Self.base($0) ?? 0) <= next } ?? 0
         for segment in segments[first...] { try load("\(directory)/\(segment)", from: next) }
@@ -46,7 +46,7 @@ struct MetadataFiles {
 
     private static func base(_ name: String) -> Int64? { Int64(name.dropLast(4)) }
 
-    /// Replays a file, or what of it has at least this offset.
+    /// Replays a file, skipping the batches that end below `next`.
     private mutating func load(_ path: String, from next: Int64 = 0) throws {
         let file = try SegmentFile(path)
         let name = path.split(separator: "/").last.map(String.init) ?? path
@@ -70,7 +70,8 @@ struct MetadataFiles {
     }
 
     private func read(_ file: SegmentFile, at position: Int) throws -> SegmentFile.Batch? {
-        // Behind the last batch a running node may have more room, or half a batch.
+        // On a running node, the last batch may be followed by preallocated space or a partial
+        // batch.
         let head = try file.read(at: position, count: 17)
         guard head.count == 17, head.contains(where: { $0 != 0 }) else { return nil }
         do { return try file.batch(at: position) } catch let error as BatchError {
@@ -93,7 +94,7 @@ struct MetadataFiles {
         try image.replay(records)
     }
 
-    /// A snapshot's header says when the last record that it contains was written.
+    /// Takes the timestamp of the last contained record from a snapshot header.
     private mutating func noteHeader(_ record: Record) throws {
         guard record.key == Self.snapshotHeaderKey, let value = record.value else { return }
         let header = try SnapshotHeaderRecord(decoding: value, version: 0)

@@ -1,13 +1,14 @@
-/// The commands of `metadata-shell`, with the words of Kafka's.
+/// The commands of `metadata-shell`, with the same wording as Kafka's shell.
 struct ShellCommands {
-    /// One command: its name, what may follow it, and what it does.
+    /// A command's name, argument syntax and description.
     private struct Command {
         var name: String
         var arguments: String
         var summary: String
         var least = 0
         var most = Int.max
-        /// Makes sense only where there is a working directory.
+        /// Whether the command is available only in an interactive session, which has a working
+        /// directory.
         var isInteractive = false
     }
 
@@ -46,7 +47,7 @@ struct ShellCommands {
     private let root: ShellNode
     private let console: Console
     private let isInteractive: Bool
-    /// Columns of the screen; `nil`: one name a line.
+    /// The terminal width in columns; `nil` to print one name per line.
     private let width: Int?
     private(set) var directory = ShellPath()
     private var history: [String] = []
@@ -60,7 +61,7 @@ struct ShellCommands {
         self.width = width
     }
 
-    /// Runs a line that was typed; whether it could be done.
+    /// Runs a typed line. Returns whether it succeeded.
     mutating func run(line: String) -> Bool {
         let words = Self.words(line)
         guard !words.isEmpty else { return true }
@@ -68,7 +69,7 @@ struct ShellCommands {
         return run(words)
     }
 
-    /// Runs a command that is taken apart already; whether it could be done.
+    /// Runs a command that is already split into words. Returns whether it succeeded.
     mutating func run(_ words: [String]) -> Bool {
         guard let name = words.first else { return true }
         let known = Self.all.filter { isInteractive || !$0.isInteractive }
@@ -111,7 +112,7 @@ struct ShellCommands {
         return false
     }
 
-    /// Does something with every node that the targets lead to.
+    /// Calls `body` for every node that the targets match.
     private func each(
         _ targets: [String], _ command: String,
         _ body: (String, ShellPath, ShellNode) -> Bool
@@ -185,7 +186,7 @@ struct ShellCommands {
         for row in Self.rows(names, width) { console.print(row) }
     }
 
-    /// Names in as many columns as fit, read from the top down.
+    /// Lays out names in as many columns as fit, filling each column from the top.
     static func rows(_ names: [String], _ width: Int?) -> [String] {
         guard let width else { return names }
         for columns in stride(from: max(1, min(width / 4, names.count)), through: 1, by: -1) {
@@ -246,8 +247,7 @@ struct ShellCommands {
 
     // MARK: Words
 
-    /// The words of a line; quotes hold words together, and a backslash before a blank or a quote
-    /// makes that a sign like any other.
+    /// Splits a line into words. Quotes group words, and a backslash escapes whitespace or a quote.
     static func words(_ line: String) -> [String] {
         var words: [String] = []
         var word: String?

@@ -1,20 +1,20 @@
 import KafkaText
 
-/// A node of the tree that `metadata-shell` shows; directories are made as they are looked at.
+/// A node of the tree that `metadata-shell` shows. Directories are built lazily.
 enum ShellNode {
-    /// Its text, which may have several lines.
+    /// A file with its contents, which may span several lines.
     case file(String)
-    /// The names in it, in any order, and the node of a name.
+    /// A directory, with closures that list its names in any order and look up a child.
     case directory(names: () -> [String], child: (String) -> ShellNode?)
 
-    /// A directory of nodes that are all there.
+    /// Returns a directory with a fixed list of children.
     static func directory(_ children: [(name: String, node: () -> ShellNode)]) -> ShellNode {
         .directory(
             names: { children.map(\.name) },
             child: { name in children.first { $0.name.hasSameBytes(as: name) }?.node() })
     }
 
-    /// A directory of a dictionary's keys, with a file for each value.
+    /// Returns a directory with one file per dictionary entry.
     static func files<Value>(
         _ values: [String: Value], _ text: @escaping (Value) -> String
     ) -> ShellNode {
@@ -34,13 +34,13 @@ enum ShellNode {
         return names().sorted { $0.utf16.lexicographicallyPrecedes($1.utf16) }
     }
 
-    /// The node of a name in a directory.
+    /// Returns the child with this name.
     func child(_ name: String) -> ShellNode? {
         guard case .directory(_, let child) = self else { return nil }
         return child(name)
     }
 
-    /// The text of a file, or all that is below a directory, each level two spaces further in.
+    /// Returns a file's contents, or a directory's whole subtree indented by two spaces per level.
     func text(indent: Int = 0) -> String {
         let margin = String(repeating: "  ", count: indent)
         switch self {
@@ -53,11 +53,11 @@ enum ShellNode {
     }
 }
 
-/// Where a node is: the names from the root on.
+/// The path of a node, as its components from the root.
 struct ShellPath: Equatable, CustomStringConvertible {
     var names: [String] = []
 
-    /// A path, from `directory` on unless it begins with a slash; `.` and `..` are resolved.
+    /// Parses a path, relative to `directory` unless it starts with a slash. Resolves `.` and `..`.
     init(_ text: String, in directory: ShellPath = ShellPath()) {
         var names = text.hasBytePrefix("/") ? [] : directory.names
         for name in text.splitScalars(separator: "/").map(String.init) where name != "." {
@@ -73,7 +73,7 @@ struct ShellPath: Equatable, CustomStringConvertible {
 }
 
 extension ShellNode {
-    /// All nodes that a path with patterns leads to from this root, in order.
+    /// Returns all nodes below this root that match a path with glob patterns, in order.
     func find(_ path: ShellPath) -> [(path: ShellPath, node: ShellNode)] {
         var found = [(path: ShellPath(), node: self)]
         for part in path.names {

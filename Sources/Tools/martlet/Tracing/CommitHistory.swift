@@ -3,8 +3,7 @@ import KafkaRecords
 import KafkaText
 import KafkaWire
 
-/// The commits of groups for one partition, in the order in which `__consumer_offsets` still has
-/// them.
+/// The offset commits for one partition that `__consumer_offsets` still retains, in log order.
 struct CommitHistory {
     struct Commit: Equatable {
         var offset: Int64
@@ -13,25 +12,26 @@ struct CommitHistory {
     }
 
     private let partition: TopicPartition
-    /// By group.
+    /// The commits, by group.
     private(set) var commits: UTF8Dictionary<[Commit]> = [:]
     /// Commits of transactions that have not ended, by producer.
     private var open: [ProducerID: [(group: String, commit: Commit)]] = [:]
 
     init(_ partition: TopicPartition) { self.partition = partition }
 
-    /// When the group committed an offset beyond `offset` first.
+    /// Returns when the group first committed an offset beyond `offset`.
     func time(of group: String, beyond offset: Int64) -> CommitTime? {
         guard let commits = commits[group],
             let place = commits.firstIndex(where: { $0.offset > offset })
         else { return nil }
-        // Compaction leaves the last commit of what it has seen, and all later ones.
+        // Compaction keeps only the last commit in the cleaned range, so the first one found is
+        // only an upper bound.
         return place == 0 ? .by(commits[place].time) : .at(commits[place].time)
     }
 
-    /// Takes the next batch.
+    /// Processes the next batch.
     ///
-    /// - Throws: for records that cannot be read.
+    /// - Throws: for records that cannot be decoded.
     mutating func take(_ header: RecordBatchHeader, _ records: [Record]) throws {
         if header.isControl {
             let ended = open.removeValue(forKey: header.producerID) ?? []
@@ -51,7 +51,8 @@ struct CommitHistory {
         }
     }
 
-    /// The commit that a record is; `nil` for other records, and those of other partitions.
+    /// Decodes a record as an offset commit. Returns `nil` for other record types and other
+    /// partitions.
     private func commit(_ record: Record) throws -> (group: String, commit: Commit)? {
         guard let bytes = record.key, let value = record.value, bytes.count > 2, value.count > 2,
             Int16(bytes[0]) << 8 | Int16(bytes[1]) == OffsetCommitKey.recordType

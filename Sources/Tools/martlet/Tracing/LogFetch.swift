@@ -4,13 +4,13 @@ import MartletClient
 
 /// Reads batches of one partition as they are in a broker's log.
 struct LogFetch {
-    /// What a broker answered.
+    /// A broker's fetch response for the partition.
     struct Answer {
         var error: KafkaError?
         var highWatermark: Int64
         var lastStable: Int64
         var logStart: Int64
-        /// Producers whose transactions were aborted, with where those began.
+        /// The producer ID and first offset of each aborted transaction.
         var aborted: [(producer: Int64, start: Int64)]
         var batches: [(header: RecordBatchHeader, records: [Record])]
     }
@@ -18,13 +18,13 @@ struct LogFetch {
     let cluster: AdminSession
     let partition: TopicPartition
     let broker: BrokerID
-    /// Followers answer one that looks for faults, too.
+    /// The replica ID for debugging consumers, which followers also serve.
     private static let debuggingReplica: Int32 = -2
-    /// Most bytes of a batch, decompressed.
+    /// The maximum decompressed size of a batch, in bytes.
     private static let recordBytes = 256 << 20
 
-    /// The batches from `offset` on, the first one whole however large it is. The broker waits up
-    /// to `waitMs` for one to become readable.
+    /// Fetches batches from `offset`. The first batch is returned in full, regardless of its size.
+    /// The broker waits up to `waitMs` for a batch to become readable.
     func read(
         from offset: Int64, bytes: Int32, committedOnly: Bool = false, waitMs: Int32 = 0
     ) throws -> Answer {
@@ -42,7 +42,7 @@ struct LogFetch {
                     ])
             ])
         let broker = broker
-        // Version 13 wants topic ids in the place of names.
+        // Version 13 requires topic IDs instead of names.
         let answer = try cluster.ask {
             try await $0.send(request, to: .broker(broker), versions: 4...12)
         }
@@ -78,7 +78,7 @@ struct LogFetch {
         return batches
     }
 
-    /// Hands on every batch from the log's start to its high watermark.
+    /// Calls `body` with every batch from the log start offset to the high watermark.
     func walk(_ body: (RecordBatchHeader, [Record]) throws -> Void) throws {
         var offset = try cluster.offsets(.earliest, of: [partition])[partition]?.rawValue ?? 0
         while true {

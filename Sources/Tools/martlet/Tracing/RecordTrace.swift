@@ -1,45 +1,47 @@
 import KafkaRecords
 import KafkaWire
 
-/// What nodes still know of one record. Times are milliseconds since 1970.
+/// The information that nodes still have about one record. Times are milliseconds since 1970.
 struct RecordTrace {
     var partition: TopicPartition
     var offset: Int64
-    /// The partition's leader and its epoch now.
+    /// The partition's current leader and leader epoch.
     var leader: Int32
     var leaderEpoch: Int32
     var state = State.unwritten(end: 0)
-    /// What is below it consumers can read, and, in a transaction, what is below `lastStable`.
+    /// Consumers can read below `highWatermark`; transactional records are decided below
+    /// `lastStable`.
     var highWatermark: Int64 = 0
     var lastStable: Int64 = 0
-    /// `martlet.durability` of the leader; `nil` for other nodes than Martlet's.
+    /// The leader's `martlet.durability`; `nil` if the leader is not a Martlet node.
     var durability: String?
     var replicas: [Replica] = []
-    /// When consumers could read it first, by a node that watched the log's end; to a second.
+    /// When the record first became readable, accurate to a second, if a node was sampling the log
+    /// end then.
     var readableSince: Int64?
     var groups: [Group] = []
-    /// What could not be seen.
+    /// The information that could not be collected.
     var gaps: [String] = []
 
-    /// Whether every replica in sync has the record.
+    /// Whether every replica in the ISR has the record.
     var isReadable: Bool { offset < highWatermark }
 
     enum State: Equatable {
         case present(RecordSeen)
-        /// Deleted by retention, or by hand: the log begins later.
+        /// Deleted by retention or manually. The log now starts at `start`.
         case deleted(start: Int64)
-        /// Compacted away, the rest of its batch is there.
+        /// Removed by compaction; the rest of its batch remains.
         case compacted
-        /// The end of a transaction.
+        /// The offset is a transaction marker.
         case marker
-        /// The log is not that far yet.
+        /// The log has not reached the offset yet.
         case unwritten(end: Int64)
     }
 
     struct Replica: Equatable {
         enum State: Equatable {
             case holds
-            /// Other bytes than the leader's.
+            /// The replica's batch differs from the leader's.
             case differs
             case lacks
             case unknown(String)
@@ -52,9 +54,9 @@ struct RecordTrace {
     struct Group: Equatable {
         var id: String
         var committed: Int64
-        /// Who reads the partition now.
+        /// The client ID of the member that currently owns the partition.
         var member: String?
-        /// When it committed an offset beyond the record; `nil` where it has not, or where the
+        /// When the group committed an offset beyond the record; `nil` if it has not, or if the
         /// commits could not be read.
         var commit: CommitTime?
     }
@@ -63,11 +65,11 @@ struct RecordTrace {
 /// When a group committed an offset beyond a record.
 enum CommitTime: Equatable {
     case at(Int64)
-    /// Then or before: earlier commits are compacted away.
+    /// At or before this time. Earlier commits were removed by compaction.
     case by(Int64)
 }
 
-/// A record with what its batch says of it.
+/// A record's metadata, including the fields of its batch.
 struct RecordSeen: Equatable {
     enum Transaction: String {
         case none, open, committed, aborted
@@ -80,6 +82,6 @@ struct RecordSeen: Equatable {
     var producerID: Int64
     var producerEpoch: Int16
     var transaction = Transaction.none
-    /// Of the batch, to compare replicas.
+    /// The batch's checksum, used to compare replicas.
     var checksum: UInt32
 }

@@ -2,17 +2,17 @@ import Coordinators
 import KafkaRecords
 import MartletClient
 
-/// Asks the nodes what they still know of a record.
+/// Queries the nodes for the information that they still have about a record.
 struct TraceQueries {
     let cluster: AdminSession
     let partition: TopicPartition
     let offset: Int64
-    /// Where brokers answer HTTP that are not reached where they say.
+    /// HTTP addresses that override the brokers' configured listeners.
     let metrics: [Int32: BrokerAddress]
-    /// More than followers wait between two fetches from the leader.
+    /// Longer than the interval between a follower's fetches from the leader.
     private static let followerWaitMs: Int32 = 2000
 
-    /// - Throws: when the partition does not exist, or its leader does not answer.
+    /// - Throws: if the partition does not exist, or its leader does not respond.
     func trace() throws -> RecordTrace {
         guard let found = try cluster.partitions(of: [partition.topic])[partition] else {
             throw Failure("Topic '\(partition.topic)' has no partition \(partition.partition).")
@@ -31,7 +31,8 @@ struct TraceQueries {
         let isReadable = trace.isReadable
         trace.replicas = found.replicas.map { broker in
             let isInSync = found.inSyncReplicas.contains(broker)
-            // A follower shows a record once its next fetch has told it that all in sync have it.
+            // A follower serves a record only after its next fetch has advanced its high watermark
+            // past it.
             let waitMs = isInSync && isReadable ? Self.followerWaitMs : 0
             return RecordTrace.Replica(
                 broker: broker.rawValue, isInSync: isInSync,
@@ -51,7 +52,7 @@ struct TraceQueries {
     private func look(at leader: BrokerID, _ trace: inout RecordTrace) throws {
         let start = try cluster.offsets(.earliest, of: [partition])[partition]?.rawValue ?? 0
         let answer = try log(leader).read(from: max(offset, start), bytes: 1)
-        // An answer to a fetch from beyond the end does not tell it.
+        // The response to a fetch beyond the log end does not include the end offset.
         let end = try cluster.offsets(.latest, of: [partition])[partition]?.rawValue ?? 0
         trace.highWatermark = max(end, answer.highWatermark)
         trace.lastStable = answer.lastStable
@@ -88,7 +89,7 @@ struct TraceQueries {
         return .present(seen)
     }
 
-    /// How the transaction has ended that a batch belongs to.
+    /// Returns the outcome of the transaction that a batch belongs to.
     private func outcome(
         _ header: RecordBatchHeader, _ leader: BrokerID
     ) throws -> RecordSeen.Transaction {
@@ -143,7 +144,7 @@ struct TraceQueries {
         }
     }
 
-    /// Reads when groups have passed the record from the log of their commits.
+    /// Reads `__consumer_offsets` to find when each group committed past the record.
     private func findCommits(_ trace: inout RecordTrace) throws {
         let topic = "__consumer_offsets"
         let passed = trace.groups.filter { $0.committed > offset }.map(\.id)
@@ -166,8 +167,9 @@ struct TraceQueries {
 
     // MARK: The timeline
 
-    /// When the high watermark passed the record, from a node that watched it then: each watches
-    /// the partitions that the groups read which it coordinates, while it is scraped.
+    /// Returns when the high watermark passed the record, if a node was sampling it then. While its
+    /// metrics are scraped, each node samples the partitions consumed by the groups that it
+    /// coordinates.
     private func readableSince(_ trace: inout RecordTrace) -> Int64? {
         guard trace.isReadable else { return nil }
         guard let found = try? cluster.ask({ try await $0.describeCluster() }) else { return nil }
@@ -182,7 +184,7 @@ struct TraceQueries {
                         try NodeMeasures.listener(of: broker)
                     }
                 let answer = try? JSONParser.parse(try MetricsQuery.text(address, path))
-                // Another node of the machine may have the port.
+                // The port may belong to another node on the same machine.
                 guard answer?["clusterId"]?.stringValue == found.clusterID else { continue }
                 if let time = answer?["readableSinceMs"]?.integerValue { return time }
             } catch {

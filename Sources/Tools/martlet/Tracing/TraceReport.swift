@@ -1,7 +1,7 @@
-/// What is known of a record, as text and as JSON.
+/// Formats a `RecordTrace` as text and as JSON.
 struct TraceReport {
     let trace: RecordTrace
-    /// What no node keeps.
+    /// Describes the information that no node retains.
     private static let neverKept =
         "the moments of the appends, syncs and copies: no node keeps them; which consumers fetched "
         + "it: only commits are kept"

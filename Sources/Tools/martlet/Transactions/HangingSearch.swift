@@ -1,6 +1,6 @@
 import MartletClient
 
-/// A transaction that is open in a partition's log, and of whose end there no coordinator knows.
+/// A transaction that is open in a partition's log, but that no coordinator will end there.
 struct HangingTransaction {
     var partition: TopicPartition
     var producer: ActiveProducer
@@ -8,11 +8,11 @@ struct HangingTransaction {
 
 /// Looks for transactions that no coordinator will end.
 struct HangingSearch {
-    /// Only transactions whose last record is older, in ms.
+    /// The minimum age of a transaction's last record, in ms.
     let age: Int64
-    /// The replica to ask; `nil` for the leaders.
+    /// The replica to query; `nil` for the leaders.
     var broker: BrokerID?
-    /// Topics or partitions in one request.
+    /// The maximum number of partitions per request.
     private static let batch = 500
 
     func run(
@@ -22,7 +22,7 @@ struct HangingSearch {
         return candidates.isEmpty ? [] : try confirmed(candidates, cluster)
     }
 
-    /// Transactions that are open for longer than the maximum.
+    /// Returns the open transactions whose last record is older than `age`.
     private func candidates(
         _ partitions: [TopicPartition], _ cluster: AdminSession
     ) throws -> [HangingTransaction] {
@@ -50,7 +50,7 @@ struct HangingSearch {
         return candidates
     }
 
-    /// Those of which no coordinator knows that it has to write their marker.
+    /// Returns the candidates for which no coordinator is due to write a marker.
     private func confirmed(
         _ candidates: [HangingTransaction], _ cluster: AdminSession
     ) throws -> [HangingTransaction] {

@@ -1,7 +1,7 @@
 import MartletClient
 
-/// `transactions find-hanging`: transactions that are open in a partition's log for longer than any
-/// may be, and of whose end in that partition no coordinator knows.
+/// `transactions find-hanging`: finds transactions that have been open in a partition for longer
+/// than the maximum timeout, and that no coordinator will end there.
 struct HangingTransactions {
     private let topic: String?
     private let partition: Int32?

@@ -1,16 +1,16 @@
 import MartletClient
 
-/// `transactions abort`: ends a transaction in one partition by a marker of its own.
+/// `transactions abort`: aborts a transaction in one partition by writing a marker directly.
 struct TransactionAbort {
-    /// The end of one producer's transaction, to be written by hand.
+    /// The fields of the abort marker to write.
     private struct Marker {
         var producerID: ProducerID
         var producerEpoch: Int16
-        /// No lower than that of the last marker in the partition.
+        /// Must be at least the coordinator epoch of the partition's last marker.
         var coordinatorEpoch: Int32
     }
 
-    /// How the transaction is named.
+    /// How the transaction is identified.
     private enum Target {
         case startOffset(Offset)
         case marker(Marker)
@@ -36,7 +36,7 @@ struct TransactionAbort {
         guard let coordinatorEpoch: Int32 = try options.integer("--coordinator-epoch") else {
             throw Failure("Missing required argument --coordinator-epoch")
         }
-        // -1 says that no marker was ever written; 0 is then no higher than any coordinator's.
+        // -1 means that no marker was ever written. Use 0, which cannot fence any coordinator.
         target = .marker(
             Marker(
                 producerID: ProducerID(producer), producerEpoch: epoch,

@@ -1,6 +1,6 @@
 import MartletClient
 
-/// What `transactions list`, `describe` and `describe-producers` print.
+/// The output of `transactions list`, `describe` and `describe-producers`.
 enum TransactionReports {
     static func list(
         olderThan age: Duration?, _ options: ParsedOptions, _ cluster: AdminSession,
@@ -106,6 +106,6 @@ enum TransactionReports {
 }
 
 extension ActiveProducer {
-    /// Of the last marker; `nil` when there was none.
+    /// The coordinator epoch of the last marker; `nil` if there was none.
     var knownCoordinatorEpoch: Int32? { coordinatorEpoch < 0 ? nil : coordinatorEpoch }
 }

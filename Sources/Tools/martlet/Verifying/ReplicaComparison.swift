@@ -1,17 +1,17 @@
 import KafkaRecords
 import KafkaWire
 
-/// Compares what the replicas of one partition hold, batch by batch, up to the high watermark.
+/// Compares the replicas of one partition, batch by batch, up to the high watermark.
 struct ReplicaComparison {
-    /// What one replica answered to a fetch from `offset`.
+    /// One replica's response to a fetch from `offset`.
     struct Fetched {
         var replica: Int32
-        /// The highest that this replica knows of.
+        /// The high watermark as known to this replica.
         var highWatermark: Int64
         var batches: [Batch]
     }
 
-    /// What is compared of a batch.
+    /// The compared fields of a batch.
     struct Batch: Equatable {
         var lastOffset: Int64
         var checksum: UInt32
@@ -27,9 +27,9 @@ struct ReplicaComparison {
     }
 
     let partition: TopicPartition
-    /// Everything below is compared.
+    /// All lower offsets have been compared.
     private(set) var offset: Int64
-    /// Records between `offset` and the highest high watermark that any replica told last.
+    /// The number of records between `offset` and the highest high watermark in the last responses.
     private(set) var lag: Int64 = 0
 
     init(_ partition: TopicPartition, from offset: Int64) {
@@ -37,10 +37,10 @@ struct ReplicaComparison {
         self.offset = offset
     }
 
-    /// Goes on at a later offset: the records before it are deleted.
+    /// Skips ahead to `offset`, because the records before it were deleted.
     mutating func skip(to offset: Int64) { self.offset = max(self.offset, offset) }
 
-    /// Compares what all replicas answered, as far as all have it.
+    /// Compares the replicas' responses, up to the last batch that all of them have.
     mutating func compare(_ fetched: [Fetched]) -> [Difference] {
         var differences: [Difference] = []
         var index = 0
@@ -73,7 +73,7 @@ struct ReplicaComparison {
         return differences
     }
 
-    /// The replica's batch of that number, unless it reaches beyond the high watermark.
+    /// Returns the replica's batch at `index`, unless it extends beyond the high watermark.
     private static func batch(_ fetched: Fetched, _ index: Int) -> Batch? {
         guard index < fetched.batches.count,
             fetched.batches[index].lastOffset < fetched.highWatermark
@@ -83,7 +83,7 @@ struct ReplicaComparison {
 }
 
 extension ReplicaComparison.Fetched {
-    /// What lies in `range` of an answer.
+    /// Parses the batches in `range` of a response frame.
     init(
         replica: Int32, highWatermark: Int64, frame: [UInt8], range: Range<Int>
     ) throws(BatchError) {

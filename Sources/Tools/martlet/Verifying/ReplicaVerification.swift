@@ -8,13 +8,13 @@ final class ReplicaVerification {
         var waitMilliseconds: Int32 = 1000
     }
 
-    /// What one round found.
+    /// The result of one round.
     struct Round {
         var differences: [(partition: TopicPartition, difference: ReplicaComparison.Difference)] =
             []
         /// The partition whose comparison is furthest behind.
         var slowest: ReplicaComparison?
-        /// Partitions that are compared up to their high watermarks.
+        /// Whether all partitions have been compared up to their high watermarks.
         var isDone = true
     }
 
@@ -24,10 +24,10 @@ final class ReplicaVerification {
     /// The brokers of each partition, as they were at the start.
     private let replicas: [TopicPartition: [BrokerID]]
     private var comparisons: [TopicPartition: ReplicaComparison] = [:]
-    /// Brokers that did not answer, so that this is said once.
+    /// The brokers that did not respond, tracked so that each outage is reported once.
     private var away: Set<BrokerID> = []
 
-    /// Begins at `start` in each partition.
+    /// Starts at `start` in each partition.
     init(
         _ cluster: AdminSession, _ replicas: [TopicPartition: [BrokerID]], from start: OffsetSpec,
         _ settings: Settings, _ console: Console
@@ -38,7 +38,7 @@ final class ReplicaVerification {
         self.replicas = replicas
         let partitions = Array(replicas.keys)
         var offsets = try cluster.offsets(start, of: partitions)
-        // No record is as late: the end then.
+        // If no record has such a late timestamp, start at the log end.
         let rest = partitions.filter { offsets[$0] == nil }
         offsets.merge(try cluster.offsets(.latest, of: rest)) { $1 }
         for (partition, offset) in offsets {
@@ -49,7 +49,7 @@ final class ReplicaVerification {
     /// How many partitions are compared.
     var count: Int { comparisons.count }
 
-    /// Fetches once from all brokers and compares what they all have.
+    /// Fetches once from every broker and compares the batches that all replicas have.
     func round() throws -> Round {
         var answers: [TopicPartition: [ReplicaComparison.Fetched]] = [:]
         for (broker, partitions) in byBroker() {
@@ -89,7 +89,7 @@ final class ReplicaVerification {
 
     private func request(_ partitions: [TopicPartition]) -> FetchRequest {
         FetchRequest(
-            // A reader that looks for faults: followers answer it as well.
+            // The replica ID for debugging consumers, which followers also serve.
             replicaID: -2, maxWaitMs: settings.waitMilliseconds, minBytes: 1,
             topics: partitions.grouped.map { topic, numbers in
                 .init(
@@ -109,7 +109,7 @@ final class ReplicaVerification {
     ) throws {
         let request = request(partitions)
         let wait = Duration.milliseconds(Int64(settings.waitMilliseconds))
-        // Version 13 wants topic ids in the place of names.
+        // Version 13 requires topic IDs instead of names.
         let answer = try cluster.ask {
             try await $0.send(request, to: .broker(broker), versions: 0...12, wait: wait)
         }
@@ -128,14 +128,15 @@ final class ReplicaVerification {
                             replica: broker.rawValue, highWatermark: data.highWatermark,
                             frame: answer.frame, range: range))
                 case .offsetOutOfRange: try skip(id)
-                // Another round may have it: a leader moves, a replica is being made.
+                // Retry in a later round: the leader may be moving, or the replica may not exist
+                // yet.
                 default: break
                 }
             }
         }
     }
 
-    /// Records were deleted before they could be compared.
+    /// Skips to the log start offset, because records were deleted before they could be compared.
     private func skip(_ partition: TopicPartition) throws {
         let found = try cluster.ask { try await $0.listOffsets([partition: .earliest]) }
         if let offset = (try? found[partition]?.get())?.offset {
