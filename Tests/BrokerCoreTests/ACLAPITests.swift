@@ -4,7 +4,7 @@ import Testing
 
 @testable import BrokerCore
 
-/// The APIs of ACLs where there is no authorizer.
+/// Tests the ACL APIs on a node without an authorizer.
 @Suite struct ACLAPITests {
     private let disabled = KafkaError.securityDisabled.rawValue
 
@@ -33,8 +33,8 @@ import Testing
         #expect(deleted.filterResults.allSatisfy { $0.matchingAcls.isEmpty })
     }
 
-    /// As in Kafka: changes are the active controller's, and a broker answers by itself what is
-    /// asked.
+    /// As in Kafka, ACL changes go to the active controller, and a broker serves DescribeAcls
+    /// itself.
     @Test func changesAreForwarded() {
         #expect(API.createAcls.isForwarded && API.deleteAcls.isForwarded)
         #expect(!API.describeAcls.isForwarded)

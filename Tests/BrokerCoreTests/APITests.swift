@@ -3,11 +3,11 @@ import Testing
 
 @testable import BrokerCore
 
-/// The rows that dispatch, ApiVersions and forwarding are made from.
+/// Tests the API table that drives dispatch, ApiVersions and forwarding.
 @Suite struct APITests {
     private func keys(_ apis: [API]) -> [Int16] { apis.map(\.key.rawValue) }
 
-    /// What clients of earlier versions found stays.
+    /// APIs that earlier releases served must remain available.
     @Test func listenersServeWhatTheyDid() {
         #expect(
             keys(API.served(on: .broker)) == [
@@ -39,8 +39,8 @@ import Testing
         #expect(API.with(key: -1) == nil && API.with(key: 4) == nil && API.with(key: .max) == nil)
     }
 
-    /// Whoever asks for versions or logs in is nobody yet, metrics are sent by any client, and
-    /// tokens have owners.
+    /// ApiVersions and SASL requests precede authentication, any client may push metrics, and
+    /// tokens are authorized by owner.
     @Test func fewAPIsAreOpenToAll() {
         let open = API.all.filter { api in
             switch api.access {
@@ -56,7 +56,7 @@ import Testing
         #expect(keys(open) == expected.map(\.rawValue))
     }
 
-    /// What comes only by listeners of controllers is asked by nodes, in the cluster's name.
+    /// APIs served only on controller listeners are called by nodes and require `ClusterAction`.
     @Test func nodesActForTheCluster() {
         for api in API.served(on: .controller) where !api.isServed(on: .broker) {
             guard case .cluster(let operations) = api.access else {

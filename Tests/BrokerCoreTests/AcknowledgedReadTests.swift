@@ -5,8 +5,8 @@ import Testing
 
 @testable import BrokerCore
 
-/// With `acks=1` a producer is answered before its records are on disk. Who reads at once finds
-/// them all the same, after the sync that the request asks for.
+/// With `acks=1`, a produce request is acknowledged before its records are on disk. An immediate
+/// read still finds them, because it requests a flush and waits for it.
 @Suite struct AcknowledgedReadTests {
     private let node: TestNode
     private let writer: TestClient
@@ -49,7 +49,7 @@ import Testing
             node.flush()
             #expect(try found()?.offset == [2, 2, 1][index])
         }
-        // Nothing is left to wait for.
+        // All records are flushed, so this request does not wait.
         try reader.send(Self.lookUp(-1), version: 7)
         #expect(try found()?.offset == 4)
     }
@@ -60,7 +60,7 @@ import Testing
         #expect(try found()?.offset == 0)
     }
 
-    /// Nobody is told that records of `acks=all` are there before their producer is.
+    /// Records produced with `acks=all` are not visible before they are acknowledged.
     @Test func aLookUpDoesNotWaitForWhatIsNotAcknowledged() throws {
         try writer.send(
             TestClient.produceRequest(try TestRecords.batch(["new"]), to: "words"), version: 12)
@@ -93,7 +93,7 @@ import Testing
         return (try answer.records(partition.records).map(\.text), partition.highWatermark)
     }
 
-    /// Even one that would be answered with what there is, or waits for nothing.
+    /// This holds even if enough data is already available or the fetch has no wait time.
     @Test func aFetchGetsAllThatWasAcknowledged() throws {
         for value in ["a", "b"] { try writer.produce([value], to: "words", acks: 1) }
         try reader.send(TestClient.fetchRequest("words"), version: 12)
@@ -131,7 +131,7 @@ import Testing
         #expect(try fetched()?.texts == [])
     }
 
-    /// Records that come while it waits are for the next one.
+    /// Records appended while the fetch waits are left for the next fetch.
     @Test func aFetchWaitsForOneSync() throws {
         try writer.produce(["a"], to: "words", acks: 1)
         try reader.send(TestClient.fetchRequest("words"), version: 12)
@@ -144,7 +144,7 @@ import Testing
         #expect(try fetched()?.texts == ["old", "a"])
     }
 
-    /// One that has as much as it may have is not held up by what comes at the log's end.
+    /// A fetch that has reached its size limit is not delayed by appends at the log end.
     @Test func aFetchOfOldRecordsDoesNotWait() throws {
         node.holdsFlushes = false
         try writer.produce([String(repeating: "x", count: 2000)], to: "words")
@@ -174,8 +174,8 @@ import Testing
         return [Int64(end.leaderEpoch), end.endOffset]
     }
 
-    /// A consumer keeps the epoch with its position, and asks where it ended when the leader
-    /// changes: an answer that knows nothing would make it start anew.
+    /// A consumer stores the leader epoch with its position and queries that epoch's end offset
+    /// after a leader change. An undefined end offset would make it reset its position.
     @Test func theEarliestOffsetHasAnEpoch() throws {
         node.holdsFlushes = false
         func earliest(_ client: TestClient, _ topic: String) throws -> [Int64] {

@@ -5,7 +5,7 @@ import Testing
 
 @testable import BrokerCore
 
-/// What a node does with requests that it cannot or need not understand.
+/// Tests how a node handles malformed and unsupported requests.
 @Suite struct AdmissionTests {
     private func versions(
         _ client: TestClient, version: Int16 = 5, name: String = "test",
@@ -22,7 +22,7 @@ import Testing
         for version in APIKey.apiVersions.validVersions {
             let response = try versions(client, version: version)
             #expect(response.errorCode == 0)
-            // No client metrics are wanted, so clients are not told where to push them.
+            // No client metrics subscription exists, so the telemetry APIs are not advertised.
             let hidden = API.telemetry.count
             #expect(response.apiKeys.count == API.served(on: .broker).count - hidden)
             let produce = try #require(response.apiKeys.first { $0.apiKey == 0 })
@@ -74,15 +74,16 @@ import Testing
         #expect(try versions(client, version: 3, name: "").errorCode == invalid)
     }
 
-    /// The connection, and none but it, is closed.
+    /// Only the offending connection is closed.
     @Test(
         arguments: [
             [], [0], [0, 18, 0], [0, 18, 0, 4, 0, 0],
-            // An unknown key, a key that is not served, versions below and above.
+            // An unknown API key, an API that is not served, and versions outside the supported
+            // range.
             [0x7F, 0xFF, 0, 0, 0, 0, 0, 1, 0xFF, 0xFF], [0, 52, 0, 0, 0, 0, 0, 1, 0xFF, 0xFF],
             [0, 0, 0, 2, 0, 0, 0, 1, 0xFF, 0xFF], [0, 3, 0, 99, 0, 0, 0, 1, 0xFF, 0xFF],
             [0, 3, 0xFF, 0xFF, 0, 0, 0, 1, 0xFF, 0xFF],
-            // A body that is cut off; an array of 2^31 - 1 topics.
+            // A truncated body, and an array of 2^31 - 1 topics.
             [0, 3, 0, 1, 0, 0, 0, 1, 0xFF, 0xFF, 0, 0],
             [0, 3, 0, 1, 0, 0, 0, 1, 0xFF, 0xFF, 0x7F, 0xFF, 0xFF, 0xFF],
         ] as [[UInt8]])
@@ -96,7 +97,7 @@ import Testing
         #expect(try good.call(MetadataRequest()).brokers.count == 1)
     }
 
-    /// A flexible version could tell of a longer name than the record of an offset can hold.
+    /// A flexible version can encode a longer group id than an offset commit record can hold.
     @Test(arguments: [Int(Int16.max), Int(Int16.max) + 1])
     func aNameIsNoLongerThanAString(_ length: Int) throws {
         let node = try GroupNodeTests.node()
@@ -106,7 +107,7 @@ import Testing
             UInt8(count & 0x7F | 0x80), UInt8(count >> 7 & 0x7F | 0x80), UInt8(count >> 14),
         ]
         let header: [UInt8] = [0, 8, 0, 9, 0, 0, 0, 1, 0, 1, 0x61, 0]
-        // Outside of the group's membership, offset 5 of `words`-0.
+        // Commits offset 5 for `words`-0 without group membership.
         let rest: [UInt8] =
             [0xFF, 0xFF, 0xFF, 0xFF, 1, 0, 2, 6] + Array("words".utf8)
             + [2, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 5, 0xFF, 0xFF, 0xFF, 0xFF, 0, 0, 0, 0]
@@ -160,10 +161,10 @@ import Testing
         #expect(busy.closeReason == nil && waiting.closeReason == nil)
         node.advance(ms: 300_000)
         #expect(busy.closeReason != nil)
-        // To wait for an answer is not to be idle.
+        // A connection that waits for a response is not idle.
         #expect(waiting.closeReason == nil)
         #expect(try waiting.receive(FetchResponse.self, version: 12) != nil)
-        // The first of new connections is looked at again.
+        // A new connection schedules the idle check again.
         let late = node.connect()
         node.advance(ms: 600_000)
         #expect(late.closeReason != nil && waiting.closeReason != nil)

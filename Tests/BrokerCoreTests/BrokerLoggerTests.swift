@@ -5,7 +5,8 @@ import Testing
 
 @testable import BrokerCore
 
-/// Log levels at run time, as Kafka's tools change them: `configs --entity-type broker-loggers`.
+/// Tests changing log levels at run time, as Kafka's tools do with `configs --entity-type
+/// broker-loggers`.
 @Suite struct BrokerLoggerTests {
     private func change(
         _ node: TestNode, _ name: String, to value: String?, operation: Int8 = 0,

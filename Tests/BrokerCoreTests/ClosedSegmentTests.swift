@@ -5,8 +5,8 @@ import Testing
 
 @testable import BrokerCore
 
-/// With `martlet.durability=replicated` no answer waits for the disk; what is rolled goes there all
-/// the same.
+/// With `martlet.durability=replicated`, no response waits for the disk, but rolled segments are
+/// still flushed.
 @Suite struct ClosedSegmentTests {
     @Test func closedSegmentsAreSyncedAndTheRecoveryPointMoves() throws {
         let node = try TestNode { $0.durability = .replicated }

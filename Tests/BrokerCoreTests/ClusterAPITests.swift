@@ -4,11 +4,12 @@ import Testing
 
 @testable import BrokerCore
 
-/// The APIs that describe the cluster and its disks, and each API in each version.
+/// Tests the APIs that describe the cluster and its log directories, and calls every version of
+/// every API.
 @Suite struct ClusterAPITests {
     private func code(_ raw: Int16) -> KafkaError? { KafkaError(rawValue: raw) }
 
-    /// Sends the request in every version that it has; each must be answered.
+    /// Sends the request in each of its versions and expects a response to each.
     private func sweep<Request: KafkaRequest>(_ request: Request, _ client: TestClient) throws {
         for version in Request.apiKey.validVersions {
             _ = try client.call(request, version: version)

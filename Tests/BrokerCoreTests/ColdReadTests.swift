@@ -4,11 +4,11 @@ import Testing
 
 @testable import BrokerCore
 
-/// Fetches of what is not in memory: the event loop itself never waits for the disk.
+/// Tests that fetching data that is not in memory never blocks the event loop on the disk.
 @Suite struct ColdReadTests {
     private static let count = 40
 
-    /// A node with a topic of several segments.
+    /// Returns a node with a topic of several segments.
     private func node() throws -> TestNode {
         let node = try TestNode()
         let client = node.connect()

@@ -5,12 +5,11 @@ import Testing
 
 @testable import BrokerCore
 
-/// The process ends while a round of the cleaner goes over several logs, whose checkpoints are from
-/// before the round.
+/// Kills the process during a cleaner round over several logs whose checkpoints predate the round.
 @Suite struct CompactionKillTests {
     private static let partitions: Int32 = 3
 
-    /// A node whose logs have many small segments, of which compaction leaves little.
+    /// Returns a node whose logs have many small segments that compaction almost empties.
     private func makeNode() throws -> TestNode {
         let node = try TestNode()
         let client = node.connect()
@@ -24,7 +23,7 @@ import Testing
         return node
     }
 
-    /// The same key in turn to each partition.
+    /// Writes records with the same key to the partitions in turn.
     private func write(_ numbers: Range<Int>, on node: TestNode) throws {
         let client = node.connect()
         for number in numbers {
@@ -43,8 +42,9 @@ import Testing
         }
     }
 
-    /// Where the logs end when the process has ended after so many calls to the disk; nowhere when
-    /// the next one warns of what it found, `nil` when the round makes fewer calls.
+    /// Kills the process after `calls` file system calls and returns the log end offsets before and
+    /// after. `after` is empty if the restarted node warns about the logs. Returns `nil` if the
+    /// round makes fewer calls.
     private func endsAfterKill(at calls: Int) throws -> (before: [Offset], after: [Offset])? {
         let node = try makeNode()
         let cleaner = NodeCleaner(surroundings: node.controller.surroundings, seed: 1)
@@ -71,7 +71,7 @@ import Testing
         #expect(tried > 10, "a round has more calls than that")
     }
 
-    /// As it was released: what the checkpoints did not cover yet was cut off.
+    /// Reproduces the released bug, which truncated data that the checkpoints did not yet cover.
     @Test func theSimulatorsBugIsThisOne() throws {
         try PlantedBug.$active.withValue(.unexplainedGap) {
             var hasLost = false

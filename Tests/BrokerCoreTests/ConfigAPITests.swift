@@ -4,7 +4,7 @@ import Testing
 
 @testable import BrokerCore
 
-/// Configs that change while the node runs, and what describes them.
+/// Tests altering and describing dynamic configs.
 @Suite struct ConfigAPITests {
     private enum Kind {
         static let topic: Int8 = 2

@@ -6,7 +6,7 @@ import Testing
 
 @testable import BrokerCore
 
-/// That a value counts where it is used, however it was written and whichever way it came.
+/// Tests that a config value takes effect, regardless of its spelling and its source.
 @Suite struct ConfigsInForceTests {
     private func set(
         _ client: TestClient, _ type: Int8, _ name: String, _ key: String, _ value: String
@@ -169,7 +169,7 @@ import Testing
         #expect(limits.limit(of: "10.0.0.2") == 13 && limits.limit(of: "10.0.0.1") == 14)
     }
 
-    /// Topics have a least size of segments; these two brokers' keys have not.
+    /// Topic configs have a minimum segment size, but these two broker configs do not.
     @Test func smallSegmentsOfInternalTopicsAreMade() throws {
         let node = try TestNode { $0.staticConfigs["offsets.topic.segment.bytes"] = "1000 " }
         let response = try node.connect().call(
@@ -178,7 +178,7 @@ import Testing
         #expect(try logConfig(node, of: "__consumer_offsets").segmentBytes == 1000)
     }
 
-    /// Earlier versions took such values; Apache Kafka's own data may have them.
+    /// Earlier releases accepted such values, and Apache Kafka's own data may contain them.
     @Test func storedConfigsThatAreNotTakenAreReported() throws {
         let node = try TestNode()
         _ = node.controller.active?.write([

@@ -3,7 +3,7 @@ import Testing
 
 @testable import BrokerCore
 
-/// The limits of connections, each at it and one past it.
+/// Tests each connection limit at its value and one above it.
 @Suite struct ConnectionCountsTests {
     private var counts = ConnectionCounts()
     private var limits = ConnectionLimits()
@@ -105,7 +105,7 @@ import Testing
         #expect(accepted("10.0.0.9", ms: 500))
     }
 
-    /// Beyond the number of addresses that are kept those are forgotten that were idle.
+    /// When too many addresses are tracked, the idle ones are evicted.
     @Test mutating func anAddressThatIsBusyIsNotForgotten() {
         limits.addressRate = { _ in 2 }
         for number in 0..<4095 { #expect(accepted("\(number)")) }

@@ -4,7 +4,7 @@ import Testing
 
 @testable import BrokerCore
 
-/// Groups of the consumer protocol (KIP-848) on a whole node.
+/// Tests groups of the consumer protocol (KIP-848) on a complete node.
 @Suite struct ConsumerGroupNodeTests {
     private static func join(_ group: String) -> ConsumerGroupHeartbeatRequest {
         var request = ConsumerGroupHeartbeatRequest(
@@ -58,7 +58,7 @@ import Testing
         #expect(described.groups.map(\.errorCode) == [wrong, wrong])
     }
 
-    /// The text that says so has the name in it, and is longer than a string may be.
+    /// The error message includes the group id, so it exceeds the maximum string length.
     @Test func anAnswerThatCannotBeWrittenClosesItsConnection() throws {
         let node = try GroupNodeTests.node()
         let client = node.connect()

@@ -7,7 +7,7 @@ import Testing
 @testable import BrokerCore
 @testable import Replication
 
-/// A consumer with a session, which names only the partitions whose position has changed.
+/// A consumer with a fetch session. Its requests list only partitions whose position has changed.
 private final class SessionReader {
     let client: TestClient
     var request = FetchRequest(
@@ -36,7 +36,7 @@ private final class SessionReader {
         request.sessionEpoch += 1
     }
 
-    /// The values of the answer; `nil` while there is none.
+    /// Returns the values in the response, or `nil` if there is no response yet.
     func take() throws -> [String]? {
         guard let answer = try client.receive(FetchResponse.self, version: 12) else { return nil }
         #expect(answer.message.errorCode == 0)
@@ -54,14 +54,14 @@ private final class SessionReader {
         return try take()
     }
 
-    /// Opens the session, and leaves all of it quiet. No fetch waits afterwards.
+    /// Opens the session and lets all its partitions become idle. No fetch is pending afterwards.
     func settle() throws {
         for _ in 0..<2 {
             try ask()
             client.node.advance(ms: Int64(request.maxWaitMs))
             #expect(try take() == [])
         }
-        // This one has the sweep that those two have made due.
+        // This fetch performs the sweep that became due during the previous two.
         request.maxWaitMs = 20
         try ask()
         client.node.advance(ms: 20)
@@ -69,8 +69,8 @@ private final class SessionReader {
     }
 }
 
-/// A node reads for a consumer's session only the partitions in which something happens (ADR 26).
-/// No time passes unless a test says so: no sweep stands in for a wake.
+/// Tests that a node reads only the active partitions of a consumer's fetch session (ADR 26). Time
+/// advances only explicitly, so a sweep cannot hide a missed wake-up.
 @Suite struct ConsumerWatchTests {
     private let node: TestNode
     private let writer: TestClient
@@ -186,7 +186,7 @@ private final class SessionReader {
         #expect(try reader.take() == ["new"])
     }
 
-    /// Else each append would be synced at once for a consumer that is far behind.
+    /// Otherwise every append would be flushed immediately for a consumer that is far behind.
     @Test func aPartitionWithMoreToReadIsNotWaitedFor() throws {
         for value in ["a", "b", "c"] { try writer.produce([value], to: "words") }
         reader.request.maxBytes = 1

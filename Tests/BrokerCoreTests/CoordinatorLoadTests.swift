@@ -6,9 +6,9 @@ import Testing
 
 @testable import BrokerCore
 
-/// Logs of coordinators that cannot be loaded, wholly or in part.
+/// Tests coordinator logs that fail to load, completely or in part.
 @Suite struct CoordinatorLoadTests {
-    /// Loads a shard's log once more; whether that went well, and what was told of it.
+    /// Reloads a shard's log. Returns whether it loaded, and the reported messages.
     private func load(_ cell: ShardCell<GroupMachine>) -> (isLoaded: Bool, reports: [String]) {
         let reports = Reports()
         let work = cell.loading(LeaderEpoch(99), report: { reports.add($0.words.text) }) {
@@ -50,7 +50,7 @@ import Testing
         #expect(load(cell) == (true, []))
     }
 
-    /// What the disk did not take is as if it had never been asked for, also in memory.
+    /// A commit that could not be written has no effect, not even in memory.
     @Test func aCoordinatorWhoseDiskFailsLetsGoOfItsGroups() throws {
         let node = try GroupNodeTests.node()
         let client = node.connect()

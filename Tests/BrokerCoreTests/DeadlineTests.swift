@@ -3,7 +3,7 @@ import Testing
 
 @testable import BrokerCore
 
-/// Timeouts of requests that wait.
+/// Tests the timeouts of delayed requests.
 @Suite struct DeadlineTests {
     @Test func thoseOfAnsweredRequestsAreForgottenAndOthersStay() throws {
         let node = try TestNode()

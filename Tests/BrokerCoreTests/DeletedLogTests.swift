@@ -5,8 +5,8 @@ import Testing
 
 @testable import BrokerCore
 
-/// Other threads still know a topic for a while after it is deleted. Its directory has another name
-/// by then, or is that of a new topic.
+/// Other threads keep references to a topic for a while after its deletion. By then its directory
+/// has been renamed or belongs to a new topic.
 @Suite struct DeletedLogTests {
     private let node: TestNode
     private let client: TestClient
@@ -16,7 +16,7 @@ import Testing
         client = node.connect()
     }
 
-    /// Deletes the topic, and maybe makes one of the same name; the view before that.
+    /// Deletes the topic and optionally recreates it. Returns the view from before the deletion.
     @discardableResult
     private func delete(madeAnew: Bool) throws -> BrokerView {
         let view = node.view

@@ -5,11 +5,12 @@ import Testing
 
 @testable import BrokerCore
 
-/// Log directories that fail at start or while the node runs.
+/// Tests log directories that fail at startup or while the node runs.
 @Suite struct DirectoryFailureTests {
     static let directories = ["/a", "/b"]
 
-    /// A node with its metadata log on `/a` and two partitions on each disk, one record in each.
+    /// Returns a node with its metadata log on `/a` and two partitions on each disk, each with one
+    /// record.
     private func makeNode() throws -> TestNode {
         let node = try TestNode(directories: Self.directories)
         let client = node.connect()
@@ -54,7 +55,7 @@ import Testing
         #expect(lost.count == 2 && kept.count == 2)
         breakDisk(node, operation: operation, code: code)
         #expect(try produceError(client, partition: lost[0]) == .kafkaStorageError)
-        // The other partition of that disk too, for readers and writers.
+        // The other partition on that disk also fails, for both produce and fetch.
         #expect(try produceError(client, partition: lost[1]) == .kafkaStorageError)
         #expect(try produceError(client, partition: lost[1], acks: 1) == .kafkaStorageError)
         #expect(try fetchError(client, partition: lost[1]) == .kafkaStorageError)
@@ -145,7 +146,7 @@ import Testing
         }
     }
 
-    /// A partition whose directory is offline must not begin anew, empty, in another one.
+    /// A partition whose directory is offline must not be recreated empty in another directory.
     @Test func aDiskThatIsAwayAtTheStartKeepsItsPartitionsOffline() throws {
         let node = try makeNode()
         let lost = partitions(on: "/b", of: node)
@@ -185,8 +186,8 @@ import Testing
         #expect(node.reports.all.contains { $0.contains("/b is taken offline") })
     }
 
-    /// A topic that is deleted while its disk is away leaves files; a new one of that name begins
-    /// beside them.
+    /// A topic deleted while its disk is offline leaves files behind. A new topic of the same name
+    /// does not reuse them.
     @Test func filesOfADeletedTopicAreSetAside() throws {
         let node = try makeNode()
         let lost = partitions(on: "/b", of: node)
@@ -221,7 +222,7 @@ import Testing
         #expect(deleted.responses.map(\.errorCode) == [0])
     }
 
-    /// What was renamed would be back, under its name, after a power cut.
+    /// After a power failure, the renamed directory would reappear under its old name.
     @Test func aDeletionThatIsNotDurableTakesItsDirectoryOffline() throws {
         let node = try makeNode()
         let lost = partitions(on: "/b", of: node)
@@ -237,7 +238,7 @@ import Testing
         #expect(try back.fileSystem.list("/b").count { $0.hasSuffix("-stray") } == lost.count)
     }
 
-    /// Its checkpoints would have the new log begin where the old one was.
+    /// The stale checkpoints would make the new log start at the old log's offsets.
     @Test func aPartitionIsNotMadeWhereTheCheckpointsNameOneOfItsName() throws {
         let node = try makeNode()
         let client = node.connect()
@@ -313,7 +314,7 @@ import Testing
             try ReplicaMoveTests.alter(node, to: "/a", partition: lost) == .kafkaStorageError)
     }
 
-    /// A copy may lie in the directory that is away.
+    /// The offline directory may hold a copy of the partition.
     @Test func nothingIsMovedWhileADirectoryIsAway() throws {
         let node = try TestNode(directories: ["/a", "/b", "/c"])
         try node.connect().createTopic("words", partitions: 3)

@@ -4,7 +4,7 @@ import LogStorage
 import Replication
 import Testing
 
-/// When partitions are synced, by virtual time.
+/// Tests when partitions are flushed, in virtual time.
 @Suite struct FlushScheduleTests {
     private final class NoLock: PartitionLock {
         func enter() {}
@@ -34,7 +34,7 @@ import Testing
         schedule = FlushSchedule(pace: pace)
     }
 
-    /// The numbers of the partitions that are due.
+    /// Returns the indexes of the partitions that are due for a flush.
     private mutating func due(_ ms: Int64) -> [Int32] {
         schedule.takeDue(now: ms * Self.ms).map(\.topicPartition.partition)
     }

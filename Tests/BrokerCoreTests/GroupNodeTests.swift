@@ -4,9 +4,9 @@ import Testing
 
 @testable import BrokerCore
 
-/// Groups on a whole node: over several shards, connections and restarts.
+/// Tests groups on a complete node, across shards, connections and restarts.
 @Suite struct GroupNodeTests {
-    /// A node with four shards of groups, a topic `words`, and no delay of first generations.
+    /// Returns a node with four group shards, a topic `words` and no initial rebalance delay.
     static func node(loops: Int32 = 1) throws -> TestNode {
         let node = try TestNode(loops: loops) {
             $0.staticConfigs["offsets.topic.num.partitions"] = "4"
@@ -20,7 +20,7 @@ import Testing
         return node
     }
 
-    /// Names of groups, one for each shard.
+    /// One group id for each shard.
     static let names = ["g-0", "g-1", "g-2", "g-3"]
 
     private static func join(_ group: String) -> JoinGroupRequest {
@@ -106,7 +106,8 @@ import Testing
         node.advance(ms: 0)
         let first = try #require(try stays.receive(JoinGroupResponse.self, version: 3)).message
         #expect(first.generationID == 1)
-        // Its session runs out like that of any member that is silent.
+        // The disconnected member's session expires like that of any member that stops
+        // heartbeating.
         node.advance(ms: 9000)
         let beat = HeartbeatRequest(
             groupID: "g-1", generationID: 1, memberID: first.memberID)
@@ -164,7 +165,8 @@ import Testing
                 == KafkaError.invalidGroupID.rawValue)
     }
 
-    /// What another broker coordinates by now it lists; what loads might be missed.
+    /// A shard that has moved is listed by its new coordinator, but the groups of a loading shard
+    /// could be missed.
     @Test func shardsThatAreGoneAreLeftOutAndThoseThatLoadAreWaitedFor() throws {
         let node = try Self.node()
         let client = node.connect()
@@ -195,7 +197,7 @@ extension TestClient {
             ])
     }
 
-    /// Commits an offset of partition 0 of `words` outside of the group's membership.
+    /// Commits an offset for partition 0 of `words` without group membership.
     func commit(
         _ offset: Int64, group: String, sourceLocation: SourceLocation = #_sourceLocation
     ) throws {
@@ -210,7 +212,7 @@ extension TestClient {
             groupID: group, topics: [.init(name: "words", partitionIndexes: [0])])
     }
 
-    /// The offset that a group has committed for partition 0 of `words`; -1 for none.
+    /// Returns the group's committed offset for partition 0 of `words`, or -1 if there is none.
     func committed(
         group: String, sourceLocation: SourceLocation = #_sourceLocation
     ) throws -> Int64 {

@@ -4,7 +4,7 @@ import Testing
 
 @testable import BrokerCore
 
-/// The checkpoint that is due every few seconds.
+/// Tests the high watermark checkpoint, which runs every few seconds.
 @Suite struct HighWatermarkCheckpointTests {
     private let node: TestNode
     private let file: OffsetCheckpoint
@@ -19,7 +19,7 @@ import Testing
     }
 
     @Test func isWrittenOnlyWithNews() throws {
-        // Not what the node would write.
+        // The node would write different contents, so a rewrite is detectable.
         try file.write([:])
         node.maintain { $0.checkpoint(.highWatermark) }
         #expect(try file.read() == [:])

@@ -6,7 +6,7 @@ import Testing
 
 @testable import BrokerCore
 
-/// Produce and Fetch read and write what the generated messages do (ADR 25).
+/// Tests that the hand-written Produce and Fetch codecs match the generated ones (ADR 25).
 @Suite struct HotCodecTests {
     private static let name = "a-topic-with-a-long-name"
 
@@ -26,7 +26,7 @@ import Testing
             })
     }
 
-    /// All that a reader has found; `nil` when it refuses the bytes.
+    /// Returns the fields that the hand-written decoder reads, or `nil` if it rejects the bytes.
     private func readByHand(_ bytes: [UInt8], _ version: Int16) -> [String]? {
         let read = ProduceExchange()
         do {

@@ -6,7 +6,7 @@ import Testing
 
 @testable import BrokerCore
 
-/// Small produce requests share a write, and none is answered before it.
+/// Tests that small produce requests share one write and that none is acknowledged before it.
 @Suite struct JoinedWriteTests {
     private let node: TestNode
     private let client: TestClient

@@ -5,8 +5,8 @@ import Testing
 
 @testable import BrokerCore
 
-/// What has brought down brokers or clients of the field, sent to this node: each test is named by
-/// its report. docs/THREAT_MODEL.md lists them.
+/// Sends a node inputs that are known to have crashed other brokers or clients. Each test is named
+/// after its report; docs/THREAT_MODEL.md lists them.
 @Suite struct KnownAttackTests {
     private let node: TestNode
     private let other: TestClient
@@ -17,7 +17,7 @@ import Testing
         try other.createTopic("t")
     }
 
-    /// A header as its client writes it, and a body of these bytes.
+    /// Returns a valid request header followed by `body`.
     private func frame(_ key: APIKey, _ version: Int16, _ body: [UInt8]) throws -> [UInt8] {
         let header = RequestHeader(
             requestAPIKey: key.rawValue, requestAPIVersion: version, correlationID: 1,
@@ -25,7 +25,7 @@ import Testing
         return try header.encoded(version: key.requestHeaderVersion(for: version)) + body
     }
 
-    /// The node is alive and serves the others.
+    /// Expects that the node is running and still serves other clients.
     private func stillServes(sourceLocation: SourceLocation = #_sourceLocation) throws {
         try other.produce(["alive"], to: "t", sourceLocation: sourceLocation)
         #expect(node.failure == nil, sourceLocation: sourceLocation)
@@ -42,8 +42,8 @@ import Testing
 
     // MARK: Counts that are not there
 
-    /// A count of 2³¹-1 or 2³²-2 elements in every request of every version, where its first array
-    /// may be.
+    /// Sends a count of 2³¹-1 or 2³²-2 elements in every version of every request, at each position
+    /// where its first array may start.
     @Test(arguments: APIKey.allCases)
     func cve_2022_34917_cve_2026_111108_arrayCounts(key: APIKey) throws {
         for version in key.validVersions {
@@ -58,7 +58,7 @@ import Testing
         try stillServes()
     }
 
-    /// A header that announces twenty million tagged fields, with and without their bytes.
+    /// Sends a header that declares twenty million tagged fields, with and without their bytes.
     @Test func cve_2026_111115_taggedFieldCount() throws {
         var header = try RequestHeader(
             requestAPIKey: APIKey.metadata.rawValue, requestAPIVersion: 12, correlationID: 1,
@@ -77,7 +77,7 @@ import Testing
 
     // MARK: Odd but legal shapes
 
-    /// FetchSnapshot without topics, or without partitions, to a controller.
+    /// Sends a controller a FetchSnapshot request without topics or without partitions.
     @Test func cve_2026_83525_emptyFetchSnapshot() throws {
         let controller = node.connect(listener: "CONTROLLER", serves: .controller)
         for version in APIKey.fetchSnapshot.validVersions {
@@ -92,7 +92,7 @@ import Testing
         try stillServes()
     }
 
-    /// Null where an array may be null, in every version of the requests that allow it.
+    /// Sends null for nullable arrays, in every request version that allows it.
     @Test func librdkafka_5577_nullArrays() throws {
         for version in APIKey.metadata.validVersions where version > 0 {
             _ = try other.call(MetadataRequest(topics: nil), version: version)
@@ -110,7 +110,8 @@ import Testing
 
     // MARK: Decompression
 
-    /// A batch of a few KB that unpacks to 200 MB, to a topic whose records must be looked at.
+    /// Sends a batch of a few KB that decompresses to 200 MB to a topic whose records must be
+    /// validated.
     @Test(arguments: [CompressionType.gzip, .snappy, .lz4, .zstd])
     func kafka_20723_decompressionBomb(type: CompressionType) throws {
         try other.createTopic("compacted-\(type)", configs: ["cleanup.policy": "compact"])
@@ -129,8 +130,8 @@ import Testing
 
     // MARK: Somebody else's part
 
-    /// A client that fetches as if it were a replica moves no high watermark of what it does not
-    /// hold.
+    /// A client that poses as a replica cannot advance the high watermark of a partition that it
+    /// does not replicate.
     @Test func cve_2018_1288_fetchAsAReplica() throws {
         try other.produce(["a"], to: "t")
         node.holdsFlushes = true
@@ -147,7 +148,7 @@ import Testing
 
     // MARK: Arithmetic
 
-    /// Times and sizes at the ends of their types.
+    /// Sends times and sizes at the limits of their integer types.
     @Test func cve_2026_111496_extremeTimes() throws {
         let attacker = node.connect()
         for wait in [Int32.min, -1, .max] {

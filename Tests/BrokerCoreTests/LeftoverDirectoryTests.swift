@@ -5,12 +5,12 @@ import Testing
 
 @testable import BrokerCore
 
-/// Directories of partitions that a process finds when it starts: copies that were on their way,
-/// and what belongs to nothing any more.
+/// Tests leftover partition directories found at startup: copies from unfinished moves, and
+/// orphans.
 @Suite struct LeftoverDirectoryTests {
     private let texts = (0..<6).map { "v\($0)" }
 
-    /// A node whose partition of six records lies in `directory`.
+    /// Returns a node whose partition of six records is in `directory`.
     static func node(in directory: String) throws -> TestNode {
         let node = try ReplicaMoveTests.makeNode()
         if try ReplicaMoveTests.cell(node).logDirectory != directory {
@@ -43,7 +43,8 @@ import Testing
         let node = try Self.node(in: "/b")
         node.stop()
         let files = node.fileSystem
-        // Of a topic that is no more, and beside the very replica that it would be a copy of.
+        // One copy belongs to a deleted topic; the other is in the same log directory as its source
+        // replica.
         try files.createDirectory("/b/\(future("gone"))")
         try files.createDirectory("/b/\(future("words"))")
         let next = try start(files, after: node)
@@ -65,7 +66,7 @@ import Testing
         #expect(try ReplicaMoveTests.texts(next) == texts)
     }
 
-    /// A directory is offline when what lies in it cannot be given its name.
+    /// A log directory goes offline if a partition directory in it cannot be renamed.
     @Test(arguments: ["words-0.", "gone-0.", "gone-0"])
     func whatCannotBeRenamedTakesItsDirectoryOffline(_ prefix: String) throws {
         let node = try Self.node(in: "/b")
@@ -87,7 +88,7 @@ import Testing
         #expect(try ReplicaMoveTests.texts(back) == texts)
     }
 
-    /// The original is in a directory that is away: its copy is no replica yet.
+    /// The original is in an offline directory, so its copy is not promoted to a replica.
     @Test func aCopyWaitsForItsOriginal() throws {
         let node = try Self.node(in: "/b")
         #expect(try ReplicaMoveTests.alter(node, to: "/a") == KafkaError.none)

@@ -6,7 +6,7 @@ import Testing
 
 @testable import BrokerCore
 
-/// The controller's thread does not wait for the files of many partitions.
+/// Tests that the controller thread does not block on file operations for many partitions.
 @Suite struct LogWorkTests {
     private static let many: Int32 = 200
 
@@ -43,7 +43,7 @@ import Testing
         #expect(try names(node).isEmpty)
         #expect(node.jobs.count == 8)
         #expect(node.view.refusal(named: "wide", 0) == .notLeaderOrFollower)
-        // The controller goes on meanwhile.
+        // The controller keeps working in the meantime.
         try client.createTopic("other")
         #expect(node.view.image.topics["other"] != nil)
         node.runJobs()
@@ -60,7 +60,7 @@ import Testing
         try delete("wide", client)
         node.runJobs()
         #expect(held(node) == 0)
-        // Those that nobody had begun to make were never made.
+        // Partitions whose creation had not started are never created.
         let left = try names(node)
         #expect(left.count < Int(Self.many) && !left.isEmpty)
         #expect(left.allSatisfy { $0.hasSuffix("-delete") })
@@ -125,7 +125,7 @@ import Testing
         let next = try TestNode(on: node.fileSystem.afterKill(), clock: node.clock, holdsJobs: true)
         #expect(!next.serves)
         #expect(!next.jobs.isEmpty)
-        // Nothing may say yet what is on disk.
+        // No checkpoint may be written before the logs are open.
         next.maintain { $0.checkpoint(.recoveryPoint) }
         next.runJobs()
         #expect(next.serves)
@@ -144,7 +144,8 @@ import Testing
         #expect(try last.fileSystem.status("/data/.kafka_cleanshutdown") != nil)
     }
 
-    /// The flush thread still has it in its list, and may be at it, when its directory is renamed.
+    /// When the directory is renamed, the flush thread still has the log queued and may be flushing
+    /// it.
     @Test func aDeletedLogIsNotSyncedAnyMore() throws {
         let node = try TestNode()
         let client = node.connect()

@@ -1,7 +1,7 @@
 import BrokerCore
 import Testing
 
-/// Who may take in more once memory is short.
+/// Tests which connections may keep reading when memory is low.
 @Suite struct MemoryBudgetTests {
     private static let small = MemoryBudget.smallBytes
     private static let limit = 10 * small

@@ -4,7 +4,7 @@ import Testing
 
 @testable import BrokerCore
 
-/// How many partitions a client may make and delete (KIP-599).
+/// Tests the quota on partition creations and deletions (KIP-599).
 @Suite struct MutationQuotaTests {
     private let node: TestNode
     private let client: TestClient
@@ -29,7 +29,7 @@ import Testing
     }
 
     @Test func whoIsBeyondItWaits() throws {
-        // What there is at first is used up by the first request, however large it is.
+        // The first request is accepted regardless of its size and uses up the initial burst.
         #expect(try create("a", 40).error == .none)
         let refused = try create("b", 1)
         #expect(refused.error == .throttlingQuotaExceeded && refused.throttleMs > 0)
@@ -44,7 +44,7 @@ import Testing
         #expect(try create("b", 1).error == .none)
     }
 
-    /// Clients of earlier versions do not know the error: they are told to wait.
+    /// Older clients do not know the error code, so they only get a throttle time.
     @Test func olderClientsAreOnlyToldToWait() throws {
         #expect(try create("a", 40, version: 5).error == .none)
         let next = try create("b", 1, version: 5)

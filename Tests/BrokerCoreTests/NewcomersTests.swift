@@ -11,7 +11,7 @@ import Testing
         #expect(newcomers.came(ids[1], now: at(2)) == nil)
         newcomers.wentOn(ids[0], now: at(3))
         #expect(newcomers.came(ids[2], now: at(4)) == ids[1])
-        // Who has logged in takes no room.
+        // An authenticated connection no longer counts against the limit.
         newcomers.left(ids[0])
         #expect(newcomers.came(ids[3], now: at(5)) == nil)
         #expect(newcomers.came(ids[4], now: at(6)) == ids[2])

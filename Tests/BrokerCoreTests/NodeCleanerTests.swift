@@ -5,9 +5,9 @@ import Testing
 
 @testable import BrokerCore
 
-/// Compaction on a whole node: when there is none, and what a disk that fails does to it.
+/// Tests compaction on a complete node, including a disabled cleaner and a failing disk.
 @Suite struct NodeCleanerTests {
-    /// A node with one dirty partition of a compacted topic in each of two directories.
+    /// Returns a node with one dirty partition of a compacted topic in each of two directories.
     private func makeNode(isEnabled: Bool = true) throws -> TestNode {
         let node = try TestNode(directories: ["/a", "/b"]) {
             $0.staticConfigs["log.cleaner.enable"] = isEnabled ? "true" : "false"
@@ -33,7 +33,7 @@ import Testing
         node.carryOut(cleaner.round(node.view, now: node.clock.now.wallMs))
     }
 
-    /// Bytes of the partition in each directory.
+    /// Returns the size in bytes of the partition in each directory.
     private func sizes(_ node: TestNode) -> [String: Int] {
         var sizes: [String: Int] = [:]
         for cell in node.view.topic(named: "words")?.partitions.compactMap({ $0 }) ?? [] {

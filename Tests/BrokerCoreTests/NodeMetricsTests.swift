@@ -5,9 +5,9 @@ import Testing
 
 @testable import BrokerCore
 
-/// What a node tells of itself, against what its clients did.
+/// Checks a node's metrics against the activity of its clients.
 @Suite struct NodeMetricsTests {
-    /// The samples of a node by name and labels, as `/metrics` has them.
+    /// Returns a node's samples, keyed by name and labels as in `/metrics`.
     private func samples(
         _ node: TestNode, groups: [GroupLag] = [], _ scheme: NamingScheme = .strimzi
     ) -> [String: Double] {
@@ -45,7 +45,7 @@ import Testing
         #expect(found[traffic + #"messagesin_total{topic="words"}"#] == 4)
         #expect(found[traffic + #"messagesin_total{topic="others"}"#] == 1)
         #expect(found[traffic + #"totalproducerequests_total{topic="words"}"#] == 2)
-        // What came in lies in the log, and one partition of it went out.
+        // Bytes in equal the size of both logs; bytes out equal the size of the fetched partition.
         let logs = [0, 1].compactMap {
             found["kafka_log_log_size{topic=\"words\",partition=\"\($0)\"}"]
         }
@@ -67,7 +67,8 @@ import Testing
         #expect(found[traffic + "messagesin_total"] == 0)
     }
 
-    /// A long poll that has not found enough yet has sent nothing, however often it looked.
+    /// A long poll that is still below `minBytes` counts no bytes out, however often it reads the
+    /// log.
     @Test func fetchesThatFindTooLittleSendNothing() throws {
         let node = try TestNode()
         let client = node.connect()
@@ -87,7 +88,7 @@ import Testing
                 == found[#"kafka_log_log_size{topic="words",partition="0"}"#])
     }
 
-    /// A request that waits for the disk spends its time there.
+    /// Time spent waiting for the disk is attributed to that phase of the request.
     @Test func requestsAreTimedByPhase() throws {
         let node = try TestNode()
         let client = node.connect()
@@ -157,7 +158,7 @@ import Testing
         #expect(found["kafka_server_raftmetrics_current_leader"] == 1)
     }
 
-    /// Every metric has a name in both schemes, no two the same, with the same labels each time.
+    /// Every metric has a unique name in both schemes and a consistent set of labels.
     @Test(arguments: NamingScheme.allCases)
     func namesAreUnique(scheme: NamingScheme) throws {
         let node = try TestNode()
@@ -193,7 +194,7 @@ import Testing
         let late = try #require(look().first)
         #expect(late.groupID == "g-1" && late.state == "Empty")
         #expect(late.positions.map(\.lag) == [3])
-        // Written 10 s ago, as seen in looks a second apart.
+        // The record was written 10 s ago, and the lag is sampled once per second.
         #expect((9_000...10_000).contains(try #require(late.positions.first).lagMs))
         let name = #"{consumergroup="g-1",topic="words",partition="0"}"#
         #expect(samples(node, groups: [late])["kafka_consumergroup_lag" + name] == 3)
@@ -201,7 +202,7 @@ import Testing
         #expect(look().first?.positions.map(\.lagMs) == [0])
     }
 
-    /// What was written before somebody looked is as old as its record says.
+    /// The age of a record written before the first sample is derived from its timestamp.
     @Test func lagIsKnownAtTheFirstLook() throws {
         let node = try GroupNodeTests.node()
         let client = node.connect()

@@ -4,7 +4,7 @@ import Testing
 
 @testable import BrokerCore
 
-/// One node from start to restart.
+/// Tests a single node from startup to restart.
 @Suite struct NodeTests {
     @Test func whatIsProducedIsFetched() throws {
         let client = try TestNode().connect()
@@ -64,7 +64,8 @@ import Testing
         }
     }
 
-    /// A node that was killed is elected as one that may lack records; it lacks none, and says so.
+    /// A killed node is elected uncleanly because it may have lost records. It then reports that it
+    /// has recovered.
     @Test func theMarkOfAnUncleanElectionIsCleared() throws {
         let node = try TestNode()
         let client = node.connect()
@@ -74,7 +75,8 @@ import Testing
         #expect(partitions.map(\.isRecovering) == [false, false, false])
         #expect(partitions.map(\.leader) == [1, 1, 1])
         #expect(partitions.map(\.isr) == [[1], [1], [1]])
-        // The mark had been set: one change of epoch to elect, one to clear it.
+        // The recovering flag was set: the epoch is bumped once for the election and once to clear
+        // the flag.
         #expect(
             partitions[0].partitionEpoch > node.view.image.topics["words"]?[0]?.partitionEpoch ?? 0)
     }

@@ -5,17 +5,17 @@ import Testing
 
 @testable import BrokerCore
 
-/// A log of many segments, of which nothing is in memory after a restart: whoever holds its lock
-/// does not wait for the disk.
+/// Tests that no thread blocks on the disk while it holds the lock of a log with many segments,
+/// none of which is in memory after a restart.
 @Suite struct OldSegmentTests {
-    /// Far more than one lookup may warm without getting on.
+    /// Far more segments than one lookup may load without making progress.
     private static let segments = 5 * PartitionCell.mostWarmings
     private let node: TestNode
     private let client: TestClient
     private let readsBefore: Int
 
-    /// Each segment has four records, a second apart. The very first one is of a transaction that
-    /// is aborted at the end.
+    /// Each segment has four records, one second apart. The first record belongs to a transaction
+    /// that is aborted at the end.
     init() throws {
         let writing = try TestNode()
         let writer = writing.connect()

@@ -3,7 +3,7 @@ import Testing
 
 @testable import BrokerCore
 
-/// Rates of throttled replicas and of clients.
+/// Tests the rate limiter for throttled replicas and client quotas.
 @Suite struct RateBucketTests {
     private let quota = RateBucket(lock: TestLock())
 

@@ -120,7 +120,7 @@ import Testing
         let partitions = described.topics[0].partitions
         #expect(partitions[0].activeProducers.map(\.lastSequence) == [2])
         #expect(code(partitions[1].errorCode) == .unknownTopicOrPartition)
-        // Ids never come twice, whatever happened.
+        // Producer ids are never reused, even after a restart.
         let other = try next.connect().call(InitProducerIDRequest(transactionalID: nil))
         #expect(other.producerID > made.producerID)
     }
@@ -147,7 +147,7 @@ import Testing
         #expect(try fetchCode(client, fenced) == .unknownLeaderEpoch)
     }
 
-    /// A partition that does not exist must not make its client ask without a pause.
+    /// An unknown partition must not make the client fetch in a tight loop.
     @Test func anUnknownPartitionDoesNotCutTheWaitShort() throws {
         let node = try TestNode()
         let client = node.connect()
@@ -161,7 +161,7 @@ import Testing
         #expect(
             answer.message.responses.map { code($0.partitions[0].errorCode) }
                 == [KafkaError.none, .unknownTopicOrPartition])
-        // With nothing else to wait for the answer comes at once.
+        // With no other partition to wait for, the broker responds immediately.
         let alone = TestClient.fetchRequest("missing", maxWaitMs: 500)
         #expect(try fetchCode(client, alone) == .unknownTopicOrPartition)
     }
@@ -201,7 +201,7 @@ import Testing
         #expect(code(stale.errorCode) == .invalidFetchSessionEpoch)
         let byName = try client.call(request(session, 3, []), version: 12)
         #expect(code(byName.errorCode) == .fetchSessionTopicIDError)
-        // A session that forgets all its partitions ends.
+        // A session is closed when all its partitions are removed.
         var last = request(session, 3, [])
         last.forgottenTopicsData = [.init(topicID: id, partitions: [0, 1, 2])]
         #expect(try client.call(last, version: 16).sessionID == 0)
@@ -217,7 +217,8 @@ import Testing
 
     // MARK: Offsets
 
-    /// The latest offset of `words` that a client is told, or `nil` while it waits.
+    /// Returns the latest offset of `words` from the ListOffsets response, or `nil` while the
+    /// request is pending.
     private func latest(_ client: TestClient) throws -> Int64? {
         try client.receive(ListOffsetsResponse.self, version: 7)?.message.topics.first?
             .partitions.first?.offset
@@ -237,7 +238,7 @@ import Testing
         #expect(try latest(reader) == nil)
         node.flush()
         #expect(try latest(reader) == 1)
-        // A disk that takes long is not waited for beyond a second.
+        // The request waits at most one second for a slow disk.
         try writer.produce(["b"], to: "words", acks: 1)
         try reader.send(request, version: 7)
         node.advance(ms: 999)
@@ -300,7 +301,7 @@ import Testing
         #expect(found.map(\.offset) == [3, 0, 1, 0, -1, -1, 1, 1, -1])
         #expect(found[2].timestamp == start + 30 && found[6].timestamp == start + 30)
         #expect(found[8].timestamp == -1)
-        // Each has a version that it came with.
+        // Each special timestamp requires the API version that introduced it.
         let firsts: [(Int64, Int16)] = [(-3, 7), (-4, 8), (-5, 9), (-6, 11)]
         for (timestamp, first) in firsts {
             let before = try list(client, [timestamp], version: first - 1)[0]
@@ -388,7 +389,8 @@ import Testing
         #expect(try fetchCode(last, TestClient.fetchRequest("words", from: 2)) == .offsetOutOfRange)
     }
 
-    /// Checkpoints go by name: what they say of a deleted topic is not true of the next one.
+    /// Checkpoints are keyed by topic name, so the entries of a deleted topic must not apply to its
+    /// successor.
     @Test(arguments: [false, true]) func aTopicOfADeletedOnesNameBeginsAnew(
         isKilledBetween: Bool
     ) throws {

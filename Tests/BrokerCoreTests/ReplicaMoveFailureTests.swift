@@ -5,7 +5,7 @@ import Testing
 
 @testable import BrokerCore
 
-/// Moves between log directories whose end does not go as it should.
+/// Tests replica moves between log directories that fail to complete.
 @Suite struct ReplicaMoveFailureTests {
     let node: TestNode
     let mover: ReplicaMover
@@ -17,7 +17,7 @@ import Testing
 
     private var errors: [KafkaError] { node.view.directories.statuses().map(\.error) }
 
-    /// The replica is served from where it was.
+    /// Expects that the replica is still served from its original directory.
     private func expectServed() throws {
         #expect(node.failure == nil)
         #expect(errors == [.none, .kafkaStorageError])
@@ -41,7 +41,7 @@ import Testing
         try expectServed()
     }
 
-    /// What the checkpoints of the target say of an earlier life of the replica must go first.
+    /// The target's checkpoint entries from the replica's earlier stay there must be removed first.
     @Test func aTargetThatCannotForgetIsRefused() throws {
         #expect(try ReplicaMoveTests.alter(node, to: "/b") == KafkaError.none)
         ReplicaMoveTests.run(node, mover)

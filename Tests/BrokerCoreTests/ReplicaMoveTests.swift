@@ -7,12 +7,12 @@ import Testing
 
 @testable import BrokerCore
 
-/// Replicas that are moved between log directories (KIP-113).
+/// Tests moving replicas between log directories (KIP-113).
 @Suite struct ReplicaMoveTests {
     static let directories = ["/a", "/b"]
     static let partition = TopicPartition(topic: "words", partition: 0)
 
-    /// A node with a partition of `count` records by an idempotent producer.
+    /// Returns a node with a partition of `count` records from an idempotent producer.
     static func makeNode(records count: Int = 6, configs: [String: String] = [:]) throws
         -> TestNode
     {
@@ -61,14 +61,14 @@ import Testing
         let client = node.connect()
         let end = try cell(node).locked { $0.log.logEndOffset.rawValue }
         var records: [Record] = []
-        // A fetch gives records of one segment.
+        // A fetch returns records from only one segment.
         while let next = records.last.map({ $0.offset.rawValue + 1 }) ?? 0 as Int64?, next < end {
             records += try client.fetch("words", from: next)
         }
         return records.compactMap(\.text)
     }
 
-    /// The directories of the partition on all disks.
+    /// Returns the partition's directories on all disks.
     static func names(_ files: MemoryFileSystem) throws -> [String] {
         try directories.flatMap { root in
             try files.list(root).filter { $0.hasPrefix("words-0") }.map { "\(root)/\($0)" }
@@ -166,7 +166,7 @@ import Testing
         #expect(cells == ["/b", "/b", "/b"])
     }
 
-    /// Anybody may ask for any name: so many are remembered.
+    /// A client can name any partition, so the number of stored directory preferences is limited.
     @Test(
         arguments: [(9998, ["/b", "/b"]), (10_000, ["/a", "/b"])] as [(Int32, [String])])
     func replicasToComeAreRememberedUpToALimit(_ others: Int32, _ expected: [String]) throws {
@@ -235,7 +235,7 @@ import Testing
         let node = try Self.makeNode()
         let source = try Self.cell(node).logDirectory
         let target = try Self.other(node)
-        // The metadata log is in /a; were that to fail, the node would end.
+        // The metadata log is in /a, so a failure of /a would stop the node.
         guard failing != "/a" || source == "/b" || target == "/b" else { return }
         #expect(try Self.alter(node, to: target) == KafkaError.none)
         node.fileSystem.fail(.init(prefix: failing + "/words", isPermanent: true))
@@ -288,8 +288,8 @@ import Testing
 
     // MARK: Crashes
 
-    /// The node dies at each call that the move makes to the file system. Whatever is left: all
-    /// that was acknowledged is there once, a retry is known, and the move can be finished.
+    /// Crashes the node at each file system call of the move. After recovery, every acknowledged
+    /// record exists exactly once, a retry is deduplicated, and the move can complete.
     @Test(arguments: [Durability.flushed, .replicated])
     func aCrashAtAnyCallIsRecoveredFrom(_ durability: Durability) throws {
         var count = 0
@@ -316,7 +316,8 @@ import Testing
         let isWhole = try Self.cell(node).logDirectory == target && acknowledged == 6
         node.fileSystem.fail(nil)
         let place = "\(durability) at call \(count)"
-        // Only a kill leaves to `replicated` what was acknowledged.
+        // With `replicated` durability, acknowledged records survive a kill but not a power
+        // failure.
         let left =
             durability == .replicated || count % 3 == 2
             ? node.fileSystem.afterKill()

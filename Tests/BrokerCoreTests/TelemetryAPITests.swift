@@ -8,7 +8,7 @@ import Testing
 
 /// GetTelemetrySubscriptions and PushTelemetry (KIP-714).
 @Suite struct TelemetryAPITests {
-    /// A node that wants the metrics of clients named `test`, every ten seconds.
+    /// Returns a node that subscribes to the metrics of clients named `test`, every ten seconds.
     private func node(maxBytes: Int? = nil) throws -> TestNode {
         let node = try TestNode {
             if let maxBytes { $0.staticConfigs["telemetry.max.bytes"] = "\(maxBytes)" }
@@ -51,13 +51,13 @@ import Testing
         #expect(answer.requestedMetrics == ["kafka.a", "kafka.b"])
         #expect(answer.pushIntervalMs == 10_000 && answer.telemetryMaxBytes == 1_048_576)
         #expect(answer.acceptedCompressionTypes == [4, 3, 1, 2])
-        // Another one is told to push nothing, every five minutes.
+        // A client that does not match gets no requested metrics and a five-minute interval.
         try subscribe(node, "own", ["match": "client_id=other"])
         let none = try node.connect().call(GetTelemetrySubscriptionsRequest())
         #expect(none.requestedMetrics == [] && none.pushIntervalMs == 300_000)
     }
 
-    /// Clients learn of the APIs once there is something to push.
+    /// The APIs are advertised only when a subscription exists.
     @Test func nobodyIsBotheredWithoutASubscription() throws {
         func offered(_ node: TestNode) throws -> Bool {
             try node.connect().call(ApiVersionsRequest(), version: 2).apiKeys
@@ -88,14 +88,14 @@ import Testing
         #expect(early.errorCode == KafkaError.throttlingQuotaExceeded.rawValue)
         node.advance(ms: 10_000)
         #expect(try client.call(push(subscription)).errorCode == 0)
-        // The last one comes when the client ends, and nothing after it.
+        // The terminating push is accepted, and any later push is rejected.
         #expect(try client.call(push(subscription, isLast: true)).errorCode == 0)
         node.advance(ms: 10_000)
         let late = try client.call(push(subscription))
         #expect(late.errorCode == KafkaError.invalidRequest.rawValue)
     }
 
-    /// A subscription that has changed is learnt at once.
+    /// A client can fetch a changed subscription immediately.
     @Test func changesAreNoticed() throws {
         let node = try node()
         let client = node.connect()
@@ -109,7 +109,7 @@ import Testing
         #expect(try client.call(push(new)).errorCode == 0)
     }
 
-    /// At the limit, and one byte more: as sent, and as what it inflates to.
+    /// Covers the limit and one byte more, both as sent and after decompression.
     @Test(arguments: [(1000, KafkaError.none), (1001, .telemetryTooLarge)])
     func largePushesAreRefused(size: Int, expected: KafkaError) throws {
         let client = try node(maxBytes: 1000).connect()
@@ -130,7 +130,7 @@ import Testing
         #expect(answer.errorCode == expected.rawValue)
     }
 
-    /// A message of so many bytes in a field that nobody knows.
+    /// Returns a protobuf message of `size` bytes that has one unknown field.
     private func padding(_ size: Int) -> [UInt8] {
         var message = ProtobufWriter()
         let head = size - 3 < 128 ? 2 : 3

@@ -5,19 +5,19 @@ import Testing
 
 @testable import BrokerCore
 
-/// A client's connection to a `TestNode`: encodes requests as a client would and decodes answers.
+/// A client connection to a `TestNode`. Encodes requests and decodes responses.
 final class TestClient {
     let node: TestNode
     let id: ConnectionID
     private let loop: Int
     private var nextCorrelation: Int32 = 1
 
-    /// A decoded answer, and the bytes that its record fields lie in.
+    /// A decoded response, with the bytes that its record fields refer to.
     struct Answer<Message> {
         var message: Message
         var body: [UInt8]
 
-        /// All records of a field, of every batch.
+        /// Returns the records of all batches in `field`.
         func records(_ field: RecordsField) throws -> [Record] {
             guard case .inFrame(let range) = field else { return [] }
             return try TestRecords.decode(Array(body[range]))
@@ -30,7 +30,7 @@ final class TestClient {
         self.loop = loop
     }
 
-    /// Why the node has closed this connection, `nil` while it is open.
+    /// The reason the node closed this connection, or `nil` while it is open.
     var closeReason: String? { node.closed[id] }
 
     func disconnect() { node.disconnect(id, loop: loop) }
@@ -38,7 +38,7 @@ final class TestClient {
     /// Sends the frame as it is, without a length prefix.
     func send(raw frame: [UInt8]) { node.deliver(frame, on: id, loop: loop) }
 
-    /// Sends a request; the answer is fetched with `receive`.
+    /// Sends a request. Use `receive` to get the response.
     @discardableResult
     func send<Request: KafkaRequest>(_ request: Request, version: Int16) throws -> Int32 {
         let correlation = nextCorrelation
@@ -47,7 +47,7 @@ final class TestClient {
         return correlation
     }
 
-    /// What an envelope says of a user whose request it holds.
+    /// Returns the encoded principal of `user` for an Envelope request.
     static func principal(_ user: String) throws -> [UInt8] {
         [0, 0] + (try DefaultPrincipalData(type: "User", name: user).encoded(version: 0))
     }
@@ -62,8 +62,8 @@ final class TestClient {
             + request.encoded(version: version)
     }
 
-    /// The next answer, which must be there and be that of request `correlation`; `nil` when there
-    /// is none.
+    /// Returns the next response, or `nil` if there is none. Expects its correlation id to be
+    /// `correlation`, if given.
     func receive<Response: KafkaResponse>(
         _: Response.Type, version: Int16, correlation: Int32? = nil
     ) throws -> Answer<Response>? {
@@ -79,7 +79,7 @@ final class TestClient {
             message: try Response(decoding: body, version: version), body: body)
     }
 
-    /// Sends a request and takes its answer, which must have come at once.
+    /// Sends a request and returns the response with its bytes. The node must respond immediately.
     func exchange<Request: KafkaRequest>(
         _ request: Request, version: Int16? = nil,
         sourceLocation: SourceLocation = #_sourceLocation
@@ -92,7 +92,7 @@ final class TestClient {
             sourceLocation: sourceLocation)
     }
 
-    /// Sends a request and gives its answer, which must have come at once.
+    /// Sends a request and returns the response. The node must respond immediately.
     func call<Request: KafkaRequest>(
         _ request: Request, version: Int16? = nil,
         sourceLocation: SourceLocation = #_sourceLocation
@@ -100,7 +100,7 @@ final class TestClient {
         try exchange(request, version: version, sourceLocation: sourceLocation).message
     }
 
-    /// Sets a quota for the client id that all of these connections have.
+    /// Sets a quota for the client id that all test connections use.
     func setQuota(_ key: String, to value: Double) throws {
         let response = try call(
             AlterClientQuotasRequest(entries: [
@@ -112,9 +112,9 @@ final class TestClient {
     }
 }
 
-/// Batches for tests.
+/// Builds and decodes record batches.
 enum TestRecords {
-    /// One batch of these values, without keys.
+    /// Returns one batch of `values`, without keys.
     static func batch(
         _ values: [String], timestamp: Int64 = VirtualClock.startMs,
         _ options: RecordBatchBuilder.Options = .init()
@@ -122,7 +122,7 @@ enum TestRecords {
         try batch(values.map { (key: nil, value: $0) }, timestamp: timestamp, options)
     }
 
-    /// One batch of these keys and values.
+    /// Returns one batch of the given keys and values.
     static func batch(
         _ records: [(key: String?, value: String?)], timestamp: Int64 = VirtualClock.startMs,
         _ options: RecordBatchBuilder.Options = .init()
@@ -148,7 +148,7 @@ enum TestRecords {
 }
 
 extension Record {
-    /// The value as text.
+    /// The value, decoded as UTF-8.
     var text: String? { value.map { String(decoding: $0, as: UTF8.self) } }
 }
 
@@ -171,7 +171,7 @@ extension TestClient {
         return result.topicID
     }
 
-    /// A produce request for one partition, as of version 12 and before.
+    /// Returns a produce request for one partition, valid up to version 12.
     static func produceRequest(
         _ batch: [UInt8], to topic: String, partition: Int32 = 0, acks: Int16 = -1
     ) -> ProduceRequest {
@@ -184,7 +184,7 @@ extension TestClient {
             ])
     }
 
-    /// Produces values to a partition, which must succeed; the first one's offset.
+    /// Produces `values` to a partition and expects success. Returns the base offset.
     @discardableResult
     func produce(
         _ values: [String], to topic: String, partition: Int32 = 0, acks: Int16 = -1,
@@ -201,7 +201,7 @@ extension TestClient {
         return result.baseOffset
     }
 
-    /// A fetch request for one partition outside of any session, as of version 12 and before.
+    /// Returns a sessionless fetch request for one partition, valid up to version 12.
     static func fetchRequest(
         _ topic: String, partition: Int32 = 0, from offset: Int64 = 0, maxWaitMs: Int32 = 0,
         minBytes: Int32 = 1, readCommitted: Bool = false
@@ -220,7 +220,7 @@ extension TestClient {
             ])
     }
 
-    /// What a consumer reads of a partition from `offset` on, in one fetch.
+    /// Returns the records that one consumer fetch reads from `offset`.
     func fetch(
         _ topic: String, partition: Int32 = 0, from offset: Int64 = 0,
         sourceLocation: SourceLocation = #_sourceLocation

@@ -8,7 +8,7 @@ import Synchronization
 
 @testable import BrokerCore
 
-/// A clock that moves when a test says so.
+/// A clock that advances only when a test advances it.
 final class VirtualClock: Sendable {
     private let elapsedMs = Mutex<Int64>(0)
     static let startMs: Int64 = 1_700_000_000_000
@@ -20,14 +20,14 @@ final class VirtualClock: Sendable {
     func advance(ms: Int64) { elapsedMs.withLock { $0 += ms } }
 }
 
-/// What a node told its operator.
+/// The messages that a node has logged.
 final class Reports: Sendable {
     private let texts = Mutex<[String]>([])
     var all: [String] { texts.withLock { $0 } }
     func add(_ text: String) { texts.withLock { $0.append(text) } }
 }
 
-/// Mutual exclusion for a test that has one thread: checks that nobody enters twice.
+/// A lock for single-threaded tests that traps if it is acquired while held.
 final class TestLock: PartitionLock {
     private let isHeld = Mutex(false)
     func enter() {
@@ -39,43 +39,44 @@ final class TestLock: PartitionLock {
     func leave() { isHeld.withLock { $0 = false } }
 }
 
-/// A whole node on a disk in memory, without sockets, threads or a clock of its own: the shell of
-/// `MartletServer` in as few lines as show what it does.
+/// A complete node on an in-memory disk, without sockets, threads or a real clock. It is a minimal
+/// version of the `MartletServer` shell.
 ///
-/// `TestClient` sends it requests. After each event all effects are carried out at once; only syncs
-/// can be held back (`holdsFlushes`), to look at what waits for them.
+/// `TestClient` sends it requests. All effects run immediately after each event, but flushes can be
+/// deferred (`holdsFlushes`) to inspect the requests that wait for them.
 final class TestNode {
     let fileSystem: MemoryFileSystem
-    /// Of what is drawn at random; another one for each process.
+    /// The random seed, which differs for each process.
     private let seed: UInt64
     let clock: VirtualClock
     let reports: Reports
     let options: NodeOptions
     let controller: NodeController
     let loops: [BrokerLoop]
-    /// The newest view, as the event loops have it.
+    /// The latest view published to the event loops.
     private(set) var view: BrokerView
-    /// While set, acknowledged-once-durable work waits until `flush`.
+    /// While true, work that is acknowledged only once durable waits for `flush`.
     var holdsFlushes = false
     private var unflushed: [PartitionCell] = []
-    /// While set, what is not in memory is read only by `warm`.
+    /// While true, data that is not in memory is read only by `warm`.
     var holdsWarming = false
     private var unwarmed: [(slices: [FileSlice], ticket: WaitTicket)] = []
-    /// While set, work for I/O threads is left to `runJobs`.
+    /// While true, jobs for I/O threads wait for `runJobs`.
     var holdsJobs: Bool
-    /// Clients may come.
+    /// Whether the node accepts clients.
     private(set) var serves = false
     private(set) var jobs: [DiskJob] = []
     private var inboxes: [ConnectionID: [[UInt8]]] = [:]
-    /// Why the node could not go on.
+    /// The fatal error that stopped the node.
     private(set) var failure: String?
-    /// Why connections were closed.
+    /// The reason each closed connection was closed.
     private(set) var closed: [ConnectionID: String] = [:]
-    /// Connections that are not read from.
+    /// Connections whose reads are paused.
     private(set) var paused: Set<ConnectionID> = []
-    /// Bytes that unanswered requests hold.
+    /// The bytes held by each connection's pending requests.
     private(set) var held: [ConnectionID: Int] = [:]
-    /// Requests to other nodes, by who sent them: the index of a loop, or `nil` for the controller.
+    /// Requests to other nodes, with their sender: the index of an event loop, or `nil` for the
+    /// controller.
     private(set) var peerRequests: [(loop: Int32?, request: PeerRequest)] = []
     private var nextConnection: UInt64 = 1
 
@@ -128,19 +129,19 @@ final class TestNode {
 
     // MARK: Lifetime
 
-    /// Stops in order, as on SIGTERM.
+    /// Shuts down cleanly, as on SIGTERM.
     func stop() { controller.stop() }
 
-    /// What the next process finds after this one was killed.
+    /// Returns the node as restarted after a kill.
     func restartedAfterKill() throws -> TestNode { try again(on: fileSystem.afterKill()) }
 
-    /// What the next process finds after a power cut: of what is not synced nothing, or (`seed`)
-    /// any legal part.
+    /// Returns the node as restarted after a power failure. All unsynced data is lost or, with
+    /// `seed`, a random part of it.
     func restartedAfterPowerCut(seed: UInt64? = nil) throws -> TestNode {
         try again(on: fileSystem.afterPowerCut(seed: seed))
     }
 
-    /// The next process, after an orderly stop of this one.
+    /// Returns the node as restarted after a clean shutdown.
     func restarted() throws -> TestNode {
         stop()
         return try again(on: fileSystem)
@@ -180,12 +181,12 @@ final class TestNode {
         deliver([frame], on: id, loop: loop)
     }
 
-    /// Delivers frames that came in one read.
+    /// Delivers frames as if they were received in one read.
     func deliver(_ frames: [[UInt8]], on id: ConnectionID, loop: Int) {
         deliver(frames.map { ($0, id) }, loop: loop)
     }
 
-    /// Delivers frames that came in one wake.
+    /// Delivers frames as if they were received in one event loop wake-up.
     func deliver(_ frames: [(bytes: [UInt8], connection: ConnectionID)], loop: Int) {
         for index in frames.indices {
             var (bytes, id) = frames[index]
@@ -198,13 +199,13 @@ final class TestNode {
         settle()
     }
 
-    /// Requests to other nodes since the last call.
+    /// Returns the requests sent to other nodes since the last call.
     func takePeerRequests() -> [(loop: Int32?, request: PeerRequest)] {
         defer { peerRequests = [] }
         return peerRequests
     }
 
-    /// Tells the sender of a request to another node what became of it.
+    /// Delivers the outcome of a request to another node to its sender.
     func answerPeer(_ sent: (loop: Int32?, request: PeerRequest), _ outcome: PeerOutcome) {
         if let loop = sent.loop {
             loops[Int(loop)].peerAnswered(sent.request.id, outcome, now: clock.now)
@@ -215,7 +216,7 @@ final class TestNode {
         settle()
     }
 
-    /// The next answer on a connection, without its length prefix.
+    /// Returns the next response on a connection, without its length prefix.
     func takeAnswer(_ id: ConnectionID) -> [UInt8]? {
         guard inboxes[id]?.isEmpty == false else { return nil }
         return inboxes[id]?.removeFirst()
@@ -223,13 +224,13 @@ final class TestNode {
 
     // MARK: Time
 
-    /// Moves the clock and runs what has become due.
+    /// Advances the clock and runs the timers that are due.
     func advance(ms: Int64) {
         clock.advance(ms: ms)
         runTimers()
     }
 
-    /// Runs what is due by now.
+    /// Runs the timers that are due.
     func runTimers() {
         fileSystem.setTime(clock.now.wallMs)
         for loop in loops { loop.timersDue(now: clock.now) }
@@ -240,14 +241,14 @@ final class TestNode {
         settle()
     }
 
-    /// Asks to be let go, as on SIGTERM.
+    /// Requests a controlled shutdown, as on SIGTERM.
     func leave() {
         controller.leave()
         carryOut(controller.takeEffects())
         settle()
     }
 
-    /// Syncs what `holdsFlushes` held back.
+    /// Performs the flushes that `holdsFlushes` deferred.
     func flush() {
         let cells = unflushed
         unflushed = []
@@ -255,7 +256,7 @@ final class TestNode {
         settle()
     }
 
-    /// Reads what `holdsWarming` held back.
+    /// Performs the reads that `holdsWarming` deferred.
     func warm() {
         readUnwarmed()
         settle()
@@ -265,7 +266,7 @@ final class TestNode {
         let reads = unwarmed
         unwarmed = []
         for (slices, ticket) in reads {
-            // Memory does not fail.
+            // Reads from the in-memory disk do not fail.
             for slice in slices { try? slice.prefetch() }
             loops[Int(ticket.loop)].warmed(ticket)
         }
@@ -276,7 +277,7 @@ final class TestNode {
         carryOut(round(NodeMaintenance(view: view, surroundings: controller.surroundings)))
     }
 
-    /// Has the files removed whose delay has passed.
+    /// Removes the files whose deletion delay has elapsed.
     func removeDueFiles() {
         controller.removeDueFiles()
         carryOut(controller.takeEffects())
@@ -372,7 +373,7 @@ final class TestNode {
         for task in effects.tasks { loops[0].run(task, now: clock.now) }
     }
 
-    /// Does what the node has I/O threads do.
+    /// Runs the jobs that the node has queued for I/O threads.
     func runJobs() {
         while !jobs.isEmpty {
             controller.finished(jobs.removeFirst().run())
@@ -398,7 +399,7 @@ final class TestNode {
         }
     }
 
-    /// The answer's bytes with the file slices in their places, without the length prefix.
+    /// Returns the response's bytes with its file slices inserted, without the length prefix.
     static func bytes(of response: OutgoingResponse) -> [UInt8] {
         var bytes: [UInt8] = []
         response.withUnsafeBytes { fields in

@@ -3,7 +3,7 @@ import Testing
 
 @testable import BrokerCore
 
-/// How much of an event loop's time a client may have (KIP-124).
+/// Tests the quota on a client's share of event loop time (KIP-124).
 @Suite struct TimeQuotaTests {
     @Test func aStalledRequestCostsNoMoreThanTheWindows() throws {
         let node = try TestNode()
@@ -16,7 +16,7 @@ import Testing
             return answer.throttleTimeMs
         }
 
-        // As much as it may have in 2000 s.
+        // This request uses the client's allowance for 2000 s.
         #expect(try pause(takingMs: 2000) == 0)
         #expect(try pause() == 1000)
         #expect(try pause(afterMs: 9500) == 501)

@@ -4,7 +4,7 @@ import Testing
 
 @testable import BrokerCore
 
-/// Metadata, CreateTopics, DeleteTopics, CreatePartitions and what describes them.
+/// Tests Metadata, CreateTopics, DeleteTopics, CreatePartitions and the APIs that describe topics.
 @Suite struct TopicAPITests {
     @Test func metadataKnowsTopicsByNameAndID() throws {
         let client = try TestNode().connect()
@@ -51,7 +51,7 @@ import Testing
         #expect(try strict.call(request).topics.allSatisfy { $0.errorCode != 0 })
     }
 
-    /// A plain topic in place of a coordinator's would lose what the coordinator keeps in it.
+    /// An internal topic created with default configs would lose the coordinator's state.
     @Test func internalTopicsAreMadeAsTheirCoordinatorsNeedThem() throws {
         let node = try TestNode {
             $0.staticConfigs["offsets.topic.num.partitions"] = "3"
@@ -187,7 +187,7 @@ import Testing
         let second = try client.createTopic("words")
         #expect(second != first)
         #expect(try client.fetch("words").isEmpty)
-        // The files of the old one go after file.delete.delay.ms.
+        // The old topic's files are removed after `file.delete.delay.ms`.
         let old = { try node.fileSystem.list("/data").filter { $0.hasSuffix("-delete") } }
         #expect(try old().count == 1)
         node.advance(ms: 60_000)

@@ -4,7 +4,7 @@ import Testing
 
 @testable import BrokerCore
 
-/// What requests within transactions are refused for, and what they may have beside it.
+/// Tests which transactional requests are rejected, and which other data they may carry.
 @Suite struct TransactionRefusalTests {
     let node: TestNode
     let client: TestClient

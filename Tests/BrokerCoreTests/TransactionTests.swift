@@ -5,14 +5,15 @@ import Testing
 
 @testable import BrokerCore
 
-/// A transactional producer as a client of a `TestNode` runs it.
+/// A transactional producer that runs against a `TestNode`.
 struct TestProducer {
     let client: TestClient
     let transactionalID: String
     private(set) var id: Int64 = -1
     private(set) var epoch: Int16 = -1
     private var sequences: [String: Int32] = [:]
-    /// Lets each transaction have an epoch, and the broker add partitions (KIP-890).
+    /// Whether each transaction gets a new epoch and the broker adds partitions implicitly
+    /// (KIP-890).
     var raisesEpochs = true
 
     init(_ client: TestClient, _ transactionalID: String, timeoutMs: Int32 = 60000) throws {
@@ -44,7 +45,7 @@ struct TestProducer {
         return request
     }
 
-    /// What becomes of a batch of these values.
+    /// Produces a batch of `values` and returns the error code.
     mutating func produce(
         _ values: [String], to topic: String, partition: Int32 = 0, version: Int16? = nil
     ) throws -> KafkaError? {
@@ -86,7 +87,7 @@ struct TestProducer {
 }
 
 extension TestClient {
-    /// What a reader of committed data reads in one fetch, aborted records left out.
+    /// Returns the values that one `read_committed` fetch delivers, without aborted records.
     func committed(_ topic: String, partition: Int32 = 0) throws -> [String?] {
         let answer = try exchange(
             Self.fetchRequest(topic, partition: partition, readCommitted: true), version: 12)
@@ -118,7 +119,7 @@ extension TestClient {
         return try #require(answer.transactionStates.first)
     }
 
-    /// The last stable offset, as ListOffsets tells it.
+    /// Returns the last stable offset from ListOffsets.
     func stableOffset(_ topic: String, partition: Int32 = 0) throws -> Int64? {
         let answer = try call(
             ListOffsetsRequest(
@@ -132,7 +133,8 @@ extension TestClient {
     }
 }
 
-/// Transactions over the wire: producers, coordinator, markers and readers in one node.
+/// Tests transactions through the wire protocol, with producers, coordinator, markers and consumers
+/// on one node.
 @Suite struct TransactionTests {
     let node: TestNode
     let client: TestClient
@@ -167,7 +169,7 @@ extension TestClient {
     @Test func olderClientsAddPartitionsThemselves() throws {
         var producer = try TestProducer(client, "tx")
         producer.raisesEpochs = false
-        // Not added: the broker finds out before anything is written (KIP-890).
+        // The partition was not added. The broker detects this before it writes anything (KIP-890).
         #expect(try producer.produce(["lost"], to: "a") == .transactionAbortable)
         #expect(try producer.produce(["lost"], to: "a", version: 10) == .invalidTxnState)
         #expect(try client.fetch("a").isEmpty)
@@ -273,7 +275,7 @@ extension TestClient {
         client.disconnect()
         node.holdsFlushes = false
         node.flush()
-        // The next producer of the id has what the first began aborted.
+        // The next producer with the same transactional id aborts the open transaction.
         _ = try other.call(
             InitProducerIDRequest(transactionalID: "tx", transactionTimeoutMs: 60000), version: 5)
         #expect(try other.committed("a") == [])
@@ -282,7 +284,7 @@ extension TestClient {
 
     // MARK: Faults
 
-    /// The markers are written again after a crash at any step between the decision and its end.
+    /// The markers are rewritten after a crash at any step between the decision and the completion.
     @Test(arguments: [true, false], [0, 1, 2])
     func aDecisionOutlivesAPowerCut(commits: Bool, steps: Int) throws {
         var producer = try TestProducer(client, "tx")
@@ -298,7 +300,8 @@ extension TestClient {
         let restarted = try node.restartedAfterPowerCut()
         let next = restarted.connect()
         if steps == 0 {
-            // Nothing was decided: the transaction is open, and its producer goes on.
+            // No decision was stored, so the transaction is still open and the producer can
+            // continue.
             #expect(try next.state(of: "tx").transactionState == "Ongoing")
             #expect(try next.call(request, version: 5).errorCode == 0)
         }
@@ -306,7 +309,7 @@ extension TestClient {
         #expect(state.transactionState == (commits ? "CompleteCommit" : "CompleteAbort"))
         #expect(try next.committed("a") == (commits ? ["one"] : []))
         #expect(try next.committed("a", partition: 1) == (commits ? ["two"] : []))
-        // The retry of an end whose answer was lost.
+        // Retries an EndTxn request whose response was lost.
         if steps > 0 {
             let again = try next.call(request, version: 5)
             #expect(again.errorCode == 0 && again.producerEpoch == producer.epoch + 1)
@@ -325,7 +328,8 @@ extension TestClient {
         #expect(try client.committed("a") == ["one"])
     }
 
-    /// As Java's producer asks: first the group joins, then its coordinator is looked for.
+    /// Follows the Java producer's order: AddOffsetsToTxn first, then FindCoordinator for the
+    /// group.
     @Test func aGroupJoinsBeforeAnybodyHasLookedForItsCoordinator() throws {
         var producer = try TestProducer(client, "tx")
         producer.raisesEpochs = false
@@ -451,7 +455,8 @@ extension TestClient {
         let client = node.connect()
         try client.createTopic("a")
         var producer = try TestProducer(client, "tx")
-        // The coordinator was never told: no end of its will reach the partition.
+        // The partition was never added to the transaction, so the coordinator will write no marker
+        // to it.
         #expect(try producer.produce(["stuck"], to: "a", version: 11) == KafkaError.none)
         producer.raisesEpochs = false
         #expect(try producer.end(commits: true) == .invalidTxnState)

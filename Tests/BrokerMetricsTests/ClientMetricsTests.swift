@@ -3,7 +3,8 @@ import Testing
 
 @testable import BrokerMetrics
 
-/// Metrics that clients push, and those that go to a collector, in OpenTelemetry's protobuf.
+/// Tests the OpenTelemetry protobuf encoding of metrics that clients push and of metrics exported
+/// to a collector.
 @Suite struct ClientMetricsTests {
     private func families(_ bytes: [UInt8], client: String = "c") throws -> String {
         var store = ClientMetricsStore()
@@ -15,7 +16,7 @@ import Testing
             as: UTF8.self)
     }
 
-    /// What is written for a collector is read as a client's push: the two agree on the format.
+    /// Decodes an export as a client push, which checks that the encoder and the decoder agree.
     @Test func writtenMetricsAreRead() throws {
         var labels = LabelTable()
         labels.add([("topic", "a \"b\", c=\\d\ne")])

@@ -3,7 +3,7 @@ import Testing
 
 @testable import BrokerMetrics
 
-/// Which events are written, and as what.
+/// Tests which events are logged, and their format.
 @Suite struct EventTests {
     private let event = NodeEvent.replication(
         .fetchFailed(leader: 3, partitions: 12, reason: "refused")
@@ -21,7 +21,7 @@ import Testing
         #expect(sibling.words.level == .info)
     }
 
-    /// Cause, effect and remedy, and the fields for programs.
+    /// The event gives the cause, the effect and the remedy, and has machine-readable fields.
     @Test func whatRecoverySetsAsideIsNamed() {
         let event = NodeEvent.recovery(
             .logEndSetAside(
@@ -33,7 +33,7 @@ import Testing
         #expect(event.fields.map(\.value) == ["/d/t-0", "7", "2", "300", "/d/t-0/set-aside-7"])
     }
 
-    /// Who leads is news; that nobody can is a warning.
+    /// A leader change is informational; the loss of a majority is a warning.
     @Test func theQuorumWarnsWhenItHasNoMajority() {
         let lost = NodeEvent.quorum(.majorityLost(silentMs: 3000)).words
         #expect(lost.level == .warn && lost.text.contains("for 3000 ms"))
@@ -42,7 +42,7 @@ import Testing
         #expect(leads.level == .info && leads.component == .quorum)
     }
 
-    /// A component follows `root` until it has a level of its own.
+    /// A component inherits the level of `root` unless it has its own.
     @Test func levelsAreByComponent() {
         var levels = EventLevels(.warn)
         #expect(levels[.replication] == .warn && levels[.root] == .warn)
@@ -61,7 +61,8 @@ import Testing
         #expect((filter.admit(event, EventLevels(level), now: 0) != nil) == isWritten)
     }
 
-    /// At the limit and one past it; the next minute tells how many were left out.
+    /// Covers the limit and events beyond it. The first event of the next minute reports the number
+    /// suppressed.
     @Test func floodsAreCut() {
         var filter = EventFilter()
         let levels = EventLevels()

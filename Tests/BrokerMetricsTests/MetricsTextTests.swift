@@ -2,7 +2,7 @@ import Testing
 
 @testable import BrokerMetrics
 
-/// The text that Prometheus reads.
+/// Tests the Prometheus text format.
 @Suite struct MetricsTextTests {
     private func text(
         _ families: [MetricFamily], _ format: MetricsFormat = .text,
@@ -31,7 +31,7 @@ import Testing
                 """)
     }
 
-    /// OpenMetrics names a counter without the end of its samples' names.
+    /// OpenMetrics omits the `_total` suffix from a counter's family name.
     @Test func openMetrics() {
         #expect(
             text([messages], .openMetrics) == """
@@ -74,7 +74,8 @@ import Testing
                 """)
     }
 
-    /// A metric without samples is left out whole: a head alone is no text that Prometheus takes.
+    /// A metric without samples is omitted entirely, because Prometheus does not accept a header
+    /// alone.
     @Test func emptyFamiliesAreLeftOut() {
         let none = MetricFamily(MetricName("a"), .gauge, "None.", LabelTable(), [Int]())
         #expect(text([none]) == "")
@@ -96,7 +97,7 @@ import Testing
             text([MetricFamily(MetricName("a"), .gauge, "A.", value)]).hasSuffix("a \(value)\n"))
     }
 
-    /// However many samples there are, a piece ends with the sample that fills it.
+    /// A chunk ends with the sample that fills it, regardless of the number of samples.
     @Test func piecesAreSmall() {
         var labels = LabelTable()
         for partition in 0..<10_000 { labels.add([("partition", "\(partition)")]) }
@@ -130,7 +131,8 @@ import Testing
     }
 }
 
-/// Names are those that Prometheus' JMX exporter gives to Kafka's MBeans by the published rules.
+/// Metric names match those that the Prometheus JMX exporter derives from Kafka's MBeans with the
+/// published rules.
 @Suite struct MetricNameTests {
     @Test(arguments: [
         (

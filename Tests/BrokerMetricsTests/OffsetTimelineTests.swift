@@ -2,7 +2,7 @@ import Testing
 
 @testable import BrokerMetrics
 
-/// How long ago a record was written, from looks at where the log ended.
+/// Tests estimating a record's write time from samples of the log end offset.
 @Suite struct OffsetTimelineTests {
     @Test func steadyFlowIsAssumedBetweenLooks() {
         var timeline = OffsetTimeline()
@@ -15,7 +15,7 @@ import Testing
         #expect(timeline.begin == 1_000 && timeline.end == 200)
     }
 
-    /// A record after a pause is not taken for one of the pause.
+    /// A record written after an idle period is not dated within that period.
     @Test func aPauseIsKnownByItsEnds() {
         var timeline = OffsetTimeline()
         for second in 0...600 { timeline.note(end: 10, wallMs: Int64(second) * 1_000) }
@@ -24,7 +24,7 @@ import Testing
         #expect(timeline.writeTime(of: 10) == 600_500)
     }
 
-    /// A day of looks fits, and old lags are still known to a few percent.
+    /// A day of samples fits within the limit, and large lags stay accurate to a few percent.
     @Test func oldLooksAreThinned() throws {
         var timeline = OffsetTimeline()
         for second in 0..<86_400 {

@@ -5,9 +5,10 @@ import Testing
 private let produce = RequestKind(apiKey: 0)
 private let millisecond: Int64 = 1_000_000
 
-/// Where the time of requests goes.
+/// Tests how request time is divided into phases.
 @Suite struct RequestTimesTests {
-    /// Two requests come in one read: the second waits for the first, the answers leave together.
+    /// Two requests arrive in one read. The second waits for the first, and the responses are sent
+    /// together.
     @Test func requestsOfOneReadWaitForEachOther() {
         let meter = LoopMeter()
         meter.arrived(now: 1_000 * millisecond)
@@ -25,7 +26,7 @@ private let millisecond: Int64 = 1_000_000
         #expect(meter.metrics[produce]?.countsByVersion.last == 2)
     }
 
-    /// A request waits for the disk, and then for the answer of an earlier one.
+    /// A request waits for the disk and then for the response to an earlier request.
     @Test func waitingIsToldFromWork() throws {
         let meter = LoopMeter()
         meter.arrived(now: 10 * millisecond)
@@ -44,8 +45,8 @@ private let millisecond: Int64 = 1_000_000
         #expect(meter.metrics.milliseconds(.total) == 27)
     }
 
-    /// Who never says that answers have left has their times added all the same, and keeps no more
-    /// than a bounded number of them.
+    /// If the caller never reports responses as sent, their times are still recorded and only a
+    /// bounded number is retained.
     @Test(arguments: [(LoopMeter.mostLeaving, 0.0), (LoopMeter.mostLeaving + 1, 1024.0)])
     func answersAreNotKeptForEver(answers: Int, added: Double) {
         let meter = LoopMeter()
@@ -62,7 +63,7 @@ private let millisecond: Int64 = 1_000_000
         var statistics = RequestStatistics()
         for number in 1...100 {
             var request = RequestTimes(kind: produce, version: 3, weight: 1, arrived: 0, begun: 0)
-            // One in four waits, for 1 to 25 ms.
+            // One request in four waits, for 1 to 25 ms.
             request.answered = number.isMultiple(of: 4) ? Int64(number / 4) * millisecond : 0
             request.left = request.answered
             request.handled = request.left
@@ -78,7 +79,8 @@ private let millisecond: Int64 = 1_000_000
         #expect(statistics.totalMilliseconds(in: .remote) == 325)
     }
 
-    /// Of a busy minute a part stands for all: sums and percentiles stay what they were.
+    /// In a busy minute only a sample of the requests is timed. Sums and percentiles are
+    /// unaffected.
     @Test func ofManyRequestsAPartIsTimed() {
         var statistics = RequestStatistics()
         let count = 4 * RequestStatistics.timedEach

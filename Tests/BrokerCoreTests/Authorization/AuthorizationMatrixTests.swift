@@ -5,10 +5,10 @@ import Testing
 
 @testable import BrokerCore
 
-/// Every API by everybody who may not and who may: what Apache Kafka 4.4 answers, by its
-/// `KafkaApis` and `ControllerApis`.
+/// Calls every API as an unauthorized and as an authorized principal, and expects the responses of
+/// Apache Kafka 4.4, as implemented in its `KafkaApis` and `ControllerApis`.
 @Suite struct AuthorizationMatrixTests {
-    /// An operation on a thing, and the error without it.
+    /// A required operation on a resource, and the error returned if it is denied.
     struct Need: Sendable {
         let operation: ACLOperation
         let resource: ACLResource
@@ -30,23 +30,24 @@ import Testing
             Need(operation, .transactionalID, "writer")
         }
 
-        /// A rule that allows it, or denies it.
+        /// Returns an ACL that allows or denies the operation.
         func rule(_ permission: ACLPermission = .allow) -> ACL {
             ACL(permission, "User:alice", operation, resource, name)
         }
-        /// The same for names that begin so, or for any; the cluster has but one.
+        /// Returns an allowing ACL for a prefix or a wildcard. The cluster resource has only one
+        /// name.
         func rule(for name: String, _ pattern: ACLPattern) -> ACL {
             guard resource != .cluster else { return rule() }
             return ACL(.allow, "User:alice", operation, resource, name, pattern)
         }
     }
 
-    /// A request that a rule decides over.
+    /// A request that is subject to ACLs.
     struct Case: Sendable, CustomTestStringConvertible {
         let api: APIKey
-        /// All of them together are enough.
+        /// The permissions that together authorize the request.
         let needs: [Need]
-        /// Whether who may not just sees less, without an error.
+        /// Whether an unauthorized client gets a filtered response instead of an error.
         let isFilter: Bool
         let ask: @Sendable (TestClient) throws -> any KafkaMessage
         var testDescription: String { "\(api.name) \(needs.map { "\($0.operation)" })" }
@@ -63,11 +64,11 @@ import Testing
     }
 
     private static let cases = clients + groups + transactions + admin + nodes
-    /// APIs that ask for nothing.
+    /// APIs that require no permission.
     private static let open: Set<APIKey> = [
         .apiVersions, .saslHandshake, .saslAuthenticate, .getTelemetrySubscriptions, .pushTelemetry,
     ]
-    /// APIs of things that have owners: `DelegationTokenTests`.
+    /// APIs that authorize by token owner. `DelegationTokenTests` covers them.
     private static let owned: Set<APIKey> = [
         .createDelegationToken, .renewDelegationToken, .expireDelegationToken,
         .describeDelegationToken,
@@ -116,7 +117,7 @@ import Testing
         .transactionalIDAuthorizationFailed, .delegationTokenAuthorizationFailed,
     ]
 
-    /// The errors anywhere in a message.
+    /// Returns the errors found at any depth of a message.
     private func errors(in value: Any) -> Set<KafkaError> {
         var found: Set<KafkaError> = []
         for child in Mirror(reflecting: value).children {

@@ -6,7 +6,8 @@ import Testing
 
 @testable import BrokerCore
 
-/// Tokens by which programs log in for a user (KIP-48): who makes, sees, renews and ends them.
+/// Tests who may create, describe, renew and expire delegation tokens (KIP-48), with which
+/// applications authenticate on behalf of a user.
 @Suite struct DelegationTokenTests {
     private let guarded: GuardedNode
     private let alice: TestClient
@@ -45,7 +46,7 @@ import Testing
         #expect(try carol.call(renew).errorCode == code(.delegationTokenOwnerMismatch))
         guarded.node.clock.advance(ms: 3_000)
         #expect(try bob.call(renew).expiryTimestampMs == token.issueTimestampMs + 7_000)
-        // Never beyond its life time.
+        // Renewal never extends a token beyond its maximum lifetime.
         guarded.node.clock.advance(ms: 3_900)
         #expect(try alice.call(renew).expiryTimestampMs == token.maxTimestampMs)
         guarded.node.clock.advance(ms: 3_200)

@@ -5,7 +5,7 @@ import Testing
 
 @testable import BrokerCore
 
-/// A node with access rules, a topic `orders`, and coordinators. `User:admin` may do everything.
+/// A node with an authorizer, a topic `orders` and coordinators. `User:admin` is a super user.
 final class GuardedNode {
     let node: TestNode
     let admin: TestClient
@@ -22,12 +22,12 @@ final class GuardedNode {
         }
     }
 
-    /// A connection of a user, or of nobody.
+    /// Connects as `user`, or anonymously if it is `nil`.
     func connect(_ user: String?, serves: APIListeners = .broker) -> TestClient {
         node.connect(serves: serves, as: user.map { Principal(user: $0) } ?? .anonymous)
     }
 
-    /// Puts these rules in the place of all that there are.
+    /// Replaces all ACLs with `rules`.
     func set(_ rules: [ACL]) throws {
         let removed = try admin.call(
             DeleteAclsRequest(filters: [

@@ -5,7 +5,7 @@ import Testing
 
 @testable import BrokerCore
 
-/// What clients with access rules see, beside the errors that `AuthorizationMatrixTests` has.
+/// Tests what ACLs hide from clients. `AuthorizationMatrixTests` covers the error codes.
 @Suite struct HiddenThingsTests {
     let guarded: GuardedNode
     let alice: TestClient
@@ -28,7 +28,7 @@ import Testing
         #expect(pages.topics.compactMap(\.name) == ["orders"])
     }
 
-    /// Whoever may not see a topic is told the same of one that is there and one that is not.
+    /// An unauthorized client gets the same response whether or not the topic exists.
     @Test func nobodyLearnsWhetherATopicIsThere() throws {
         try guarded.set([])
         let found = try alice.call(
@@ -46,13 +46,13 @@ import Testing
         let deleted = try alice.call(
             DeleteTopicsRequest(topics: [.init(name: "salaries"), .init(name: "nothing")]))
         #expect(deleted.responses.map(\.errorCode) == [29, 29])
-        // By its id a topic keeps its name for itself.
+        // A request by topic id does not reveal the topic's name.
         let id = try #require(guarded.node.view.image.topics["salaries"]?.id)
         let byID = try alice.call(DeleteTopicsRequest(topics: [.init(topicID: id)]))
         #expect(byID.responses.map(\.name) == [nil] && byID.responses.map(\.errorCode) == [29])
     }
 
-    /// Auto-creation asks for the right to create, of the topic or of all.
+    /// Auto-creation requires `Create` on the topic or on the cluster.
     @Test func topicsAreMadeForThoseWhoMay() throws {
         try guarded.set([allow(.describe, .topic, "new")])
         let request = MetadataRequest(topics: [.init(name: "new")])
@@ -80,7 +80,7 @@ import Testing
         #expect(stranger.clusterAuthorizedOperations == 0)
     }
 
-    /// A client that calls itself a replica reads nothing, and no record that is not committed.
+    /// A client that claims to be a replica can read no records, including uncommitted ones.
     @Test func nobodyPosesAsAReplica() throws {
         try guarded.set([allow(.all, .topic, "*")])
         let asReplica = FetchRequest(
@@ -94,7 +94,7 @@ import Testing
         #expect(try errors(alice) != [29])
     }
 
-    /// What was allowed to a connection is asked anew when the rules change.
+    /// A connection's cached grants are re-evaluated when the ACLs change.
     @Test func aRuleThatIsGoneCountsNoMore() throws {
         let request = FetchRequest(
             topics: [.init(topic: "orders", partitions: [.init(partition: 0)])])
@@ -108,7 +108,7 @@ import Testing
         #expect(try error() == 29)
     }
 
-    /// A pattern matches only topics that the member may see.
+    /// A subscription pattern matches only topics that the member may describe.
     @Test func patternsFindWhatTheirMemberMaySee() throws {
         try guarded.set([
             allow(.read, .group, "readers"), allow(.describe, .topic, "orders"),
@@ -123,7 +123,7 @@ import Testing
         #expect(joined.assignment?.topicPartitions.map(\.topicID) == [orders])
     }
 
-    /// Offsets of all topics are those of topics that the client may see.
+    /// A request for all offsets returns only topics that the client may describe.
     @Test func offsetsOfHiddenTopicsAreNotTold() throws {
         let commit = OffsetCommitRequest(
             groupID: "readers",
@@ -138,7 +138,7 @@ import Testing
         #expect(found.groups.flatMap(\.topics).map(\.name) == ["orders"])
     }
 
-    /// A broker passes on who its client is, and the controller asks whether that one may.
+    /// The broker forwards the client's principal, and the controller authorizes that principal.
     @Test func theControllerAsksWhetherTheClientOfABrokerMay() throws {
         try guarded.set([allow(.create, .topic, "alices")])
         let broker = guarded.node.connect(serves: .controller, as: Principal(user: "admin"))
@@ -152,7 +152,7 @@ import Testing
                     requestPrincipal: try TestClient.principal(user),
                     clientHostAddress: [10, 0, 0, 1]))
             #expect(answer.errorCode == 0)
-            // The header is a number and an empty set of fields.
+            // The header is a correlation id and an empty set of tagged fields.
             let body = Array((answer.responseData ?? []).dropFirst(5))
             return try CreateTopicsResponse(decoding: body, version: 7).topics[0].errorCode
         }

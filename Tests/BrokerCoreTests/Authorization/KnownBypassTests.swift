@@ -5,7 +5,7 @@ import Testing
 
 @testable import BrokerCore
 
-/// Ways around access rules that the field has reported; each test is named by its report.
+/// Tests publicly reported ACL bypasses. Each test is named after its advisory.
 @Suite struct KnownBypassTests {
     private let guarded: GuardedNode
     private let alice: TestClient
@@ -19,7 +19,7 @@ import Testing
         ])
     }
 
-    /// Who may read a topic may not fetch it as a replica: that moves the high watermark.
+    /// `Read` on a topic does not permit a replica fetch, which would advance the high watermark.
     @Test func cve_2018_1288_fetchAsAReplica() throws {
         var forged = TestClient.fetchRequest("orders", from: 0)
         forged.replicaID = 1
@@ -31,7 +31,7 @@ import Testing
         #expect(honest.responses.flatMap(\.partitions).allSatisfy { $0.errorCode == 0 })
     }
 
-    /// Who may write to a topic may not do so in a transaction of somebody else.
+    /// `Write` on a topic does not permit producing in another client's transaction.
     @Test func ghsa_47w3_66wq_cpxg_produceInATransaction() throws {
         let batch = try TestRecords.batch(
             ["x"],

@@ -5,7 +5,7 @@ import Testing
 
 @testable import BrokerCore
 
-/// CreateAcls, DescribeAcls and DeleteAcls where there is an authorizer.
+/// Tests CreateAcls, DescribeAcls and DeleteAcls on a node with an authorizer.
 @Suite struct RuleAPITests {
     let guarded: GuardedNode
     var admin: TestClient { guarded.admin }
@@ -57,7 +57,8 @@ import Testing
         #expect(try describe(all).resources.isEmpty)
     }
 
-    /// Brokers of an earlier level would take a range for a name that no client has.
+    /// Brokers at an older metadata version would treat a range as a literal host that matches no
+    /// client.
     @Test func rangesOfHostsNeedALevel() throws {
         let (code, message) = try create { $0.host = "10.0.0.0/8" }
         #expect(code == KafkaError.unsupportedVersion.rawValue)

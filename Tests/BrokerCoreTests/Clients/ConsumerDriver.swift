@@ -5,7 +5,7 @@ import Testing
 @testable import BrokerCore
 @testable import ClientCore
 
-/// Consumers' cores against a whole node, in its virtual time.
+/// Runs consumer cores against a complete node, in the node's virtual time.
 final class ConsumerWorld {
     let node: TestNode
     private(set) var consumers: [ConsumerDriver] = []
@@ -28,7 +28,8 @@ final class ConsumerWorld {
         return consumer
     }
 
-    /// Lets all that is under way happen, and time pass, until `isDone`, which must come.
+    /// Processes pending work and advances time until `isDone` returns true. Records an issue on
+    /// timeout.
     func run(
         seconds: Int = 60, sourceLocation: SourceLocation = #_sourceLocation,
         until isDone: () throws -> Bool
@@ -45,14 +46,14 @@ final class ConsumerWorld {
         Issue.record("not reached in \(seconds) s", sourceLocation: sourceLocation)
     }
 
-    /// Lets time pass.
+    /// Runs for `seconds` of virtual time.
     func run(seconds: Int) throws {
         let end = node.clock.now.monotonicNs + Int64(seconds) * 1_000_000_000
         try run(seconds: seconds + 1) { node.clock.now.monotonicNs >= end }
     }
 }
 
-/// A consumer's core on connections to a node; reads all that comes, and remembers what it is told.
+/// Connects a consumer core to a node, reads all fetched records and stores the core's outputs.
 final class ConsumerDriver {
     var core: ConsumerCore
     private(set) var values: [TopicPartition: [String]] = [:]
@@ -64,13 +65,13 @@ final class ConsumerDriver {
     private(set) var offsets: [UInt64: Result<[TopicPartition: FoundOffset], ClientError>] = [:]
     private(set) var partitions: [UInt64: Result<[Int32], ClientError>] = [:]
     private(set) var hasLeft = false
-    /// Requests that were sent, by API.
+    /// The API key of each request sent.
     private(set) var asked: [APIKey] = []
-    /// While set, nothing happens to the consumer, as when its process is halted.
+    /// While true, the consumer does not run, as if its process were suspended.
     var isHalted = false
-    /// While set, what was fetched is not read.
+    /// While true, fetched records are not read.
     var isIdle = false
-    /// Changes an answer's body on its way; `nil` breaks the connection.
+    /// Modifies a response body in transit. Returning `nil` breaks the connection.
     var distort: (APIKey, Int16, [UInt8]) throws -> [UInt8]? = { $2 }
 
     private let node: TestNode
@@ -87,12 +88,12 @@ final class ConsumerDriver {
     }
 
     var now: ClientInstant { ClientInstant(nanoseconds: node.clock.now.monotonicNs) }
-    /// The partitions that it has.
+    /// The assigned partitions.
     var owned: [TopicPartition] { core.assignment }
-    /// Everything read so far, of all partitions.
+    /// The values read so far from all partitions.
     var all: [String] { values.values.flatMap { $0 }.sorted() }
 
-    /// Whether anything has happened.
+    /// Runs the consumer once. Returns whether it made progress.
     func step() throws -> Bool {
         guard !isHalted else { return false }
         core.advance(now: now)
@@ -194,7 +195,7 @@ final class ConsumerDriver {
     }
 }
 
-/// An answer's body with something changed in it.
+/// Returns a response body with `change` applied.
 func edited<Response: KafkaResponse>(
     _: Response.Type, _ body: [UInt8], _ version: Int16, _ change: (inout Response) -> Void
 ) throws -> [UInt8] {

@@ -5,7 +5,7 @@ import Testing
 @testable import BrokerCore
 @testable import ClientCore
 
-/// Consumers that share out the partitions of a topic, against a node: both protocols.
+/// Tests consumer groups against a node, with both group protocols.
 @Suite struct ConsumerGroupTests {
     private let world: ConsumerWorld
     private let producer: TestClient
@@ -19,7 +19,7 @@ import Testing
         producer = node.connect()
     }
 
-    /// How a member takes part.
+    /// The assignor or group protocol that a member uses.
     enum Way: CaseIterable, Sendable {
         case range, roundRobin, sticky, cooperativeSticky, consumer
 
@@ -57,7 +57,8 @@ import Testing
         a.owned.count == 1 && b.owned.count == 1 && a.owned != b.owned
     }
 
-    /// What a member has when it leaves is revoked first: its user may commit or clean up.
+    /// Expects that a leaving member's partitions were revoked first, so that the application can
+    /// commit or clean up.
     private func expectRevocation(_ ids: [TopicPartition], of member: ConsumerDriver) {
         guard case .revoked(ids.sorted())? = member.events.last else {
             Issue.record("the last event is \(String(describing: member.events.last))")
@@ -75,7 +76,7 @@ import Testing
         #expect(first.owned == Self.both)
         let second = try member(way)
         try world.run { areShared(first, second) }
-        // What the first had read and committed is not read again.
+        // Records that the first member read and committed are not read again.
         try producer.produce(["a2"], to: "words", partition: 0)
         try producer.produce(["b2"], to: "words", partition: 1)
         try world.run { (first.all + second.all).count == 6 }
@@ -98,7 +99,7 @@ import Testing
         }
     }
 
-    /// Coordinators of earlier versions.
+    /// Covers coordinators that support only older API versions.
     @Test(arguments: [
         [APIKey.joinGroup: Int16(5), .syncGroup: 3, .leaveGroup: 3, .findCoordinator: 3],
         [
@@ -161,7 +162,7 @@ import Testing
         #expect(Set(consumer.owned.map(\.topic)) == ["words", "world"])
     }
 
-    /// A static member that comes back finds its partitions where they were.
+    /// A static member that rejoins gets its previous partitions back.
     @Test(arguments: [Way.range, .consumer])
     func aStaticMemberKeepsItsPlace(_ way: Way) throws {
         let first = try member(way, instance: "i1")
@@ -216,7 +217,7 @@ import Testing
         try world.run { second.all == ["a2"] }
     }
 
-    /// A group's offsets without membership: no subscription, only an assignment.
+    /// A consumer with a manual assignment uses a group's offsets without joining the group.
     @Test func aConsumerThatIsNoMemberCommits() throws {
         try producer.produce(["a0", "a1"], to: "words", partition: 0)
         let first = world.add(group: "g")
@@ -243,8 +244,8 @@ import Testing
 
     // MARK: What goes wrong
 
-    /// Answers a few requests of an API with an error, as a coordinator does that has just started
-    /// or been replaced; the member goes on.
+    /// Fails a few requests of each API, as a coordinator does that has just started or been
+    /// replaced. The member retries.
     @Test(
         arguments: [Way.range, .consumer], [KafkaError.notCoordinator, .coordinatorLoadInProgress])
     func aCoordinatorThatCannotServeIsAskedAgain(_ way: Way, _ error: KafkaError) throws {
@@ -321,7 +322,7 @@ import Testing
         try world.run { consumer.hasLeft }
     }
 
-    /// The coordinator knows the member no longer: it begins anew.
+    /// The member rejoins when the coordinator no longer knows its id.
     @Test(arguments: [Way.range, .consumer])
     func whoIsForgottenJoinsAgain(_ way: Way) throws {
         let consumer = try member(way)
@@ -349,7 +350,8 @@ import Testing
         #expect(consumer.errors.isEmpty)
     }
 
-    /// What the coordinator wants is said once, but to who tells everything (KIP-848).
+    /// The coordinator sends an assignment only once, unless the member sends a full heartbeat
+    /// (KIP-848).
     @Test func anAssignmentThatGotLostIsToldAgain() throws {
         let first = try member(.consumer)
         try world.run { first.owned == Self.both }

@@ -5,7 +5,7 @@ import Testing
 @testable import BrokerCore
 @testable import ClientCore
 
-/// A consumer that is told what to read, against a node.
+/// Tests a consumer with manually assigned partitions against a node.
 @Suite struct ConsumerTests {
     private let world: ConsumerWorld
     private let producer: TestClient
@@ -43,7 +43,7 @@ import Testing
         #expect(consumer.core.bufferedBytes == 0)
     }
 
-    /// Brokers of earlier versions: names in the place of ids, no sessions, no epochs.
+    /// Older brokers use topic names instead of ids and have no fetch sessions or leader epochs.
     @Test(arguments: [
         [APIKey.fetch: Int16(12)], [.fetch: 6, .listOffsets: 3, .metadata: 6],
         [.fetch: 4, .listOffsets: 1, .metadata: 4, .offsetForLeaderEpoch: 1],
@@ -142,7 +142,7 @@ import Testing
         }
     }
 
-    /// The broker's session has had it all along, and nothing is written to it.
+    /// The partition never left the broker's fetch session, and it receives no new records.
     @Test func theLagOfAPartitionThatComesBackIsKnown() throws {
         try produce(0..<3)
         let consumer = world.add()
@@ -172,7 +172,7 @@ import Testing
         try world.run { careful.all == ["v2"] }
     }
 
-    /// A leader says that it is none, and a session is forgotten: both pass.
+    /// The consumer recovers from both a leadership error and a lost fetch session.
     @Test(arguments: [
         KafkaError.notLeaderOrFollower, .fetchSessionIDNotFound, .invalidFetchSessionEpoch,
     ])

@@ -6,7 +6,7 @@ import Testing
 
 @testable import BrokerCore
 
-/// The controller of a cluster: elections, registrations, commits, failover, fencing.
+/// Tests a cluster's controller: elections, registrations, commits, failover and fencing.
 @Suite struct ControllerClusterTests {
     private func creation(_ name: String, replicas: Int16 = 3) -> CreateTopicsRequest {
         CreateTopicsRequest(
@@ -84,8 +84,8 @@ import Testing
         #expect(response.topics.map(\.errorCode) == [0])
     }
 
-    /// Without a majority nothing is committed: the answer waits, and is a refusal in the end. So
-    /// is the one to who asks again, though the topic seemed to exist.
+    /// Nothing commits without a majority, so the request waits and is eventually rejected. So is a
+    /// repeated request, although the topic appeared to exist.
     @Test func answersThatWaitAreRefusedWithTheLeadership() throws {
         let cluster = try TestCluster()
         try cluster.runUntilServing()
@@ -126,7 +126,8 @@ import Testing
         try cluster.run { cluster.active != nil }
         let active = try #require(cluster.active)
         #expect(active != dead)
-        // Its broker led a third of the partitions: others do now, long before its session ends.
+        // The dead node led a third of the partitions. Leadership moves long before its session
+        // expires.
         try cluster.run {
             let topic = cluster[active].view.image.topics["t"]
             return topic?.partitions.allSatisfy { $0.leader != dead && $0.leader >= 0 } == true
@@ -146,7 +147,7 @@ import Testing
         cluster.kill(dead)
         try cluster.run { cluster[active].view.image.brokers[dead]?.isFenced == true }
         #expect(cluster.clock.now.monotonicMs - before <= 10)
-        // Clients are told of its address a little longer than of its leadership.
+        // Metadata responses list the broker for a short time after it has lost its leaderships.
         func named() throws -> [Int32] {
             try cluster[active].connect().call(MetadataRequest(topics: []), version: 12)
                 .brokers.map(\.nodeID)
@@ -223,7 +224,7 @@ import Testing
                         .init(feature: "kraft.version", maxVersionLevel: 1, upgradeType: 1)
                     ], validateOnly: validateOnly))
         }
-        // Voters tell their directories a while after an election.
+        // Voters report their directory ids some time after an election.
         let early = try raise(validateOnly: false)
         #expect(early.errorCode == KafkaError.invalidUpdateVersion.rawValue)
         #expect(early.errorMessage?.contains("has not told its directory") == true)
@@ -241,7 +242,7 @@ import Testing
                 .finalizedFeatures
             #expect(features.first { $0.name == "kraft.version" }?.maxVersionLevel == 1)
         }
-        // The voters are those of the log from now on, over elections and restarts.
+        // From now on the voter set is read from the log, across elections and restarts.
         cluster.kill(active)
         try cluster.run { cluster.active != nil && cluster.active != active }
         try cluster.start(active)
@@ -284,7 +285,7 @@ import Testing
         #expect(cluster[away].controller.quorum.latestSnapshot != nil)
     }
 
-    /// So that members tell an idle log from one that does not get on.
+    /// Periodic records let quorum members distinguish an idle log from a stalled one.
     @Test func anIdleLogGetsRecordsByTheClock() throws {
         for (interval, least, most) in [("500", 8, 10), ("0", 0, 0)] {
             let cluster = try TestCluster { _, options in
@@ -325,7 +326,7 @@ import Testing
         try cluster.run(ms: 10_000) { cluster[1].controller.quorum.latestSnapshot != first }
     }
 
-    /// The log has all that is in it, and is kept for so long.
+    /// The log still holds the snapshot's contents and is retained until a snapshot is written.
     @Test func aSnapshotThatCannotBeWrittenIsTriedAgain() throws {
         let node = try TestNode { $0.snapshotMs = 3000 }
         let client = node.connect()
@@ -346,7 +347,7 @@ import Testing
         #expect(node.controller.quorum.latestSnapshot != nil && told() == 1)
     }
 
-    /// What is committed while a snapshot is written is in the log, and in the next one.
+    /// Records committed while a snapshot is being written are in the log and in the next snapshot.
     @Test func aLargeSnapshotIsWrittenAside() throws {
         let cluster = try TestCluster { _, options in options.snapshotBytes = 1 }
         for node in cluster.nodes.values {

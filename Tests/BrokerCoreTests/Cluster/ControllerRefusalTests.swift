@@ -4,9 +4,9 @@ import Testing
 
 @testable import BrokerCore
 
-/// What nodes without the active controller, or without a cluster, refuse.
+/// Tests what a node rejects when it is not the active controller or has no cluster.
 @Suite struct ControllerRefusalTests {
-    /// Whoever is not active names each thing that was asked for, with the error beside it.
+    /// An inactive controller lists each requested resource in its response, with the error.
     @Test func whoIsNotActiveRefusesEachThingThatIsAskedFor() throws {
         let cluster = try TestCluster()
         try cluster.runUntilServing()
@@ -67,7 +67,7 @@ import Testing
         #expect(made.errorCode == 0)
     }
 
-    /// Its cluster's id is not for it to make up.
+    /// The node must not generate the cluster id itself.
     @Test func anUnformattedNodeOfSeveralDoesNotStart() throws {
         let error = #expect(throws: NodeError.self) {
             try TestNode { $0.quorum = .firstOfThree }

@@ -2,7 +2,7 @@ import KafkaWire
 import MetadataQuorum
 
 extension QuorumSettings {
-    /// Those of the first of three fixed voters, which finds none of the others.
+    /// The settings of the first of three static voters. The other two are unreachable.
     static var firstOfThree: QuorumSettings {
         let voters = (1...3).map { id in
             Voter(

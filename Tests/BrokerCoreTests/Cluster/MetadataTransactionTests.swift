@@ -5,7 +5,7 @@ import Testing
 
 @testable import BrokerCore
 
-/// What nodes make of a metadata log that says what no controller of theirs decided on.
+/// Tests how nodes handle metadata records that their own controllers do not generate.
 @Suite struct MetadataTransactionTests {
     private let cluster: TestCluster
     private let active: Int32
@@ -17,7 +17,7 @@ import Testing
         active = try #require(cluster.active)
     }
 
-    /// Has records committed, and waits until the follower has them.
+    /// Commits `records` and waits until the follower has them.
     private func commit(_ records: [MetadataRecord]) throws {
         let node = cluster[active]
         let version = node.controller.controller.image.metadataVersion
@@ -33,7 +33,7 @@ import Testing
 
     private func sees(_ name: String) -> Bool { follower.view.image.topics[name] != nil }
 
-    /// KIP-868: its batches are seen together or not at all.
+    /// The batches of a metadata transaction become visible atomically (KIP-868).
     @Test func nobodySeesATransactionBeforeItsEnd() throws {
         try commit([.beginTransactionRecord(BeginTransactionRecord(name: "two")), topic("a")])
         #expect(!sees("a"))
@@ -50,7 +50,7 @@ import Testing
         #expect(!sees("a") && sees("bb"))
     }
 
-    /// To go on would be to serve from a state that no other node has.
+    /// If the node continued, it would serve from a state that no other node has.
     @Test func aLogThatContradictsItselfEndsTheNode() throws {
         try commit([
             .partitionChangeRecord(

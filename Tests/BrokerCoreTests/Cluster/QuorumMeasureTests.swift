@@ -3,7 +3,7 @@ import Testing
 
 @testable import BrokerCore
 
-/// What the metadata quorum tells of its work.
+/// Tests the metrics of the metadata quorum.
 @Suite struct QuorumMeasureTests {
     @Test func aLeaderTellsHowLongItsRecordsWaitForAMajority() throws {
         let cluster = try TestCluster()

@@ -5,7 +5,7 @@ import Testing
 
 @testable import BrokerCore
 
-/// A broker whose id another process has registered.
+/// Tests a broker whose id has been registered by another process.
 @Suite struct ReplacedRegistrationTests {
     private let cluster: TestCluster
     private let active: Int32
@@ -18,7 +18,8 @@ import Testing
         active = try #require(cluster.active)
     }
 
-    /// Registers another process as broker 4 once its own session has expired; the epoch.
+    /// Registers another process as broker 4 after that broker's session has expired. Returns the
+    /// new broker epoch.
     private func replace() throws -> Int64 {
         cluster.isolated = [4]
         try cluster.run { cluster[active].view.image.brokers[4]?.isFenced == true }
@@ -39,7 +40,7 @@ import Testing
         return answer.brokerEpoch
     }
 
-    /// As when the registration of a process that has died was held up on its way.
+    /// This happens when the registration request of a process that has since died is delayed.
     @Test func aBrokerTakesItsIDBackFromAProcessThatIsGone() throws {
         let epoch = try replace()
         cluster.isolated = []

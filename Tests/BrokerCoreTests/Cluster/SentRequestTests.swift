@@ -6,11 +6,11 @@ import Testing
 
 @testable import BrokerCore
 
-/// What nodes send each other, byte for byte, against `Golden/requests.txt`.
+/// Compares inter-node requests byte for byte with `Golden/requests.txt`.
 ///
-/// The bytes there were read with Kafka's own schemas of its messages by a decoder of another
-/// language; the fields that it found are the comments. `REWRITE=1` writes down what is sent now:
-/// read every change as a broker of Apache Kafka would.
+/// The golden bytes were decoded with Kafka's own message schemas by a decoder in another language;
+/// the file's comments list the decoded fields. `REWRITE=1` records the current requests. Review
+/// every change as an Apache Kafka broker would decode it.
 @Suite struct SentRequestTests {
     @Test func everyKindOfRequestIsTheSameByteForByte() throws {
         let cluster = try TestCluster { _, options in
@@ -37,7 +37,7 @@ import Testing
         bytes.map { ($0 < 16 ? "0" : "") + String($0, radix: 16) }.joined()
     }
 
-    /// Lets nodes elect, register, lead, follow, fail, come back and leave.
+    /// Takes the nodes through election, registration, replication, failure, restart and shutdown.
     private func runThroughEverything(_ cluster: TestCluster) throws {
         try cluster.runUntilServing()
         let active = try #require(cluster.active)

@@ -6,8 +6,8 @@ import Testing
 
 @testable import BrokerCore
 
-/// Several whole nodes on one thread, under one clock; requests go from node to node at once, as
-/// the bytes that they are.
+/// Several complete nodes that share one thread and one clock. Requests pass between them as
+/// encoded bytes, without delay.
 final class TestCluster {
     let clock = VirtualClock()
     private(set) var nodes: [Int32: TestNode] = [:]
@@ -16,10 +16,9 @@ final class TestCluster {
     private let voters: [Int32]
     private let customize: (Int32, inout NodeOptions) -> Void
     private var starts: UInt64 = 0
-    /// The first request of each API on each lane, in the order in which they were sent: header
-    /// and body.
+    /// The header and body of the first request of each API on each lane, in send order.
     private(set) var firstRequests: [(name: String, version: Int16, bytes: [UInt8])] = []
-    /// Nodes that no request reaches, nor any from them another node.
+    /// Nodes that can neither send requests to other nodes nor receive any.
     var isolated: Set<Int32> = []
 
     fileprivate struct LineID: Hashable {
@@ -28,14 +27,14 @@ final class TestCluster {
         let to: PeerEndpoint
         let lane: PeerLane
     }
-    /// A connection of one node to another, with the requests that are not answered.
+    /// A connection between two nodes, with its in-flight requests.
     fileprivate struct Line {
         let client: TestClient
         let target: Int32
         var sent: [(loop: Int32?, request: PeerRequest, version: Int16)] = []
     }
 
-    /// - Parameter nodes: all of them; those up to `voters` are controllers too.
+    /// - Parameter nodes: The number of nodes. The first `voters` of them are also controllers.
     init(
         nodes count: Int32 = 3, voters: Int32 = 3,
         customize: @escaping (Int32, inout NodeOptions) -> Void = { _, _ in }
@@ -86,7 +85,7 @@ final class TestCluster {
         Voter(key: MemberKey(BrokerID(id)), listeners: [listener(id)])
     }
 
-    /// The process is gone at once, and its connections with it.
+    /// Kills a node's process immediately and closes its connections.
     func kill(_ id: Int32) {
         guard let node = nodes.removeValue(forKey: id) else { return }
         disks[id] = node.fileSystem.afterKill()
@@ -108,7 +107,7 @@ final class TestCluster {
 
     // MARK: Time
 
-    /// Lets things happen until `condition` holds.
+    /// Runs the cluster until `condition` holds.
     func run(
         ms limit: Int64 = 30_000, until condition: () throws -> Bool,
         sourceLocation: SourceLocation = #_sourceLocation
@@ -130,7 +129,7 @@ final class TestCluster {
 
     private struct Unmet: Error {}
 
-    /// Carries requests and answers until nothing is under way.
+    /// Delivers requests and responses until none is in transit.
     private func exchange() throws {
         var isQuiet = false
         while !isQuiet {
@@ -173,7 +172,7 @@ final class TestCluster {
         lines[key]?.client.send(raw: frame)
     }
 
-    /// The first request of each kind.
+    /// Records the first request of each kind.
     private func note(_ request: PeerRequest, _ frame: [UInt8], version: Int16) {
         let name = "\(request.apiKey.name) \(request.lane)"
         guard !firstRequests.contains(where: { $0.name == name }) else { return }
@@ -206,13 +205,13 @@ final class TestCluster {
 
     // MARK: What to expect
 
-    /// The node whose controller is active, if it is exactly one.
+    /// The id of the active controller, or `nil` unless exactly one is active.
     var active: Int32? {
         let all = nodes.filter { $0.value.controller.active != nil }.keys.sorted()
         return all.count == 1 ? all[0] : nil
     }
 
-    /// Waits until every node that runs serves as a broker.
+    /// Waits until all running nodes see every running broker as active.
     func runUntilServing(
         sourceLocation: SourceLocation = #_sourceLocation
     ) throws {
@@ -225,7 +224,7 @@ final class TestCluster {
             }, sourceLocation: sourceLocation)
     }
 
-    /// Sends a request to a node and waits for the answer.
+    /// Sends a request to a node and waits for the response.
     func ask<Request: KafkaRequest>(
         _ id: Int32, _ request: Request, controller: Bool = false, version: Int16? = nil,
         sourceLocation: SourceLocation = #_sourceLocation

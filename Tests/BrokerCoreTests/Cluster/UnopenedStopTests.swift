@@ -4,7 +4,7 @@ import Testing
 
 @testable import BrokerCore
 
-/// A node of several that finds no quorum, and is stopped before it has opened its partitions.
+/// Tests a cluster node that finds no quorum and is stopped before it has opened its partitions.
 @Suite struct UnopenedStopTests {
     private let disk: MemoryFileSystem
     private var marker: CleanShutdownFile { CleanShutdownFile(in: "/data", fileSystem: disk) }
@@ -19,7 +19,7 @@ import Testing
             clusterID: "cluster-under-test--w", nodeID: BrokerID(1), in: disk, using: &random)
     }
 
-    /// - Parameter epoch: of its registration, if it comes to that.
+    /// - Parameter epoch: The broker epoch, or `nil` if the node does not register.
     private func startAndStop(registered epoch: Int64? = nil) throws {
         let node = try start()
         if let epoch { node.controller.lifecycle.epoch = epoch }
@@ -41,7 +41,7 @@ import Testing
         #expect(try marker.read()?.brokerEpoch == 42)
     }
 
-    /// A controller takes any other epoch than the last for a crash.
+    /// The controller treats any epoch other than the latest as an unclean shutdown.
     @Test func anEarlierProofStandsForTheRegistrationSince() throws {
         try marker.write(brokerEpoch: 42)
         try startAndStop(registered: 50)

@@ -6,7 +6,7 @@ import Testing
 
 @testable import BrokerCore
 
-/// Requests of clients that another node decides, as the active controller (KIP-590).
+/// Tests forwarding client requests to the active controller on another node (KIP-590).
 @Suite struct ForwardingTests {
     let node: TestNode
     let client: TestClient
@@ -39,7 +39,7 @@ import Testing
         return sent[0]
     }
 
-    /// What the other node answers: the inner response with its header.
+    /// Returns the controller's envelope response, which holds the inner response and its header.
     private func enclosed(_ correlationID: Int32) throws -> PeerOutcome {
         let inner =
             try ResponseHeader(correlationID: correlationID).encoded(version: 1)
@@ -84,7 +84,7 @@ import Testing
         _ = correlation
     }
 
-    /// What this node has in its configuration file the other does not know.
+    /// The controller does not know this node's static configuration.
     @Test func aBrokersOwnConfigsAreCheckedBeforeTheyGo() throws {
         show(.at(BrokerID(2), other))
         func change(_ value: String) -> IncrementalAlterConfigsRequest {
@@ -102,7 +102,8 @@ import Testing
         _ = try takeOne()
     }
 
-    /// Why it may be tried again after a connection broke, when nobody knows what came of it.
+    /// Forwarded requests are idempotent, so they can be retried when a broken connection leaves
+    /// their outcome unknown.
     @Test func aSecondAttemptChangesNothing() throws {
         func twice<Request: KafkaRequest>(
             _ request: Request, version: Int16, changes: Bool = true,
@@ -184,7 +185,8 @@ import Testing
         #expect(answer.message.topics.first?.errorCode == KafkaError.unknownServerError.rawValue)
     }
 
-    /// What came of the attempt, and what each request that is forwarded is refused with.
+    /// Each argument is an outcome of the attempt and the error that every forwarded request then
+    /// returns.
     @Test(arguments: [
         (PeerOutcome.failed(.timedOut), KafkaError.requestTimedOut),
         (.failed(.unsupportedVersion), .unknownServerError),
@@ -208,7 +210,7 @@ import Testing
         try expectRefusal(RemoveRaftVoterRequest()) { $0.errorCode }
     }
 
-    /// Whoever asks for nobody, or from nowhere, is not answered.
+    /// An envelope without a valid principal or client address is rejected.
     @Test(arguments: [nil, [], [0], [0, 1], [0, 0], [0, 0, 200]] as [[UInt8]?])
     func anEnvelopeSaysWhoAsks(_ principal: [UInt8]?) throws {
         let peer = node.connect(listener: "CONTROLLER", serves: .controller)
@@ -225,7 +227,7 @@ import Testing
         #expect(try error(TestClient.principal("alice"), from: [127, 0, 0, 1]) == 0)
     }
 
-    /// What is no request of a client that is forwarded, a broker would not send.
+    /// A broker puts only forwardable client requests in an envelope.
     @Test(
         arguments: [
             [], [0, 19], [0, 19, 0, 7, 0, 0], [0, 0, 0, 9, 0, 0, 0, 1, 0, 0, 0],

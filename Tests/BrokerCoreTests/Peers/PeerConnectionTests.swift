@@ -4,7 +4,7 @@ import Testing
 
 @testable import BrokerCore
 
-/// What a connection to another node does, event by event.
+/// Tests a connection to another node, one event at a time.
 @Suite struct PeerConnectionTests {
     @Test func theHandshakeComesFirstAndTheHighestCommonVersionIsUsed() throws {
         var peer = ScriptedPeer()
@@ -106,7 +106,7 @@ import Testing
         #expect(peer.answers[1]?.body == body)
     }
 
-    /// One tag that says to be longer than the answer.
+    /// The header has one tagged field whose declared size exceeds the response.
     @Test func aHeaderWhoseTagsMakeNoSenseEndsTheConnection() throws {
         var peer = try ScriptedPeer.ready()
         peer.submit(1)
@@ -160,7 +160,7 @@ import Testing
     }
 }
 
-/// What happens when a connection to another node does not do as it should.
+/// Tests failures of a connection to another node.
 @Suite struct PeerConnectionFailureTests {
     @Test func aRefusedConnectionFailsAllThatWaitAtOnce() {
         var peer = ScriptedPeer()

@@ -4,13 +4,13 @@ import Testing
 
 @testable import BrokerCore
 
-/// How a node logs in at another, event by event.
+/// Tests how a node authenticates to another node, one event at a time.
 @Suite struct PeerLoginTests {
     private static let apis: [APIKey: ClosedRange<Int16>] = [
         .metadata: 0...9, .saslHandshake: 0...1, .saslAuthenticate: 0...2,
     ]
 
-    /// A connection whose other end is asked for a login.
+    /// Returns a connection that has sent its SaslHandshake request, and that request.
     private func asked() throws -> (ScriptedPeer, ScriptedPeer.SentRequest) {
         var settings = PeerSettings()
         settings.brokerLogin = PeerLogin(.plain, username: "node", password: "secret")
@@ -41,7 +41,7 @@ import Testing
         #expect(peer.failures.isEmpty)
     }
 
-    /// What is in flight is answered first, what comes meanwhile waits.
+    /// In-flight requests complete first; requests submitted during re-authentication wait.
     @Test func aSessionIsRenewedBeforeItEnds() throws {
         var (peer, handshake) = try asked()
         try logIn(&peer, handshake, sessionMs: 10_000)

@@ -6,7 +6,8 @@ import Testing
 @testable import BrokerCore
 
 extension TestNode {
-    /// Lets the event loops see another broker, at other:9092, as the leader of partitions.
+    /// Publishes a view to the event loops in which another broker, at other:9092, leads
+    /// `partitions`.
     func showLeader(_ broker: Int32, of topic: String, _ partitions: [Int32]) throws {
         var image = view.image
         var delta = MetadataDelta()
@@ -26,7 +27,7 @@ extension TestNode {
                         replicas: [broker])),
                 noting: &delta)
         }
-        // A shard that is not in charge any more stays, idle.
+        // A shard that has lost leadership remains in place, inactive.
         if topic == TopicName.transactionState {
             for partition in partitions {
                 _ = view.coordinators.transactions[partition]?.deactivate()
@@ -49,7 +50,7 @@ extension PeerOutcome {
     }
 }
 
-/// Transactions whose partitions or coordinator are on another broker.
+/// Tests transactions whose partitions or coordinator are on another broker.
 @Suite struct RemoteTransactionTests {
     let node: TestNode
     let client: TestClient
@@ -118,8 +119,8 @@ extension PeerOutcome {
         #expect(try client.state(of: "tx").transactionState == "CompleteCommit")
     }
 
-    /// So many producers write to a partition that another broker leads by the time they end: the
-    /// requests for it that are sent at once.
+    /// Has `count` producers write to a partition, moves its leadership to another broker and ends
+    /// their transactions. Returns the marker requests that are sent immediately.
     private func endTransactions(
         _ count: Int, commits: Bool
     ) throws -> [(loop: Int32?, request: PeerRequest)] {
@@ -151,7 +152,7 @@ extension PeerOutcome {
         }
     }
 
-    /// The broker that led is gone from the metadata before the rest was sent to it.
+    /// The leader disappears from the metadata before the remaining markers are sent to it.
     @Test func markersForABrokerThatIsGoneGoToTheNextLeader() throws {
         let count = MarkerOutbox.maxInFlight + 2
         let sent = try endTransactions(count, commits: true)
@@ -166,7 +167,7 @@ extension PeerOutcome {
         #expect(try client.committed("a", partition: 1).count == count)
     }
 
-    /// Between two questions the coordinator moves to this node, which has not loaded it yet.
+    /// Between two attempts, the coordinator moves to this node, which has not loaded it yet.
     @Test func aCoordinatorThatMovesMeanwhileIsAskedWhereItIs() throws {
         var producer = try TestProducer(client, "tx")
         let partitions = try #require(node.view.image.topics[TopicName.transactionState])

@@ -4,7 +4,7 @@ import Testing
 
 @testable import BrokerCore
 
-/// A small answer with something in it.
+/// A small, non-empty Metadata response.
 enum ControllerlessMetadata {
     static func body(version: Int16) -> [UInt8] {
         do {
@@ -17,7 +17,7 @@ enum ControllerlessMetadata {
     }
 }
 
-/// The connections of one owner, with a test in the place of the shell and of the other node.
+/// One owner's peer connections, with the test acting as the I/O shell and as the remote node.
 struct ScriptedPeer {
     struct SentRequest {
         let key: APIKey
@@ -36,14 +36,14 @@ struct ScriptedPeer {
     private var sent: [SentRequest] = []
 
     var now: ClockReading { ClockReading(wallMs: 0, monotonicNs: nowNs) }
-    /// All outcomes, sorted: one entry for each.
+    /// The request id of each outcome, sorted.
     var outcomes: [UInt64] { outcomeIDs.sorted() }
 
     init(_ settings: PeerSettings = PeerSettings()) {
         connections = PeerConnections(settings: settings, random: SplitMix64(seed: 7))
     }
 
-    /// One whose handshake is done.
+    /// Returns a peer whose handshake is complete.
     static func ready(
         _ settings: PeerSettings = PeerSettings(),
         offering: [APIKey: ClosedRange<Int16>] = [.metadata: 0...13]
@@ -71,7 +71,7 @@ struct ScriptedPeer {
         carryOut()
     }
 
-    /// Lets the connection come about; the question for versions.
+    /// Completes the connection attempt. Returns the ApiVersions request.
     mutating func connect() throws -> SentRequest {
         connections.connected(current, now: now)
         carryOut()

@@ -5,10 +5,10 @@ import Testing
 
 @testable import BrokerCore
 
-/// What a follower makes of what its leader and the controller answer.
+/// Tests how a follower handles responses from its leader and from the controller.
 @Suite struct FetcherSessionTests {
     private let topic = KafkaUUID(high: 1, low: 1)
-    /// The beginning of an empty log.
+    /// The fetch position of an empty log.
     private let position: PartitionReplica.FetchPosition
 
     init() throws {
@@ -39,7 +39,8 @@ import Testing
         #expect(request(&session, []).sessionEpoch == 2)
     }
 
-    /// The leader has ended the session, or begun another: who follows says everything again.
+    /// If the leader has closed the session or started another, the follower sends a full fetch
+    /// request.
     @Test(arguments: [0, 8] as [Int32])
     func anAnswerOfAnotherSessionEndsIt(_ other: Int32) {
         var session = FetcherSession()
@@ -50,11 +51,11 @@ import Testing
         session.accepted(other)
         #expect(session.isFull && session.generation == generation + 1)
         let next = request(&session, [0])
-        // The old one is named, so that the leader lets go of it.
+        // The request carries the old session id so that the leader releases that session.
         #expect(next.sessionID == 7 && next.sessionEpoch == 0 && next.topics.count == 1)
     }
 
-    /// AlterPartition is answered for all that was asked, or for each partition.
+    /// An AlterPartition response has a top-level error and an error for each partition.
     @Test func whatTheControllerSaysOfAProposal() {
         let proposal = IsrProposal(
             topicID: topic, partition: 3, leaderEpoch: LeaderEpoch(5), partitionEpoch: 8, isr: [])

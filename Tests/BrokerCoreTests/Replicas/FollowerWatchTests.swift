@@ -5,13 +5,13 @@ import Testing
 @testable import BrokerCore
 @testable import Replication
 
-/// A leader reads for its followers only the partitions in which something happens (ADR 26).
+/// Tests that a leader reads only the active partitions for its followers (ADR 26).
 @Suite struct FollowerWatchTests {
     private let cluster: ReplicaCluster
     private let histories: [ReplicationHistory]
     private static let partitions: Int32 = 8
 
-    /// Neither a sweep nor a timeout stands in for a wake.
+    /// Uses long intervals so that neither a sweep nor a timeout can hide a missed wake-up.
     init() throws {
         let cluster = try ReplicaCluster(seed: 1, durability: .replicated)
         cluster.adjust = {
@@ -26,7 +26,7 @@ import Testing
 
     private func leader() throws -> BrokerLoop { try #require(cluster.brokers[1]).loop }
 
-    /// Runs until followers know all, and their fetches wait at the leader.
+    /// Runs until the followers are caught up and their fetches are waiting at the leader.
     private func rest() throws {
         try cluster.run(until: { try histories.allSatisfy { try $0.isWhole() } })
         let end = cluster.nowMs + 21_000
@@ -114,7 +114,7 @@ import Testing
                 let heard = try cluster.withReplica(1, "words", partition) {
                     $0.followers.map { $0.lastCaughtUp ?? 0 }.min() ?? 0
                 }
-                // And the time from one request to the next.
+                // The bound includes the time between two requests.
                 #expect(cluster.nowMs - heard < 200 + 100)
             }
         }

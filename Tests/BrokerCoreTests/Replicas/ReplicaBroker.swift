@@ -7,8 +7,8 @@ import Testing
 
 @testable import BrokerCore
 
-/// The replicas of one broker and its event loop: no controller, no sockets. What it asks of its
-/// surroundings goes to the cluster that it is part of.
+/// A broker's replicas and event loop, without a controller or sockets. The enclosing cluster
+/// carries out its requests for I/O.
 final class ReplicaBroker {
     let id: Int32
     let fileSystem: MemoryFileSystem
@@ -72,7 +72,7 @@ final class ReplicaBroker {
             quotas: table.quotas)
     }
 
-    /// Takes over the cluster's metadata, as a node does; whom to wake.
+    /// Applies the cluster's metadata as a node does. Returns the requests to wake.
     func apply(_ image: MetadataImage) throws -> [WaitTicket] {
         self.image = image
         var wakes: [WaitTicket] = []
@@ -94,7 +94,7 @@ final class ReplicaBroker {
         return wakes
     }
 
-    /// Opens a log as a node does at its start: with what the checkpoints say, and all on disk.
+    /// Opens a log as a node does at startup, with the checkpointed offsets and all data flushed.
     private func open(_ partition: Int32, of topic: TopicImage) throws {
         let name = TopicPartition(topic: topic.name, partition: partition)
         func checkpointed(_ kind: OffsetCheckpoint.Kind) throws -> Offset {
@@ -121,9 +121,9 @@ final class ReplicaBroker {
     }
 }
 
-/// The one log directory of a broker.
+/// A broker's only log directory.
 final class ReplicaDirectory: DirectoryAccess, @unchecked Sendable {
-    // Sendable: a test has one thread.
+    // `@unchecked Sendable` is sound because a test runs on one thread.
     private let table: PartitionTable
     private let fileSystem: MemoryFileSystem
     private(set) var checkpoints = 0

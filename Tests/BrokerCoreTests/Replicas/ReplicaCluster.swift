@@ -8,15 +8,15 @@ import Testing
 @testable import BrokerCore
 @testable import ClusterController
 
-/// Several brokers' replicas wired in memory: requests travel as bytes, and every step is one event
-/// that a seed chose among those that may come next.
+/// The replicas of several brokers, connected in memory. Requests travel as bytes, and each step
+/// runs one of the possible next events, chosen by the seed.
 ///
-/// The controller is the real one, its log a list in the test. Events of one lane keep their order;
-/// what belongs to a broker that was killed is dropped.
+/// The controller is the real one, but its log is a list in the test. Events on one lane keep their
+/// order. The events of a killed broker are dropped.
 final class ReplicaCluster {
     static let clusterID = "cluster"
 
-    /// Events of one lane come one after the other.
+    /// A queue whose events run in order.
     enum Lane: Hashable, Comparable {
         case request(from: Int32, to: Int32)
         case answer(from: Int32, to: Int32)
@@ -38,14 +38,14 @@ final class ReplicaCluster {
     var random: SplitMix64
     private(set) var nowMs: Int64 = 0
     let durability: Durability
-    /// Lanes that are held up, as by a broken network.
+    /// Returns whether a lane is blocked, as in a network partition.
     var isCut: (Lane) -> Bool = { _ in false }
-    /// Changes brokers' settings, from their next metadata on.
+    /// Modifies the brokers' settings. Takes effect with their next metadata update.
     var adjust: (inout ReplicationSettings) -> Void = { _ in }
     /// Called after each event.
     var afterEach: () throws -> Void = {}
 
-    /// A request of one broker's loop to another.
+    /// A request from one broker's event loop to another's.
     private struct Call {
         let from: Int32
         let to: Int32
@@ -115,7 +115,7 @@ final class ReplicaCluster {
         try #require(controller.image.topics[topic]?[index])
     }
 
-    /// Moves the leadership to `leader`, whatever the rules would choose.
+    /// Moves the leadership to `leader`, bypassing the election rules.
     func elect(_ leader: Int32, _ topic: String, _ index: Int32 = 0, isr: [Int32]? = nil) throws {
         var record = PartitionChangeRecord(
             partitionID: index, topicID: try #require(controller.image.topics[topic]).id)
@@ -155,7 +155,7 @@ final class ReplicaCluster {
 
     // MARK: Brokers
 
-    /// Starts a broker: registers it, opens what it holds, lets it serve.
+    /// Registers a broker, opens its logs and unfences it.
     func start(_ id: Int32) throws {
         incarnations[id, default: 0] += 1
         var request = BrokerRegistrationRequest()
@@ -190,7 +190,7 @@ final class ReplicaCluster {
         try settle(id)
     }
 
-    /// Kills a broker. With `powerCut` its disk loses any legal part of what was not synced.
+    /// Kills a broker. With `powerCut`, its disk loses a random part of the unsynced data.
     func kill(_ id: Int32, powerCut: Bool) throws {
         guard let broker = brokers.removeValue(forKey: id) else { return }
         disks[id] =
@@ -209,7 +209,7 @@ final class ReplicaCluster {
         }
     }
 
-    /// An event of a broker that lives on until then.
+    /// Queues an event that runs only if the same incarnation of the broker is still alive.
     private func add(
         _ lane: Lane, of id: Int32, _ event: @escaping (ReplicaBroker) throws -> Void
     ) {
@@ -223,7 +223,7 @@ final class ReplicaCluster {
 
     // MARK: Running
 
-    /// Runs one event; whether there was one.
+    /// Runs one event. Returns whether there was one.
     func step() throws -> Bool {
         let open = lanes.keys.filter { lanes[$0]?.isEmpty == false && !isCut($0) }.sorted()
         guard !open.isEmpty else { return try passTime() }
@@ -255,7 +255,7 @@ final class ReplicaCluster {
     }
     struct Stuck: Error {}
 
-    /// Nothing happens until a timer is due.
+    /// Advances time to the next timer.
     private func passTime() throws -> Bool {
         guard let next = brokers.values.compactMap(\.loop.nextDeadline).min() else {
             try advance(ms: 1000)
@@ -404,7 +404,7 @@ final class ReplicaCluster {
         }
     }
 
-    /// Sends a client's request; `then` gets the answer's body, unless the broker dies first.
+    /// Sends a client request. Calls `then` with the response body, unless the broker dies first.
     func send<Request: KafkaRequest>(
         _ request: Request, version: Int16, to id: Int32,
         then: @escaping ([UInt8]) throws -> Void
@@ -418,14 +418,14 @@ final class ReplicaCluster {
 
     // MARK: Looking
 
-    /// The replica of a broker, which must live.
+    /// Calls `body` with a broker's replica. The broker must be running.
     func withReplica<R>(
         _ id: Int32, _ topic: String, _ partition: Int32 = 0, _ body: (PartitionReplica) -> R
     ) throws -> R {
         try #require(brokers[id]?.cell(topic, partition)).locked(body)
     }
 
-    /// All batches of a log with their offsets and epochs.
+    /// Returns all batches of a log with their offsets and epochs.
     func batches(_ id: Int32, _ topic: String, _ partition: Int32 = 0) throws -> [Batch] {
         let log = try withReplica(id, topic, partition) { $0.log }
         var found: [Batch] = []
@@ -455,7 +455,7 @@ final class ReplicaCluster {
         let bytes: [UInt8]
     }
 
-    /// Where everything stands, for a failure's message.
+    /// A description of the cluster's state, for failure messages.
     var state: String {
         var lines = ["at \(nowMs) ms"]
         for topic in controller.image.topics.sorted {

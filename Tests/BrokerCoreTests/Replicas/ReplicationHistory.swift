@@ -7,14 +7,15 @@ import Testing
 
 @testable import BrokerCore
 
-/// What clients of a `ReplicaCluster` were told of one partition, and what must hold of it.
+/// Records the responses that clients of a `ReplicaCluster` got for one partition, and checks the
+/// partition's invariants.
 final class ReplicationHistory {
     let cluster: ReplicaCluster
     let topic: String
     let partition: Int32
     /// Values that were acknowledged with `acks=-1`, by offset.
     private(set) var acknowledged: [Int64: String] = [:]
-    /// What was below some leader's high watermark, by offset.
+    /// Batches that were below some leader's high watermark, by offset.
     private var committed: [Int64: ReplicaCluster.Batch] = [:]
     private var highWatermarks: [String: Offset] = [:]
     private(set) var errors: [KafkaError: Int] = [:]
@@ -26,7 +27,7 @@ final class ReplicationHistory {
         self.partition = partition
     }
 
-    /// Produces a new value to whoever leads; what comes of it is noted.
+    /// Produces a new value to the current leader and records the outcome.
     func produce(acks: Int16 = -1, to broker: Int32? = nil) throws {
         let image = try cluster.partition(topic, partition)
         let target = broker ?? image.leader
@@ -49,8 +50,8 @@ final class ReplicationHistory {
 
     // MARK: Checks
 
-    /// What must hold at each moment: nobody's high watermark goes back within an epoch, and what
-    /// was committed stays what it was on every leader.
+    /// Checks the invariants that always hold: no high watermark decreases within an epoch, and
+    /// committed batches are identical on every leader.
     func check() throws {
         for id in cluster.brokers.keys.sorted() {
             guard let cell = cluster.brokers[id]?.cell(topic, partition) else { continue }
@@ -72,8 +73,8 @@ final class ReplicationHistory {
         }
     }
 
-    /// What must hold once all is well again: every replica has the same bytes, and among them all
-    /// that was acknowledged.
+    /// Checks the invariants that hold after recovery: all replicas have the same bytes, which
+    /// include every acknowledged value.
     func checkEnd() throws {
         let image = try cluster.partition(topic, partition)
         let leaders = try cluster.batches(image.leader, topic, partition)
@@ -93,7 +94,8 @@ final class ReplicationHistory {
         }
     }
 
-    /// Whether every replica is in sync, has all, and knows that it is committed.
+    /// Returns whether every replica is in the ISR and has both its log end offset and its high
+    /// watermark at the leader's log end.
     func isWhole() throws -> Bool {
         let image = try cluster.partition(topic, partition)
         guard image.leader >= 0, Set(image.isr) == Set(image.replicas),

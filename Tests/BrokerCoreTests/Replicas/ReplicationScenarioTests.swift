@@ -7,7 +7,7 @@ import Testing
 
 @testable import BrokerCore
 
-/// Named cases of replication between brokers' cores.
+/// Tests specific replication scenarios between broker cores.
 @Suite struct ReplicationScenarioTests {
     private let cluster: ReplicaCluster
     private let history: ReplicationHistory
@@ -30,7 +30,8 @@ import Testing
         try cluster.withReplica(id, "words") { $0.log.logEndOffset.rawValue }
     }
 
-    /// Appends to one broker's log as the leader that it takes itself for, unseen by the others.
+    /// Appends directly to the log of a broker that considers itself the leader, without notifying
+    /// the others.
     private func append(_ values: [String], to id: Int32) throws {
         var bytes = try TestRecords.batch(values)
         let cell = try #require(cluster.brokers[id]?.cell("words"))
@@ -59,7 +60,7 @@ import Testing
         try history.produce()
         try cluster.run(300)
         #expect(history.acknowledged.isEmpty)
-        // The timeout of the request passes before the follower leaves the set.
+        // The request times out before the follower is removed from the ISR.
         try cluster.run(until: { [history] in history.errors[.requestTimedOut] == 1 })
         cluster.isCut = { _ in false }
         try settle()
@@ -85,7 +86,7 @@ import Testing
         })
         try history.produce()
         #expect(history.errors == [.notEnoughReplicas: 1])
-        // What is written all the same is not committed before others have it.
+        // A record written with `acks=1` is not committed until other replicas have it.
         try history.produce(acks: 1)
         try cluster.run(50)
         #expect(try cluster.withReplica(1, "words") { $0.highWatermark } == .zero)
@@ -109,7 +110,7 @@ import Testing
 
     // MARK: Truncation
 
-    /// The leader, 1, is cut off and writes `lost`, and 2 is elected.
+    /// Isolates the leader, broker 1, appends `lost` to its log and elects broker 2.
     private func part(_ lost: [String], isr: [Int32]? = nil) throws {
         cluster.isCut = { lane in
             switch lane {
@@ -124,7 +125,8 @@ import Testing
         })
     }
 
-    /// Two brokers' logs part when a leader writes what nobody fetches and another is elected.
+    /// Logs diverge when a leader appends records that no follower fetches and another leader is
+    /// elected.
     @Test func kip101ALeaderThatWroteAloneCutsOff() throws {
         for _ in 0..<3 { try history.produce() }
         try settle()
@@ -136,7 +138,7 @@ import Testing
         #expect(try end(1) == 4)
     }
 
-    /// It waits for an I/O thread, and the replica gets another role meanwhile.
+    /// The replica's role changes while the truncation waits for an I/O thread.
     @Test func aCutForAnEarlierRoleCutsNothing() throws {
         for _ in 0..<3 { try history.produce() }
         try settle()
@@ -155,8 +157,8 @@ import Testing
         #expect(try end(2) == 2)
     }
 
-    /// Elections in a row: the new leader knows none of the last epochs of its follower, which has
-    /// to go back more than once.
+    /// After consecutive elections, the new leader knows none of its follower's latest epochs, so
+    /// the follower must truncate more than once.
     @Test func kip279ElectionsInARowCutBackToTheLastCommonEpoch() throws {
         for _ in 0..<3 { try history.produce() }
         try settle()
@@ -177,7 +179,7 @@ import Testing
                     $0.leaderEpoch == LeaderEpoch(epoch)
                 }
             })
-            // Each finds out alone, from where its own log ends.
+            // Each leader appends in isolation, at its own log end.
             try append(values, to: leader)
         }
         cluster.isCut = { _ in false }
@@ -188,8 +190,8 @@ import Testing
         #expect(epochs.last == LeaderEpoch(4))
     }
 
-    /// An answer is on its way while its leader is replaced and leads again; the follower has cut
-    /// off its log by then, and asked from there.
+    /// A fetch response is in transit while its leader is replaced and then re-elected. By the time
+    /// it arrives, the follower has truncated its log and fetched from the new end.
     @Test func anAnswerOfAnEarlierPositionIsNoneOfALaterOne() throws {
         try cluster.createTopic("more", assignments: [[1, 2, 3]])
         for _ in 0..<3 { try history.produce() }
@@ -226,7 +228,8 @@ import Testing
         #expect(offsets == [0, 1, 2, 3, 5])
     }
 
-    /// A fetch of an older epoch is refused, and one of a newer epoch waits for the metadata.
+    /// A fetch with an older epoch is fenced. One with a newer epoch fails until the broker's
+    /// metadata catches up.
     @Test func kip320FetchesOfOtherEpochsAreRefused() throws {
         try history.produce()
         try cluster.elect(1, "words")
@@ -260,8 +263,8 @@ import Testing
         #expect(try cluster.withReplica(2, "words") { $0.log.logStartOffset } == Offset(6))
     }
 
-    /// The leader's log begins within the batch in which the two part, right where the follower's
-    /// ends. The leader no longer knows that batch's begin, and sees no parting.
+    /// The leader's log starts inside the batch where the logs diverge, exactly at the follower's
+    /// log end. The leader no longer knows where that batch began, so it detects no divergence.
     @Test func aFollowerThatPartsWhereTheLeadersLogBeginsBeginsAnew() throws {
         for _ in 0..<3 { try history.produce() }
         try settle()
@@ -371,7 +374,7 @@ import Testing
         cluster.adjust = { $0.followerThrottledRate = 1 }
         try cluster.start(3)
         try cluster.withReplica(3, "words") { $0.log.config.followerThrottled = .all }
-        // What has come by then takes minutes to pay back.
+        // The bytes fetched so far exceed the quota by several minutes' worth.
         try cluster.run(until: { [cluster] in
             try cluster.withReplica(3, "words") { $0.log.logEndOffset > .zero }
         })
@@ -428,7 +431,7 @@ import Testing
         return range.isEmpty
     }
 
-    /// What a broker says of the one partition to ListOffsets.
+    /// Returns a broker's ListOffsets result for the partition.
     private func offset(
         of timestamp: Int64, at id: Int32, version: Int16
     ) throws -> (error: KafkaError?, offset: Int64) {

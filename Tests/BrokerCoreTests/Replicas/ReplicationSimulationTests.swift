@@ -6,15 +6,15 @@ import Testing
 
 @testable import BrokerCore
 
-/// Replicas under kills, power cuts and elections, by seed.
+/// Runs seeded simulations of replication with kills, power failures and elections.
 @Suite struct ReplicationSimulationTests {
-    /// Any one broker may be gone at a time; two in sync are asked for.
+    /// At most one broker is down at a time, and `min.insync.replicas` is 2.
     @Test(arguments: Array(1...24) as [UInt64])
     func acknowledgedRecordsSurvive(seed: UInt64) throws {
         try run(seed, durability: .flushed)
     }
 
-    /// With `replicated` a broker may be killed, and keeps its page cache.
+    /// With `replicated` durability, brokers are only killed, so they keep their page cache.
     @Test(arguments: Array(101...108) as [UInt64])
     func replicatedRecordsSurviveKills(seed: UInt64) throws {
         try run(seed, durability: .replicated)
@@ -35,7 +35,7 @@ import Testing
             case 1, 2: if let id = down { try cluster.fence(id) }
             case 3, 4:
                 if let id = down {
-                    // A broker that registers anew has ended what it was before.
+                    // A new registration ends the broker's previous incarnation.
                     try cluster.start(id)
                     down = nil
                 }
