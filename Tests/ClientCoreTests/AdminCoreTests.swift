@@ -4,7 +4,7 @@ import Testing
 
 @testable import ClientCore
 
-/// Routing and retries; what becomes of answers is for the tests with a node.
+/// Tests routing and retries. The tests that use a node cover response handling.
 @Suite struct AdminCoreTests {
     @Test func callsGoToWhomTheyAreFor() throws {
         let driver = AdminDriver()
@@ -92,9 +92,9 @@ private final class AdminDriver {
     let cluster = ModelCluster(partitions: 1)
     var now = ClientInstant(nanoseconds: 1)
     var ended: [UInt64: Result<String, ClientError>] = [:]
-    /// The brokers that got what the user called, in order.
+    /// The brokers that received the user's calls, in order.
     var asked: [Int32] = []
-    /// What the next answers of a coordinator are taken for.
+    /// The errors that replace the coordinator's next responses.
     var refusals: [KafkaError] = []
     private var nodes: [ConnectionID: Int32] = [:]
     private var requests: [(id: ConnectionID, frame: [UInt8])] = []
@@ -108,7 +108,7 @@ private final class AdminDriver {
         core = AdminCore(settings, seed: 1)
     }
 
-    /// Asks who coordinates a group; the model says `one`.
+    /// Looks up a group's coordinator. The model returns `one`.
     func find(_ target: AdminTarget, waiter: UInt64) {
         called = .findCoordinator
         core.call(
@@ -117,7 +117,7 @@ private final class AdminDriver {
             read: { answer throws(ClientError) in answer.response.coordinators.first?.host ?? "" })
     }
 
-    /// Asks the coordinator of a transactional id; its answers are `refusals`, then the id.
+    /// Calls the coordinator of a transactional id. The results are `refusals`, followed by the id.
     func describe(_ id: String, waiter: UInt64) {
         called = .endTxn
         let box = Refusals(self)
@@ -131,7 +131,7 @@ private final class AdminDriver {
     }
 
     private final class Refusals: @unchecked Sendable {
-        // Sendable: the driver runs on one thread.
+        // `@unchecked Sendable` is sound because the driver runs on one thread.
         private unowned let driver: AdminDriver
         init(_ driver: AdminDriver) { self.driver = driver }
         func next() -> KafkaError? {

@@ -4,7 +4,7 @@ import Testing
 
 @testable import ClientCore
 
-/// Whom an admin client asks, and what it tells where nobody can be asked.
+/// Tests how an admin client routes requests, and its errors when no node can serve one.
 @Suite struct AdminRoutingTests {
     private typealias Driver = ScriptedDriver<AdminCore>
     private let cluster = ScriptedCluster()
@@ -45,7 +45,7 @@ import Testing
 
     // MARK: Controllers (KIP-919)
 
-    /// Controllers, of which `active` is the first.
+    /// Returns a driver for a cluster of controllers in which `active` is the active one.
     private func controllers(
         _ active: Int32 = 1, error: KafkaError = .none
     ) throws -> Driver {
@@ -98,7 +98,7 @@ import Testing
         }
     }
 
-    /// While there is none to be named, any may know better.
+    /// While no active controller is known, any controller may have newer information.
     @Test func withoutAnActiveControllerAnyIsAsked() throws {
         let driver = try controllers(-1)
         #expect(try list(.controller, driver) == nil)
@@ -113,7 +113,7 @@ import Testing
         #expect(driver.now.nanoseconds > 200_000_000, "each time after a pause")
     }
 
-    /// A broker's listener was given for a controller's.
+    /// The bootstrap address is a broker listener instead of a controller listener.
     @Test func whoIsNoControllerIsTold() throws {
         let mistaken = try list(.any, controllers(error: .unsupportedEndpointType))
         #expect(mistaken == .broker(.unsupportedEndpointType, message: "no"))
@@ -163,7 +163,7 @@ import Testing
         #expect(patient.now.nanoseconds >= 10_000_000_000)
     }
 
-    /// A busy machine wakes the client after the request's time is over, too.
+    /// On a busy machine, the client may wake up after the request timeout has also expired.
     @Test(arguments: [Duration.zero, .seconds(5)])
     func aCallWithoutAnAnswerTimesOut(wakingLateBy delay: Duration) throws {
         cluster.on(ListGroupsRequest.self) { _, _ in nil }
@@ -204,7 +204,7 @@ import Testing
         #expect(error == .unsupportedRequest(.listGroups, broker: "broker 0"))
     }
 
-    /// Filters by type came with version 5 (KIP-848).
+    /// Version 5 introduced filtering by group type (KIP-848).
     @Test func aRequestThatTheVersionCannotSayIsTold() throws {
         let driver = driver()
         cluster.limits[.listGroups] = 4
@@ -216,7 +216,7 @@ import Testing
         #expect(reason.hasPrefix("ListGroups v4"))
     }
 
-    /// A broker may come back under its number, elsewhere.
+    /// A broker may restart with the same id at a different address.
     @Test func aCoordinatorAtAnotherAddressIsConnectedToAnew() throws {
         var host = "b0"
         cluster.on(FindCoordinatorRequest.self) { request, _ in

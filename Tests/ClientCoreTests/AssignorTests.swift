@@ -91,8 +91,8 @@ import Testing
         #expect(read == sent)
     }
 
-    /// What librdkafka 2.16 sends: empty user data, no owned partitions, an empty rack; and what
-    /// Java's cooperative assignor does: the generation as user data.
+    /// librdkafka 2.16 sends empty user data, no owned partitions and an empty rack. Java's
+    /// cooperative assignor sends the generation as user data.
     @Test(arguments: [
         (Assignor.range, "0003000000010001740000000000000000ffffffff0000"),
         (.sticky, "0003000000010001740000000000000000ffffffff0000"),

@@ -4,7 +4,7 @@ import Testing
 
 @testable import ClientCore
 
-/// SASL on connections, against the model, in virtual time.
+/// Tests SASL authentication against the model cluster, in virtual time.
 @Suite struct AuthenticationTests {
     private func driver(
         _ cluster: ModelCluster, password: String = "sesame"
@@ -62,7 +62,8 @@ import Testing
         try driver.run { driver.delivered.count == 1 }
     }
 
-    /// KIP-368: between 85 and 95 percent of the lifetime, on the same connection.
+    /// The client re-authenticates on the same connection after 85 to 95 percent of the session
+    /// lifetime (KIP-368).
     @Test func aSessionIsRenewedBeforeItEnds() throws {
         let cluster = ModelCluster(partitions: 1)
         cluster.sasl.lifetime = 10_000
@@ -80,7 +81,7 @@ import Testing
         #expect(driver.connections == connections && cluster.values == [["a", "b"]])
     }
 
-    /// What is sent while the credentials are refused waits for better ones.
+    /// Records sent while the credentials are rejected wait until authentication succeeds.
     @Test func recordsOutliveExpiredCredentials() throws {
         let cluster = ModelCluster(partitions: 1)
         cluster.sasl.lifetime = 1_000
@@ -100,7 +101,8 @@ import Testing
         #expect(cluster.values == [(0..<20).map { "\($0)" }] && driver.failed.isEmpty)
     }
 
-    /// What a client is told that cannot authenticate, though nobody refuses its password.
+    /// An authentication failure other than a rejected password, and the error that the client
+    /// reports.
     struct Trouble: Sendable, CustomTestStringConvertible {
         var testDescription: String
         var sasl: SaslSettings
@@ -138,7 +140,7 @@ import Testing
         let driver = try ProducerDriver(cluster) { $0.network.sasl = trouble.sasl }
         driver.core.waitForTopic("t", waiter: 1, now: driver.now)
         try driver.run(for: .seconds(5)) {
-            // Each of the brokers says the same.
+            // Every broker sends the same challenges.
             if cluster.sasl.challenges.isEmpty { cluster.sasl.challenges = trouble.challenges }
             return driver.resumed[1] != nil
         }
@@ -146,7 +148,7 @@ import Testing
         #expect(!cluster.seen.contains(.metadata))
     }
 
-    /// Kafka before 1.0 has another framing.
+    /// Kafka before 1.0 uses a different SASL framing.
     @Test func brokersWithoutTheRequestsAreTold() throws {
         let cluster = ModelCluster(partitions: 1)
         cluster.versionLimits[.saslHandshake] = 0

@@ -4,7 +4,7 @@ import Testing
 
 @testable import ClientCore
 
-/// Batches of more than a topic takes go in parts (KIP-126).
+/// Tests that batches above a topic's size limit are split (KIP-126).
 @Suite struct BatchSplittingTests {
     @Test(arguments: [true, false])
     func whatIsTooLargeTogetherGoesInParts(isIdempotent: Bool) throws {

@@ -3,9 +3,9 @@ import KafkaWire
 
 @testable import ClientCore
 
-/// Record batches as logs hold them.
+/// Builds record batches as they are stored in a log.
 enum Batches {
-    /// Records with the key `k` and the time 5, of the third epoch.
+    /// Returns a batch of records with key `k` and timestamp 5, in leader epoch 3 by default.
     static func batch(
         _ values: [String], at offset: Int64, epoch: Int32 = 3, producer: Int64? = nil,
         compression: CompressionType = .none
@@ -29,12 +29,12 @@ enum Batches {
     static func marker(commit: Bool, of producer: Int64, at offset: Int64) throws -> [UInt8] {
         var bytes = try TransactionMarker(isCommit: commit, coordinatorEpoch: 1).batch(
             producerID: ProducerID(producer), producerEpoch: 0, timestamp: 5)
-        // The base offset is no part of what the checksum covers.
+        // The checksum does not cover the base offset.
         for index in 0..<8 { bytes[index] = UInt8(truncatingIfNeeded: offset >> (56 - 8 * index)) }
         return bytes
     }
 
-    /// A message of the formats before batches: 0, or 1 with a time.
+    /// Returns a legacy message in format 0, or in format 1 with a timestamp.
     static func message(
         _ format: Int8, at offset: Int64, key: String?, value: String?, timestamp: Int64 = 7
     ) -> [UInt8] {

@@ -4,11 +4,11 @@ import Testing
 
 @testable import ClientCore
 
-/// What a reader is given of the bytes that came.
+/// Tests decoding fetched bytes into records.
 @Suite struct ChunkReaderTests {
     private static let partition = TopicPartition(topic: "t", partition: 0)
 
-    /// The values of all records, batch by batch, and where reading goes on.
+    /// Returns the values of all records, and the next offset after each batch.
     private func read(
         _ bytes: [UInt8], from offset: Int64 = 0, aborted: [(Int64, Int64)] = [],
         _ isolation: IsolationLevel = .readCommitted, maxBatchBytes: Int = 1 << 20
@@ -37,7 +37,8 @@ import Testing
         #expect(found.next == [13, 14])
     }
 
-    /// Two transactions that overlap, one of which was aborted, and others of the same producer.
+    /// Covers two overlapping transactions, one of them aborted, and a later one from the same
+    /// producer.
     @Test func whatWasAbortedIsForThoseWhoAskForAll() throws {
         let bytes =
             try Batches.batch(["bad0"], at: 0, producer: 1)
@@ -62,7 +63,7 @@ import Testing
         #expect(throws: ClientError.self) { try read(bytes, maxBatchBytes: 4000) }
     }
 
-    /// Keys, tombstones and headers of a record, made when they are asked for.
+    /// A record's key, value and headers are decoded on demand, including tombstones.
     @Test(arguments: [CompressionType.none, .lz4])
     func allOfARecordIsThere(_ compression: CompressionType) throws {
         var builder = RecordBatchBuilder(.init(compression: compression))
@@ -107,7 +108,8 @@ import Testing
         }
     }
 
-    /// A place in memory is taken for each record: a batch of many small ones is bounded too.
+    /// Each record needs an index entry in memory, so the limit also bounds a batch of many small
+    /// records.
     @Test func aBatchOfTooManyRecordsIsRefused() throws {
         let values = Array(repeating: "", count: 100)
         let place = MemoryLayout<RecordPlace>.stride
@@ -119,7 +121,8 @@ import Testing
         #expect("\(error as Any)".contains("100 records of a batch"))
     }
 
-    /// Logs that Kafka before 0.11 wrote: no epochs, no headers, and in format 0 no times.
+    /// Logs written by Kafka before 0.11 have no epochs, no headers and, in format 0, no
+    /// timestamps.
     @Test(arguments: [Int8(0), 1])
     func recordsOfOldFormatsAreRead(format: Int8) throws {
         let frame =

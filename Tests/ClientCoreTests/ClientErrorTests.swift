@@ -4,7 +4,7 @@ import Testing
 
 @testable import ClientCore
 
-/// What errors say, and what they say of going on.
+/// Tests error descriptions, and which errors are fatal or retriable.
 @Suite struct ClientErrorTests {
     @Test func eachErrorSaysWhatIsWrong() {
         let texts: [(ClientError, String)] = [
@@ -42,12 +42,12 @@ import Testing
             (.security(.noCredentials("no token")), "no credentials: no token"),
         ]
         for (error, text) in texts { #expect("\(error)" == text) }
-        // Without a message of the broker, the error's own.
+        // If the broker sends no message, the error code's default message is used.
         let own = KafkaError.notController.message
         #expect("\(ClientError.broker(.notController, message: nil))" == "NOT_CONTROLLER: \(own)")
     }
 
-    /// What no other call of the same client can mend.
+    /// After a fatal error, no further call on the same client can recover.
     @Test func someErrorsAreFatal() {
         let fatal: [ClientError] =
             [.fenced("x"), .closed]

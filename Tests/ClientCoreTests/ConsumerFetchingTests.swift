@@ -4,7 +4,7 @@ import Testing
 
 @testable import ClientCore
 
-/// What a consumer makes of the answers to its fetches.
+/// Tests how a consumer handles fetch responses.
 @Suite struct ConsumerFetchingTests {
     private let cluster = ScriptedCluster()
     private let id = TopicPartition(topic: "t", partition: 0)
@@ -22,7 +22,7 @@ import Testing
         return driver
     }
 
-    /// A log that holds `bytes` up to `end`.
+    /// Serves a log that holds `bytes` and ends at `end`.
     private func serve(_ bytes: [UInt8], to end: Int64) {
         cluster.read { part, _ in
             FetchResponse.PartitionData(
@@ -31,7 +31,8 @@ import Testing
         }
     }
 
-    /// KIP-392: until the metadata would be asked for again, and while it serves the offset.
+    /// The consumer uses a preferred read replica until the metadata expires, as long as that
+    /// replica has the offset (KIP-392).
     @Test func aReplicaNearByIsReadFromWhileItServes() throws {
         var racks: Set<String> = []
         var outOfRange = false
@@ -57,9 +58,9 @@ import Testing
         #expect(cluster.nodes(.fetch) == [0] + Array(repeating: 1, count: 19))
         #expect(racks == ["near"])
         try driver.run(for: .milliseconds(5_500)) { false }
-        // Once each two seconds.
+        // The consumer returns to the leader every two seconds.
         #expect(cluster.nodes(.fetch).count { $0 == 0 } == 3)
-        // What the replica does not have, the leader may.
+        // The leader may have an offset that the replica lacks.
         outOfRange = true
         let asked = cluster.count(.fetch)
         try driver.run { cluster.nodes(.fetch).dropFirst(asked).contains(0) }
@@ -67,7 +68,7 @@ import Testing
         #expect(cluster.count(.listOffsets) == 1, "the position stays")
     }
 
-    /// KIP-951; an address that cannot be is none.
+    /// The consumer follows the leader hint unless its address is invalid (KIP-951).
     @Test(arguments: [Int32(9092), 70_000])
     func theNewLeaderOfARefusalIsFollowed(port: Int32) throws {
         let isUsable = port == 9092
@@ -92,7 +93,7 @@ import Testing
         #expect((cluster.count(.metadata) == asked) == isUsable)
     }
 
-    /// A topic that was deleted and made anew has another id.
+    /// A deleted and recreated topic has a different id.
     @Test func anUnknownTopicBeginsTheSessionAnew() throws {
         var epochs: [Int32] = []
         cluster.on(FetchRequest.self) { request, _ in
@@ -156,8 +157,8 @@ import Testing
         #expect(values == ["b"])
     }
 
-    /// What has to do with leaders, replicas and topics that are being made passes; and so may what
-    /// a broker cannot explain.
+    /// Errors about leaders, replicas and topics being created are transient, and an unknown server
+    /// error may be too.
     @Test(arguments: [
         KafkaError.notLeaderOrFollower, .replicaNotAvailable, .kafkaStorageError,
         .fencedLeaderEpoch, .unknownLeaderEpoch, .unknownTopicOrPartition, .unknownTopicID,

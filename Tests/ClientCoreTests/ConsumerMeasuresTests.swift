@@ -4,12 +4,13 @@ import Testing
 
 @testable import ClientCore
 
-/// What a consumer counts, and under which names it is told.
+/// Tests the values and names of consumer metrics.
 @Suite struct ConsumerMeasuresTests {
     private let cluster = ScriptedCluster()
     private let ids = [0, 1].map { TopicPartition(topic: "t", partition: $0) }
 
-    /// A member of a group that has read two of the three records of its first partition.
+    /// Returns a group member that has fetched, but not yet read, the three records of its first
+    /// partition.
     private func reader() throws -> ConsumerDriver {
         cluster.serveConsumers()
         cluster.add("t", leaders: [0, 0])
@@ -32,7 +33,7 @@ import Testing
         }
         let driver = ConsumerDriver(cluster) { $0.group = GroupSettings(id: "g") }
         try driver.core.subscribe(.topics(["t"]), now: driver.now)
-        // From the first question on averages are kept.
+        // The first call to `metrics` starts the tracking of averages.
         _ = driver.core.metrics(now: driver.now)
         driver.core.readerWaits(driver.now)
         try driver.run { driver.core.bufferedBytes > 0 }
@@ -101,7 +102,7 @@ import Testing
         #expect(all.allSatisfy { $0.tags["client-id"] == "martlet" })
     }
 
-    /// What has happened since the measures were last taken counts too.
+    /// Metrics include activity since the last call to `takeMeasures`.
     @Test func metricsDoNotWaitForTheNextMeasures() throws {
         let driver = try reader()
         _ = driver.core.takeMeasures(now: driver.now, timestamp: 1_000)

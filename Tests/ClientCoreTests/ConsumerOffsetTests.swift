@@ -4,7 +4,7 @@ import Testing
 
 @testable import ClientCore
 
-/// Looking up offsets, and checking positions after elections.
+/// Tests offset lookups and position validation after leader elections.
 @Suite struct ConsumerOffsetTests {
     private let cluster = ScriptedCluster()
     private let ids = [0, 1].map { TopicPartition(topic: "t", partition: $0) }
@@ -83,8 +83,8 @@ import Testing
 
     // MARK: Elections (KIP-320)
 
-    /// A consumer that has read ten records of epoch 0 of each partition when the leaders of epoch
-    /// 1 are elected.
+    /// Returns a consumer that has read ten records of epoch 0 from each partition when the leaders
+    /// of epoch 1 are elected.
     private func elected(_ reset: OffsetReset = .earliest) throws -> ConsumerDriver {
         let batch = try Batches.batch(Array(repeating: "r", count: 10), at: 0, epoch: 0)
         cluster.read { part, _ in
@@ -105,7 +105,7 @@ import Testing
         return driver
     }
 
-    /// What is said of both partitions: where the epoch of their records ends.
+    /// Sets the OffsetForLeaderEpoch response for both partitions.
     private func answer(epoch: Int32 = 0, end: Int64 = 10) {
         cluster.on(OffsetForLeaderEpochRequest.self) {
             [unowned cluster = self.cluster] request, _ in
@@ -123,7 +123,7 @@ import Testing
         }
     }
 
-    /// Runs until both partitions are read under the new leaders.
+    /// Runs until both partitions are fetched from the new leaders.
     private func settle(_ driver: ConsumerDriver) throws {
         try driver.run {
             ids.allSatisfy { id in
@@ -165,7 +165,7 @@ import Testing
         for id in ids { #expect(try driver.core.position(id) == Offset(4)) }
     }
 
-    /// Where the leader knows nothing of the epoch, the reset says where to go on.
+    /// If the leader does not know the epoch, the reset policy determines the new position.
     @Test func aLogWithoutTheEpochIsReadFromTheReset() throws {
         answer(epoch: -1, end: -1)
         let driver = try elected()

@@ -4,7 +4,8 @@ import Testing
 
 @testable import ClientCore
 
-/// Answers that were distorted: no client traps or keeps what it was sent, and all calls end.
+/// Tests that corrupted responses never make a client trap or retain records, and that all calls
+/// complete.
 @Suite struct DistortedAnswersTests {
     @Test(arguments: 1...60)
     func randomAnswersEndInErrors(seed: UInt64) throws {
@@ -33,7 +34,7 @@ import Testing
         #expect(driver.core.bufferedBytes == 0, "all records have ended")
     }
 
-    /// A count that the bytes cannot have is refused before anything is reserved for it.
+    /// A count that exceeds the remaining bytes is rejected before any memory is reserved.
     @Test func hugeLengthsReserveNothing() throws {
         for length in [Int32.max, Int32.max / 2, 1 << 24, -2] {
             var writer = WireWriter()
@@ -48,7 +49,7 @@ import Testing
     }
 
     private static func distort(_ frame: [UInt8], _ random: inout SplitMix64) -> [UInt8] {
-        // The correlation stays, so that more than that is looked at.
+        // Keeps the correlation id intact so that the client decodes the rest.
         var frame = frame
         switch Int.random(in: 0..<6, using: &random) {
         case 0: return Array(frame.prefix(Int.random(in: 0...frame.count, using: &random)))

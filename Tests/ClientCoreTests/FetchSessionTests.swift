@@ -4,12 +4,12 @@ import Testing
 
 @testable import ClientCore
 
-/// Sessions are closed when reading ends, and where it begins by age.
+/// Tests closing fetch sessions when consumption ends, and resetting offsets by duration.
 @Suite struct FetchSessionTests {
     private let cluster = ScriptedCluster()
     private let ids = [0, 1].map { TopicPartition(topic: "t", partition: $0) }
 
-    /// What each broker has been asked last.
+    /// The last fetch request that each broker received, and the open sessions.
     private final class Fetches {
         var last: [Int32: FetchRequest] = [:]
         var sessions: Set<Int32> = []
@@ -79,7 +79,8 @@ import Testing
 
     // MARK: Where reading begins
 
-    /// KIP-1106: what is younger is read, also when it comes only later.
+    /// The consumer reads records younger than the reset duration, even if they are produced later
+    /// (KIP-1106).
     @Test func readingBeginsByAge() throws {
         var asked: [Int64] = []
         var offset: Int64 = -1

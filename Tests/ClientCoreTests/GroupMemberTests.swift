@@ -3,11 +3,11 @@ import KafkaProtocol
 import KafkaWire
 import Testing
 
-/// The machine by which consumers are members of their groups, used by others.
+/// Tests the consumer's group membership state machine when other kinds of members use it.
 @Suite struct GroupMemberTests {
     private let cluster = ScriptedCluster()
 
-    /// What the coordinator has received.
+    /// The requests that the coordinator has received.
     private final class Received {
         var joins: [JoinGroupRequest] = []
         var syncs: [SyncGroupRequest] = []
@@ -126,10 +126,10 @@ import Testing
         #expect(cluster.count(.leaveGroup) == 1)
     }
 
-    /// Else the others would wait for it until its session ends.
+    /// Otherwise the other members would wait for it until its session expired.
     @Test func aWorkerLeavesWhileItJoins() throws {
         cluster.on(JoinGroupRequest.self) { request, _ in
-            // The group waits for others.
+            // The join stays pending while the group waits for other members.
             guard request.memberID.isEmpty else { return nil }
             return JoinGroupResponse(errorCode: KafkaError.memberIDRequired.code, memberID: "me")
         }
@@ -182,7 +182,7 @@ import Testing
         #expect(received.heartbeats.last?.memberEpoch == -1)
     }
 
-    /// Kafka refuses a topology from a member that has joined, and the tasks of one that has not.
+    /// Kafka rejects a topology from a member that has joined, and tasks from one that has not.
     @Test func aStreamsMemberRepeatsItsTasksAfterAFailure() throws {
         let driver = driver(.streams)
         try driver.run { driver.core.members[0].isStable }

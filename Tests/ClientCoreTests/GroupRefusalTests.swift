@@ -4,7 +4,7 @@ import Testing
 
 @testable import ClientCore
 
-/// What is said to the next requests of an API.
+/// The error returned for the next requests of an API.
 struct GroupRefusal: Sendable, CustomTestStringConvertible {
     var key: APIKey
     var error: KafkaError
@@ -19,7 +19,7 @@ private let coordination: [KafkaError] = [
     .coordinatorLoadInProgress, .coordinatorNotAvailable, .notCoordinator,
 ]
 
-/// What a member of a group makes of what its coordinator refuses.
+/// Tests how a group member handles errors from its coordinator.
 @Suite struct GroupRefusalTests {
     private let cluster = ScriptedCluster()
     private let ids = [0, 1].map { TopicPartition(topic: "t", partition: $0) }
@@ -44,7 +44,7 @@ private let coordination: [KafkaError] = [
         return driver
     }
 
-    /// Runs until the member has all that it should, and all refusals were said.
+    /// Runs until the member has its full assignment and all scripted errors have been returned.
     private func settle(_ driver: ConsumerDriver) throws {
         try driver.run {
             cluster.hasRefused && driver.isStable
@@ -60,7 +60,7 @@ private let coordination: [KafkaError] = [
         #expect(driver.core.takeError() == nil)
     }
 
-    /// Nothing is left of the membership, and the coordinator is left alone.
+    /// Expects that the membership has ended and that no further requests go to the coordinator.
     private func expectEnd(_ driver: ConsumerDriver) throws {
         #expect(driver.core.assignment == [] && driver.hasFailed)
         let asked = cluster.calls.count { $0.key != .fetch }
@@ -110,7 +110,7 @@ private let coordination: [KafkaError] = [
         try expectEnd(driver)
     }
 
-    /// KIP-345: of two members with the same name the earlier one is put out.
+    /// Of two members with the same instance id, the earlier one is fenced (KIP-345).
     @Test(arguments: [APIKey.joinGroup, .syncGroup, .heartbeat])
     func anotherOfTheSameNameFencesAClassicMember(key: APIKey) throws {
         cluster.refusals[key] = [.fencedInstanceID]
@@ -199,7 +199,7 @@ private let coordination: [KafkaError] = [
 
     // MARK: Subscriptions
 
-    /// The one that assigns does not wait for topics that others name and that are not there.
+    /// The group leader does not wait for nonexistent topics that other members subscribe to.
     @Test func thePatternOfTheLeaderDoesNotWaitForOthersTopics() throws {
         cluster.on(JoinGroupRequest.self) { request, _ in
             let other = MemberSubscription(memberID: "other", instanceID: nil, topics: ["gone"])
@@ -214,7 +214,7 @@ private let coordination: [KafkaError] = [
         try settle(driver)
     }
 
-    /// The one that assigns needs the metadata of topics that only others have named.
+    /// The group leader needs metadata for topics that only other members subscribe to.
     @Test func theLeaderWaitsForTheTopicsOfOthers() throws {
         var share: [UInt8] = []
         cluster.on(JoinGroupRequest.self) { [unowned cluster = self.cluster] request, _ in
@@ -281,7 +281,8 @@ private let coordination: [KafkaError] = [
         try expectEnd(driver)
     }
 
-    /// KIP-848: the one that was there first stays. It may have crashed, and is put out in time.
+    /// The existing member keeps the instance id (KIP-848). If it has crashed, it is eventually
+    /// evicted.
     @Test func aNameThatIsTakenIsToldAndTriedAgain() throws {
         cluster.refusals[.consumerGroupHeartbeat] = [.unreleasedInstanceID, .unreleasedInstanceID]
         let driver = try member(.consumer) { $0.group?.instanceID = "i" }

@@ -2,19 +2,19 @@ import ClientCore
 import KafkaProtocol
 import KafkaWire
 
-/// Members of groups that are no consumers, over one set of connections. This file sees of
-/// `ClientCore` what other targets of the package see.
+/// Group members other than consumers that share one set of connections. This file uses only the
+/// `ClientCore` API that other targets of the package can see.
 struct GroupWorkers: ClientMachine {
     enum Kind { case connect, streams }
     struct Tag {
-        /// The place in `members`.
+        /// The index in `members`.
         var member: Int
         var call: GroupCall
     }
     typealias Member = GroupMember<Tag>
     typealias Output = Never
 
-    /// What one of the members has.
+    /// The state of one member.
     struct Work {
         var peers: [Member.Peer] = []
         var assignment: [UInt8] = []
@@ -160,6 +160,6 @@ struct GroupWorkers: ClientMachine {
     mutating func metrics(now: ClientInstant) -> [ClientMetric] { network.metrics(now) }
 }
 
-// As `StreamsCore` has them, whose members these stand for.
+// Mirrors the conformances in `StreamsCore`, whose members these workers stand in for.
 extension StreamsGroupHeartbeatRequest: GroupHeartbeat {}
 extension StreamsGroupHeartbeatResponse: GroupHeartbeatAnswer {}

@@ -4,7 +4,7 @@ import Testing
 
 @testable import ClientCore
 
-/// How long connections may take to be made, and how long they are kept for nobody.
+/// Tests the connection setup timeout and the idle timeout.
 @Suite struct IdleConnectionTests {
     private let cluster = ScriptedCluster()
     private let ids = [0, 1].map { TopicPartition(topic: "t", partition: $0) }
@@ -14,7 +14,7 @@ import Testing
         cluster.add("t", leaders: [0, 1])
     }
 
-    /// A consumer that has just asked both brokers something.
+    /// Returns a consumer that has just sent a request to both brokers.
     private func driver(
         _ configure: (inout ConsumerSettings) -> Void = { _ in }
     ) throws -> ConsumerDriver {
@@ -42,7 +42,7 @@ import Testing
         #expect(connections(driver) == 2)
         try driver.run(for: .seconds(3)) { connections(driver) == 0 }
         #expect(connections(driver) == 0)
-        // That is no failure, and none is waited out.
+        // Closing an idle connection is not a failure, so there is no reconnect backoff.
         let began = driver.now
         try ask(driver, 2)
         #expect(driver.now - began < .milliseconds(50) && driver.core.takeError() == nil)
@@ -70,7 +70,7 @@ import Testing
         try ask(driver, 2)
     }
 
-    /// A request that waits for long is use enough.
+    /// A connection with a request in flight is not idle.
     @Test func aConnectionIsKeptForAnAnswer() throws {
         let driver = try driver {
             $0.network.connectionMaxIdle = .seconds(1)
@@ -82,7 +82,7 @@ import Testing
         #expect(connections(driver) == 1)
     }
 
-    /// KIP-601: each attempt gets twice the time of the one before, up to a limit.
+    /// The timeout doubles with each attempt, up to a maximum (KIP-601).
     @Test func connectingGetsMoreTimeWithEachFailure() throws {
         var settings = ConsumerSettings(
             network: .init(bootstrap: [BrokerAddress(host: "b0", port: 1)]))

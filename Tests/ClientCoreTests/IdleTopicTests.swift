@@ -4,11 +4,13 @@ import Testing
 
 @testable import ClientCore
 
-/// Topics that a client once used: to ask for one that was deleted would create it anew.
+/// Tests topics that a client no longer uses. Requesting metadata for a deleted one would recreate
+/// it.
 @Suite struct IdleTopicTests {
     private let cluster = ScriptedCluster()
 
-    /// Brokers that create topics, as `auto.create.topics.enable` has them.
+    /// The topics that the brokers auto-created, as with `auto.create.topics.enable`, and those
+    /// last requested.
     private final class Questions {
         var created: [String] = []
         var last: [String] = []
@@ -60,7 +62,7 @@ import Testing
         return ScriptedDriver(cluster, try ProducerCore(settings, seed: 1))
     }
 
-    /// Sends a record as `Producer` does: again, once the topic is known.
+    /// Sends a record as `Producer` does, retrying once the topic's metadata is known.
     private func send(
         to topic: String, _ driver: ScriptedDriver<ProducerCore>,
         within limit: Duration = .seconds(5)
@@ -101,9 +103,9 @@ import Testing
         let asked = cluster.count(.metadata)
         try driver.run(for: .seconds(3_600)) { false }
         #expect(questions.created == ["t", "u"] && questions.last == [])
-        // Once a minute, and a few times more for what is gone.
+        // Expects one request per minute, plus a few for the deleted topic.
         #expect(cluster.count(.metadata) - asked < 80)
-        // Whoever sends to it again wants it.
+        // Sending to the topic again recreates it.
         try send(to: "t", driver)
         #expect(questions.created == ["t", "u", "t"] && questions.last == ["t"])
         try send(to: "u", driver)
@@ -123,7 +125,8 @@ import Testing
         #expect(questions.last == ["used"])
     }
 
-    /// The broker knows which sequence comes next; a forgotten topic is no new one.
+    /// The broker still expects the next sequence number after the client has evicted the topic's
+    /// metadata.
     @Test func sequencesOutliveTheMetadata() throws {
         let driver = try ProducerDriver(ModelCluster(partitions: 2))
         try driver.open()
@@ -137,7 +140,7 @@ import Testing
         #expect(driver.cluster.logs[1].map(\.sequence) == [0, 1])
     }
 
-    /// A topic that was made anew has the partitions that it has now.
+    /// The producer uses the current partition count of a recreated topic.
     @Test func recordsGoToThePartitionsThatThereAre() throws {
         cluster.add("t", leaders: [0, 0, 0, 0], id: KafkaUUID(high: 2, low: 2))
         let driver = try producer { $0.network.metadataMaxAge = .seconds(5) }
@@ -147,7 +150,7 @@ import Testing
         for _ in 0..<9 { try send(to: "t", driver) }
     }
 
-    /// Questions of a consumer end, and with them the interest in their topics.
+    /// When a lookup completes, the consumer stops requesting metadata for its topic.
     @Test(arguments: [false, true])
     func aConsumerAsksOnlyForWhatItReads(isMember: Bool) throws {
         let driver = ConsumerDriver(cluster) {
@@ -163,7 +166,8 @@ import Testing
         }
         #expect(found == .success([0]))
         cluster.topics.removeAll { $0.name == "asked" }
-        // Fetches are answered without a wait, and ten minutes of them take long to compute.
+        // Fetches return immediately, so simulating ten minutes of them would be slow with a short
+        // round trip.
         driver.roundTrip = .milliseconds(200)
         try driver.run(for: .seconds(600)) { false }
         #expect(questions.created.count { $0 == "asked" } == 1)

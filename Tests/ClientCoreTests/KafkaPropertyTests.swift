@@ -2,7 +2,7 @@ import Testing
 
 @testable import ClientCore
 
-/// Each property of Kafka 4.4's clients is taken, or refused with what to do instead.
+/// Tests that every Kafka 4.4 client property is either accepted or rejected with an alternative.
 @Suite struct KafkaPropertyTests {
     private static let all = """
         bootstrap.resolve.timeout.ms bootstrap.servers client.dns.lookup client.id

@@ -4,7 +4,8 @@ import Testing
 
 @testable import ClientCore
 
-/// The bytes that members of a classic group leave with the coordinator for each other.
+/// Tests the subscription and assignment bytes that members of a classic group exchange through the
+/// coordinator.
 @Suite struct MemberBytesTests {
     private let owned = [0, 2].map { TopicPartition(topic: "t", partition: $0) }
 
@@ -20,7 +21,7 @@ import Testing
         let share = owned.reversed() + [TopicPartition(topic: "a", partition: 1)]
         let assignment = try MemberAssignment.encoded(Array(share))
         #expect(ClassicMembers.assignment(assignment).map(\.description) == ["a-1", "t-0", "t-2"])
-        // Members of other kinds, Connect's for one, write what they like.
+        // Members of other protocol types, such as Connect, use their own formats.
         for bytes: [UInt8] in [[0], [0, 1, 0x7F, 0xFF, 0xFF, 0xFF]] {
             #expect(ClassicMembers.assignment(bytes) == [] && ClassicMembers.topics(bytes) == [])
         }
@@ -31,7 +32,8 @@ import Testing
                 && share.grouped.map(\.partitions) == [[1], [0, 2]])
     }
 
-    /// Members of before KIP-429 tell what they own in the data of their assignor alone (KIP-54).
+    /// Members that predate KIP-429 report their owned partitions only in the assignor's user data
+    /// (KIP-54).
     @Test func oldStickyMembersTellWhatTheyOwn() throws {
         let bytes = try subscription(.sticky)
         var reader = WireReader(bytes.span.bytes)
@@ -46,7 +48,7 @@ import Testing
             memberID: "a", instanceID: nil, old, for: .sticky)
         #expect(sticky.owned.map(\.description) == ["t-0", "t-2", "u-1"])
         #expect(sticky.generation == 7)
-        // To other assignors these data mean nothing.
+        // Other assignors ignore this user data.
         let other = try MemberSubscription(memberID: "a", instanceID: nil, old, for: .range)
         #expect(other.owned.isEmpty && other.topics == ["u", "t"])
         #expect(throws: WireError.self) {

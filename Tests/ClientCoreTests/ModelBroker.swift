@@ -4,8 +4,8 @@ import KafkaWire
 
 @testable import ClientCore
 
-/// Two brokers in memory, as a producer sees them: leaders, logs that check sequences as Kafka
-/// does, and faults on demand.
+/// An in-memory model of two brokers for producer tests, with leaders, logs that check sequence
+/// numbers as Kafka does, and fault injection.
 final class ModelCluster {
     struct Stored: Equatable {
         var producerID: Int64
@@ -13,12 +13,12 @@ final class ModelCluster {
         var sequence: Int32
         var values: [String]
         var isTransactional = false
-        /// For the marker of a transaction's end: whether it was a commit.
+        /// For a transaction marker, whether it is a commit.
         var commits: Bool?
     }
     struct Fault {
         var error: KafkaError
-        /// Whether the batch is written nonetheless.
+        /// Whether the batch is written despite the error.
         var writes = false
     }
 
@@ -27,25 +27,25 @@ final class ModelCluster {
     var leaderEpochs: [Int32]
     var logs: [[Stored]]
     var topicError: KafkaError?
-    /// Why there is no metadata at all.
+    /// The top-level error of Metadata responses.
     var metadataError: KafkaError?
-    /// What happens to the next produced batches, in order.
+    /// The faults for the next produced batches, in order.
     var faults: [Fault?] = []
     /// `max.message.bytes` of the topic.
     var largestBatch = Int.max
-    /// Requests that came, by API.
+    /// The API key of each request received.
     var seen: [APIKey] = []
     var versionLimits: [APIKey: Int16] = [:]
-    /// What brokers do not serve.
+    /// The APIs that each broker does not serve.
     var withheld: [Int32: Set<APIKey>] = [:]
     private var nextProducerID: Int64 = 1000
     let topicID = KafkaUUID(high: 7, low: 7)
     let transactions = ModelTransactions()
-    /// SASL, for settings that ask for it.
+    /// The SASL model, for clients configured to authenticate.
     var sasl = ModelSasl()
-    /// Answers about metrics, if the brokers want any.
+    /// The telemetry model, or `nil` if the brokers collect no client metrics.
     var telemetry: ModelTelemetry?
-    /// What becomes of an answer on its way; versions are agreed on before.
+    /// Modifies a response in transit, once versions have been negotiated.
     var distort: ([UInt8]) -> [UInt8] = { $0 }
 
     init(topic: String = "t", partitions: Int) {
@@ -60,7 +60,7 @@ final class ModelCluster {
         }
     }
 
-    /// What readers of committed records see of each partition.
+    /// The values that a `read_committed` consumer sees in each partition.
     var committed: [[String]] {
         logs.map { log in
             log.indices.flatMap { index -> [String] in
@@ -84,7 +84,7 @@ final class ModelCluster {
         leaderEpochs[partition] += 1
     }
 
-    /// The answer to a frame (with its length) that came to `node`; `nil` for none.
+    /// Returns the response of `node` to a length-prefixed frame, or `nil` if there is none.
     func answer(_ frame: [UInt8], at node: Int32) throws -> [UInt8]? {
         var reader = WireReader(frame.span.bytes)
         _ = try reader.readInt32()
@@ -217,7 +217,7 @@ final class ModelCluster {
         guard leaders[partition] == node else { return (.notLeaderOrFollower, -1) }
         var fault = faults.isEmpty ? nil : faults.removeFirst()
         let header = try RecordBatchHeader(batch.span.bytes)
-        // A broker that has the batch does not refuse it.
+        // A broker that already has the batch does not reject it.
         if fault?.error == .messageTooLarge,
             logs[partition].contains(where: {
                 $0.producerID == header.producerID.rawValue && $0.epoch == header.producerEpoch
@@ -259,7 +259,7 @@ final class ModelCluster {
                     ? 0 : last.sequence + Int32(last.values.count)
                 if stored.sequence != next { return (.outOfOrderSequenceNumber, -1) }
             }
-            // Of a producer that it does not know a broker takes any sequence as the first.
+            // A broker accepts any initial sequence number from an unknown producer.
         }
         logs[partition].append(stored)
         return (fault?.error ?? .none, offset)

@@ -3,19 +3,19 @@ import KafkaSecurity
 
 @testable import ClientCore
 
-/// The brokers' side of PLAIN.
+/// The broker side of SASL/PLAIN.
 struct ModelSasl {
     var mechanisms = ["PLAIN"]
     var password = "sesame"
     var lifetime: Int64 = 0
-    /// What is said to the tokens of mechanisms other than PLAIN, in order.
+    /// The challenges returned for mechanisms other than PLAIN, in order.
     var challenges: [String] = []
-    /// Nodes that refuse whoever comes.
+    /// Nodes that reject every client.
     var closed: Set<Int32> = []
-    /// Nodes at which an authentication was asked for, in order.
+    /// The node of each authentication attempt, in order.
     private(set) var attempts: [Int32] = []
 
-    /// What the shell gives for a session.
+    /// Returns the credentials that the shell would supply for a session.
     func credentials(_ settings: SaslSettings) -> Result<SaslCredentials, ClientError> {
         switch settings {
         case .plain(let username, let password):

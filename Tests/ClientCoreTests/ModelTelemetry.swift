@@ -5,7 +5,7 @@ import Testing
 
 @testable import ClientCore
 
-/// What brokers want of a client's metrics, and what they have got.
+/// The brokers' client metrics subscription and the pushes that they have received.
 final class ModelTelemetry {
     struct Push {
         var node: Int32
@@ -14,7 +14,7 @@ final class ModelTelemetry {
         var resource: [String: String]
     }
 
-    /// A metric as a reader of OpenTelemetry's protobuf finds it.
+    /// A metric decoded from OpenTelemetry protobuf.
     struct Metric: Equatable {
         var name = ""
         var value = 0.0
@@ -29,7 +29,7 @@ final class ModelTelemetry {
     var subscription = GetTelemetrySubscriptionsResponse(
         clientInstanceID: KafkaUUID(high: 5, low: 6), subscriptionID: 9,
         pushIntervalMs: 60_000, telemetryMaxBytes: 1 << 20, requestedMetrics: ["*"])
-    /// Errors of the next answers to pushes, and to questions for the subscription.
+    /// The errors for the next push and subscription requests.
     var pushErrors: [KafkaError] = []
     var subscriptionErrors: [KafkaError] = []
     private(set) var asked: [GetTelemetrySubscriptionsRequest] = []
@@ -98,7 +98,7 @@ final class ModelTelemetry {
     }
 }
 
-/// The fields of a protobuf message, read as the encoding says.
+/// The fields of a protobuf message, decoded without a schema.
 private struct Protobuf {
     enum Value: Equatable {
         case number(UInt64)

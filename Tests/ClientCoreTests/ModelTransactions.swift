@@ -2,8 +2,8 @@ import KafkaProtocol
 import KafkaRecords
 import KafkaWire
 
-/// The coordinators of one transactional id and of one group, as a producer sees them, for
-/// transaction version 1 or 2. They survive, and may move from broker to broker.
+/// A model of the coordinators of one transactional id and one group, for transaction version 1 or
+/// 2. They never lose state and may move between brokers.
 final class ModelTransactions {
     enum State { case empty, ongoing, committed, aborted }
 
@@ -18,11 +18,11 @@ final class ModelTransactions {
     private var partitions: Set<Int32> = []
     private var pendingOffsets: [Int32: Int64] = [:]
     private(set) var committedOffsets: [Int32: Int64] = [:]
-    /// Requests that are still to hear of `CONCURRENT_TRANSACTIONS`.
+    /// The number of upcoming requests that fail with `CONCURRENT_TRANSACTIONS`.
     var concurrent = 0
-    /// What the group's coordinator says of offsets, in the place of its own.
+    /// An error that overrides the group coordinator's response to offset commits.
     var offsetError: KafkaError?
-    /// Answers of the coordinator, in order, in the place of its own.
+    /// Errors that override the coordinator's next responses, in order.
     var faults: [KafkaError] = []
     /// Writes a marker to a partition.
     var mark: (_ partition: Int32, _ producerID: Int64, _ epoch: Int16, _ commits: Bool) -> Void =
@@ -68,7 +68,7 @@ final class ModelTransactions {
         return .init(producerID: producerID, producerEpoch: epoch)
     }
 
-    /// The coordinator gives up on the open transaction (`transaction.timeout.ms`).
+    /// Aborts the open transaction, as when `transaction.timeout.ms` expires.
     func timeOut() {
         guard state == .ongoing else { return }
         if level < 2 { epoch += 1 }
@@ -177,7 +177,7 @@ final class ModelTransactions {
         }
     }
 
-    /// What a broker asks before it writes a transactional batch.
+    /// Verifies a transactional batch, as a broker does before it writes one.
     func verify(
         _ id: Int64, _ epoch: Int16, _ partition: Int32, _ version: Int16
     ) -> KafkaError? {

@@ -4,11 +4,11 @@ import Testing
 
 @testable import ClientCore
 
-/// Connections, versions and metadata, as any client has them.
+/// Tests the connection, version and metadata handling that all clients share.
 @Suite struct NetworkTests {
     private let long = String(repeating: "x", count: Int(Int16.max) + 1)
 
-    /// A consumer's wait for a topic, and what it comes to.
+    /// Looks up a topic's partitions through a consumer and returns the result.
     private func partitions(of topic: String, _ driver: ConsumerDriver) throws -> Result<
         [Int32], ClientError
     > {
@@ -22,7 +22,7 @@ import Testing
         return try #require(end)
     }
 
-    /// Those refuse the version of ApiVersions that they do not know in the one that all know.
+    /// Such brokers reject an unknown ApiVersions version with a version 0 response.
     @Test func brokersFromBeforeKIP511AreAskedAgain() throws {
         let cluster = ScriptedCluster()
         cluster.isOld = true
@@ -59,7 +59,7 @@ import Testing
         #expect(what.hasPrefix("metadata of t; bootstrap server"), "\(what)")
     }
 
-    /// KIP-1102: a broker that is none of the cluster's any more says so.
+    /// A broker that no longer belongs to the cluster returns `REBOOTSTRAP_REQUIRED` (KIP-1102).
     @Test(arguments: [true, false])
     func aBrokerMaySendItsClientsBackToTheBeginning(rebootstraps: Bool) throws {
         let cluster = ScriptedCluster()
@@ -78,7 +78,7 @@ import Testing
         #expect(cluster.count(.metadata) == asked + 1)
     }
 
-    /// A client has as many names as users make up; the protocol has room for 32 KiB.
+    /// Users can pass names of any length, but the protocol limits a string to 32 KiB.
     @Test func aTopicThatCannotBeNamedIsInvalidAndNoTroubleToOthers() throws {
         let cluster = ScriptedCluster()
         cluster.add("t", leaders: [0])
@@ -103,7 +103,7 @@ import Testing
         #expect(value.count < 30 && cluster.calls.isEmpty)
     }
 
-    /// Certificates are renewed; but whoever waits is told at once.
+    /// The certificate may be renewed later, but pending calls fail immediately.
     @Test(arguments: [
         SecurityFailure.untrustedCertificate("expired"), .wrongHostName("b"), .tls("no version"),
     ])
@@ -119,7 +119,7 @@ import Testing
         #expect(try partitions(of: "t", driver) == .success([0]))
     }
 
-    /// A socket may have had something to say when the client was done with it.
+    /// Socket events may arrive after the client has discarded the connection.
     @Test func whatIsHeardOfConnectionsThatAreGoneMeansNothing() throws {
         let cluster = ScriptedCluster()
         cluster.add("t", leaders: [0])

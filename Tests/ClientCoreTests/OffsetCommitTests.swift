@@ -4,7 +4,7 @@ import Testing
 
 @testable import ClientCore
 
-/// Committing offsets and looking them up, for a consumer that assigns itself or is a member.
+/// Tests committing and fetching offsets, with manual assignment and with group membership.
 @Suite struct OffsetCommitTests {
     private let cluster = ScriptedCluster()
     private let id = TopicPartition(topic: "t", partition: 0)
@@ -26,7 +26,7 @@ import Testing
         return driver
     }
 
-    /// One that is a member, with the partition at some position.
+    /// Returns a group member that owns the partition and has a position in it.
     private func member() throws -> ConsumerDriver {
         let driver = try driver()
         try driver.core.subscribe(.topics(["t"]), now: driver.now)
@@ -72,7 +72,7 @@ import Testing
         #expect(driver.committed(2) == .some(nil))
     }
 
-    /// The member is not what it took itself for: it joins again.
+    /// The member's id or generation is stale, so it rejoins.
     @Test(arguments: [KafkaError.illegalGeneration, .unknownMemberID, .rebalanceInProgress])
     func aMemberWhoseCommitIsRefusedRejoins(error: KafkaError) throws {
         let driver = try member()
@@ -100,7 +100,7 @@ import Testing
         #expect(driver.committed(1) == .some(nil) && cluster.count(.offsetCommit) == 0)
     }
 
-    /// The protocol has no more than 32 KiB for them.
+    /// The protocol limits offset metadata to 32 KiB.
     @Test func metadataThatCannotBeSentIsTold() throws {
         let driver = try driver()
         let metadata = String(repeating: "x", count: Int(Int16.max) + 1)
@@ -149,7 +149,7 @@ import Testing
         #expect(driver.core.takeError() == nil)
     }
 
-    /// Who may not use the group is told so, and does not ask for its coordinator for ever.
+    /// An unauthorized client gets the error and does not retry FindCoordinator forever.
     @Test func aGroupThatMayNotBeUsedEndsWhatWasAsked() throws {
         cluster.refusals[.findCoordinator] = Array(repeating: .groupAuthorizationFailed, count: 999)
         let driver = try driver()
@@ -167,7 +167,7 @@ import Testing
         #expect(cluster.count(.findCoordinator) == 1)
     }
 
-    /// A member loses what it has; who assigned itself does not.
+    /// A group member loses its partitions, but a manual assignment is kept.
     @Test func whatTheUserAssignedStaysWhenTheGroupFails() throws {
         cluster.refusals[.offsetFetch] = [.groupAuthorizationFailed]
         let other = TopicPartition(topic: "t", partition: 1)
@@ -198,7 +198,7 @@ import Testing
         #expect(cluster.count(.findCoordinator) < 20)
     }
 
-    /// Whoever seeks while the committed offset is being looked up has chosen.
+    /// A seek during the lookup of the committed offset takes precedence.
     @Test func aSeekIsNotUndoneByTheCommittedOffset() throws {
         let driver = try driver()
         try driver.core.assign([id], now: driver.now)

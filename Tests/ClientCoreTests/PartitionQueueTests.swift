@@ -24,8 +24,8 @@ import Testing
         queue.succeeded(batch)
     }
 
-    /// After the leader has moved, the answers of the new one overtake those of the old one, which
-    /// may never come. The broker forgets the oldest batch with the fifth after it.
+    /// After a leader change, the new leader's responses overtake the old leader's, which may never
+    /// arrive. The broker forgets the oldest batch when it receives the fifth batch after it.
     @Test func batchesThatWereAcknowledgedOutOfOrderCount() throws {
         for number in 0..<12 {
             queue.waiting.append(

@@ -37,7 +37,7 @@ import Testing
             sticky.count(1, limit: 100)
             #expect(sticky.current == nil)
         }
-        // One to ten.
+        // The expected ratio is one to ten.
         #expect((50...150).contains(counts[0]))
     }
 }

@@ -58,7 +58,7 @@ import Testing
         #expect(driver.cluster.values == [["a", "b", "c"]])
     }
 
-    /// In another epoch it would be written again.
+    /// Resending the batch in a new epoch could duplicate it.
     @Test func aBatchThatMayBeWrittenIsNotSentToABrokerThatLostTrack() throws {
         let driver = try ProducerDriver(ModelCluster(partitions: 1)) { $0.batchSize = 1 }
         try driver.open()
@@ -76,7 +76,8 @@ import Testing
         #expect(driver.cluster.logs[0].map(\.epoch) == [0, 0, 1])
     }
 
-    /// A broker knows five batches again: a sixth would have it forget the one in doubt.
+    /// A broker deduplicates only the last five batches, so a sixth would evict the one whose
+    /// outcome is unknown.
     @Test func nothingNewIsSentWhileItMayMakeTheBrokerForgetABatchInDoubt() throws {
         let driver = try ProducerDriver(ModelCluster(partitions: 1)) { $0.batchSize = 1 }
         try driver.open()
@@ -203,7 +204,7 @@ import Testing
         driver.core.waitForTopic("t", waiter: 10, now: driver.now)
         try driver.run(for: .seconds(2)) { driver.resumed[10] != nil }
         #expect(driver.resumed[10]??.kafkaError == .topicAuthorizationFailed)
-        // What was refused once is asked for again.
+        // The producer requests the topic again after an earlier rejection.
         cluster.topicError = nil
         driver.core.waitForTopic("t", waiter: 11, now: driver.now)
         try driver.run(for: .seconds(2)) { driver.resumed[11] != nil }
@@ -261,7 +262,7 @@ import Testing
         }
     }
 
-    /// Whatever happens on the way: what was acknowledged is there, once and in order.
+    /// Despite random faults, every acknowledged record is in the log exactly once and in order.
     @Test(arguments: 1...150)
     func noRecordIsLostDoubledOrOutOfOrder(seed: UInt64) throws {
         var random = SplitMix64(seed: seed)

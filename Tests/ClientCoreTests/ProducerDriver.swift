@@ -10,18 +10,18 @@ final class ProducerDriver {
     var core: ProducerCore
     let cluster: ModelCluster
     var now = ClientInstant(nanoseconds: 1)
-    /// Ends of records that the handlers were told.
+    /// The results delivered to record handlers.
     private let ends = RecordEnds()
     var delivered: [UInt64: RecordMetadata] = [:]
     var failed: [UInt64: ClientError] = [:]
     var resumed: [UInt64: ClientError?] = [:]
     var flushed: Set<UInt64> = []
-    /// Calls about transactions that have ended.
+    /// The results of completed transaction calls.
     var ended: [UInt64: ClientError?] = [:]
     var calls: [UInt64] = []
-    /// Requests on their way, in order, by connection.
+    /// The requests in transit, in order, each with its connection.
     var requests: [(id: ConnectionID, frame: [UInt8])] = []
-    /// Answers on their way.
+    /// The responses in transit.
     var answers: [(id: ConnectionID, frame: [UInt8])] = []
     private var nodes: [ConnectionID: Int32] = [:]
     var isUnreachable = false
@@ -53,10 +53,10 @@ final class ProducerDriver {
         return waiter
     }
 
-    /// Advances the core and takes what comes out, without carrying anything.
+    /// Advances the core and collects its outputs, without delivering any message.
     func step() throws {
         repeat {
-            // Shells seal batches apart; the core does what was not done.
+            // A shell seals batches outside the core; the core seals any that remain.
             steps += 1
             if steps.isMultiple(of: 2) { for work in core.takeWork(now: now) { work.run() } }
             core.advance(now: now)
@@ -64,7 +64,7 @@ final class ProducerDriver {
         } while try perform(core.takeEffects())
     }
 
-    /// Whether there was anything that the core hears of at once.
+    /// Performs the effects. Returns whether any of them immediately passed an event to the core.
     private func perform(_ effects: [ConnectionEffect]) throws -> Bool {
         var isNews = false
         for effect in effects {
@@ -115,14 +115,14 @@ final class ProducerDriver {
         answers.removeAll { $0.id == id }
     }
 
-    /// The connection ends, with all that is on its way.
+    /// Drops a connection and all messages in transit on it.
     func drop(_ id: ConnectionID) {
         forget(id)
         core.handle(.closed(id, reason: "dropped"), now: now)
     }
     var connections: [ConnectionID] { nodes.keys.sorted() }
 
-    /// The first request arrives and is answered.
+    /// Delivers the first request and queues its response.
     func carryRequest() throws {
         guard !requests.isEmpty else { return }
         let (id, frame) = requests.removeFirst()
@@ -130,14 +130,14 @@ final class ProducerDriver {
         if let answer = try cluster.answer(frame, at: node) { answers.append((id, answer)) }
     }
 
-    /// The first answer arrives.
+    /// Delivers the first response.
     func carryAnswer() {
         guard !answers.isEmpty else { return }
         let (id, frame) = answers.removeFirst()
         core.handle(.received(id, frame), now: now)
     }
 
-    /// Lets time and messages flow until `isDone`, or for so long.
+    /// Delivers messages and advances time until `isDone` returns true or `limit` elapses.
     func run(for limit: Duration = .seconds(60), until isDone: () -> Bool) throws {
         let end = now + limit
         while !isDone(), now <= end {
@@ -154,7 +154,7 @@ final class ProducerDriver {
         }
     }
 
-    /// Makes the topic known.
+    /// Loads the topic's metadata.
     func open() throws {
         core.waitForTopic(cluster.topic, waiter: 0, now: now)
         try run { resumed[0] != nil }
@@ -163,7 +163,7 @@ final class ProducerDriver {
     }
 }
 
-/// What handlers were told, in order.
+/// The results delivered to record handlers, in order.
 private final class RecordEnds: Sendable {
     typealias End = (waiter: UInt64, result: Result<RecordMetadata, ClientError>)
     private let ends = Mutex<[End]>([])

@@ -5,7 +5,7 @@ import Testing
 
 @testable import ClientCore
 
-/// What a producer does not take, and what it tells of what brokers do not.
+/// Tests which records a producer rejects, and how it reports broker errors.
 @Suite struct ProducerRefusalTests {
     private func append(
         _ record: ProducerRecord, _ driver: ProducerDriver
@@ -41,7 +41,8 @@ import Testing
         #expect(ProducerRecord(topic: "t", value: "v").key == nil)
     }
 
-    /// KIP-480, KIP-794: a batch's worth goes to one partition, and none to one without a leader.
+    /// A full batch of keyless records goes to one partition, never to one without a leader
+    /// (KIP-480, KIP-794).
     @Test func recordsWithoutAKeyStayTogether() throws {
         let cluster = ModelCluster(partitions: 4)
         cluster.leaders[2] = -1
@@ -54,7 +55,7 @@ import Testing
         try driver.run { driver.delivered.count == 400 }
         #expect(cluster.values[2].isEmpty)
         #expect([0, 1, 3].allSatisfy { cluster.values[$0].count > 20 })
-        // A record seldom goes elsewhere than the one before it.
+        // Consecutive records rarely go to different partitions.
         let order = cluster.values.enumerated().flatMap { partition, values in
             values.compactMap { Int($0) }.map { ($0, partition) }
         }.sorted { $0.0 < $1.0 }
@@ -138,7 +139,7 @@ import Testing
         #expect(driver.connections.isEmpty)
     }
 
-    /// The batches of one request cannot be sent, while those of another one are ready.
+    /// One request's batches cannot be sent while another request's batches are ready.
     @Test(arguments: [Int32(0), 1])
     func oneBrokerThatDoesNotServeEndsTheRequestsToOthers(broker: Int32) throws {
         let cluster = ModelCluster(partitions: 2)
@@ -147,7 +148,7 @@ import Testing
         try driver.open()
         let brokers = (0..<2).map { NodeKey.broker(BrokerID($0)) }
         try driver.run {
-            // Those that are not ready are connected to.
+            // `isReady` starts connecting to a broker that is not ready.
             brokers.map { driver.core.network.isReady($0, now: driver.now) } == [true, true]
         }
         let waiters = (0..<2).compactMap { driver.append("a", partition: $0) }
@@ -181,7 +182,7 @@ import Testing
 
     // MARK: Epochs
 
-    /// KIP-360: past the last epoch a producer goes on under another id.
+    /// When its epoch is exhausted, a producer continues with a new producer id (KIP-360).
     @Test func afterTheLastEpochComesAnotherProducer() throws {
         let driver = try ProducerDriver(ModelCluster(partitions: 1)) { $0.batchSize = 1 }
         try driver.open()
@@ -199,7 +200,7 @@ import Testing
     }
 }
 
-/// What a producer makes of the details of a refusal.
+/// Tests how a producer handles the details of an error response.
 @Suite struct ProduceAnswerTests {
     private let cluster = ScriptedCluster()
 
@@ -223,7 +224,7 @@ import Testing
         }
     }
 
-    /// Sends one record; its end is told as an error, or `nil` for a success.
+    /// Sends one record. Returns its error, or `nil` on success.
     private func send() throws -> ClientError? {
         var settings = ProducerSettings(
             network: NetworkSettings(bootstrap: ScriptedCluster.bootstrap))
@@ -245,12 +246,12 @@ import Testing
         }
     }
 
-    /// KIP-951; an address that cannot be is none.
+    /// The producer follows the leader hint unless its address is invalid (KIP-951).
     @Test(arguments: [Int32(9092), 70_000])
     func theNewLeaderOfARefusalIsFollowed(port: Int32) throws {
         let isUsable = port == 9092
         answer(endpoints: [.init(nodeID: 2, host: "b2", port: port)]) { [cluster] node in
-            // The metadata will have the new leader only once it was asked for again.
+            // The new leader appears only in the next Metadata response.
             if !isUsable { cluster.add("t", leaders: [1], epoch: 5) }
             return .init(
                 errorCode: node == 0 ? KafkaError.notLeaderOrFollower.code : 0,
@@ -261,7 +262,7 @@ import Testing
         #expect(cluster.count(.metadata) == (isUsable ? 1 : 2))
     }
 
-    /// A broker that does not know yet that the leader is back has no address for it.
+    /// A broker that has not yet seen the leader return has no address for it.
     @Test func aLeaderWithoutAnAddressIsAskedForAgain() throws {
         cluster.brokers = [0]
         cluster.add("t", leaders: [1])
@@ -276,7 +277,7 @@ import Testing
         #expect(cluster.count(.metadata) == 2)
     }
 
-    /// KIP-467: which record of a batch the broker does not take, and why.
+    /// The error identifies the rejected record and the reason (KIP-467).
     @Test func theRecordThatSpoilsABatchIsNamed() throws {
         answer { _ in
             .init(

@@ -2,7 +2,7 @@ import Testing
 
 @testable import ClientCore
 
-/// Settings by their names in Kafka.
+/// Tests configuring clients with Kafka's property names.
 @Suite struct PropertyNameTests {
     private let bootstrap = ["bootstrap.servers": "b:9092"]
 
@@ -15,7 +15,7 @@ import Testing
         let near = bootstrap.merging(["fetch.min.byte": "1"]) { $1 }
         let error = #expect(throws: ClientError.self) { try ConsumerSettings(properties: near) }
         #expect("\(error as Any)".contains("did you mean fetch.min.bytes?"))
-        // Those of another kind of client are not known either.
+        // Properties of another kind of client are also unknown.
         #expect(throws: ClientError.self) {
             try AdminSettings(properties: bootstrap.merging(["acks": "all"]) { $1 })
         }
@@ -53,7 +53,7 @@ import Testing
         }
     }
 
-    /// A value that cannot be, and what is said of it.
+    /// An invalid value and the expected reason for its rejection.
     struct Refused: Sendable, CustomTestStringConvertible {
         var key: String
         var value: String
@@ -117,7 +117,8 @@ import Testing
         }
     }
 
-    /// KIP-1102: brokers that are there, and give no metadata, are forgotten in time.
+    /// The client eventually rebootstraps if its brokers are reachable but return no metadata
+    /// (KIP-1102).
     @Test(arguments: [true, false])
     func brokersThatGiveNoMetadataAreForgotten(rebootstraps: Bool) throws {
         let cluster = ModelCluster(partitions: 1)
@@ -136,7 +137,7 @@ import Testing
             if hasBegunAnew, first == nil { first = driver.now }
             return first != nil
         }
-        // Refusals are waited out, however old the metadata has become.
+        // The client backs off after errors, however stale its metadata is.
         #expect(cluster.seen.count - asked < 100)
         if rebootstraps {
             let pause = try #require(first) - began

@@ -4,7 +4,7 @@ import Testing
 
 @testable import ClientCore
 
-/// A static member that leads its group and comes back: the assignment stays (KIP-814).
+/// Tests that the assignment is kept when a static group leader rejoins (KIP-814).
 @Suite struct ReturningLeaderTests {
     private let cluster = ScriptedCluster()
     private let first = TopicPartition(topic: "t", partition: 0)

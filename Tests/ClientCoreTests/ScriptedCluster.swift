@@ -4,23 +4,22 @@ import KafkaWire
 
 @testable import ClientCore
 
-/// Brokers that say what a test has them say: one answer for each API, which they serve only while
-/// they have one.
+/// Brokers with scripted responses. Each API has one handler and is served only while it has one.
 final class ScriptedCluster {
     struct Call: Equatable {
         var key: APIKey
         var version: Int16
-        /// Who was asked: broker `n` listens on `bn:9092`.
+        /// The broker that received the request. Broker `n` listens on `bn:9092`.
         var node: Int32
     }
 
     var brokers: [Int32] = [0, 1]
     var topics: [MetadataResponse.MetadataResponseTopic] = []
-    /// Versions that are served at most.
+    /// The maximum version served for each API.
     var limits: [APIKey: Int16] = [:]
-    /// Whether any version of ApiVersions but the first is refused, as by brokers before 2.4.
+    /// Whether ApiVersions is rejected in any version but 0, as by brokers before 2.4.
     var isOld = false
-    /// What is said of the next requests of an API, in order, before all is well.
+    /// The errors for the next requests of each API, in order. Later requests succeed.
     var refusals: [APIKey: [KafkaError]] = [:]
     private(set) var calls: [Call] = []
     private typealias Answer = (inout WireReader, Call) throws -> (any KafkaResponse)?
@@ -41,13 +40,13 @@ final class ScriptedCluster {
 
     // MARK: What is said
 
-    /// Has requests answered; those that `answer` has nothing to say to are not.
+    /// Sets the handler for an API. If `answer` returns `nil`, no response is sent.
     func on<R: KafkaRequest>(_: R.Type, _ answer: @escaping (R, Call) throws -> R.Response?) {
         answers[R.apiKey] = { reader, call in
             try answer(R(from: &reader, version: call.version), call)
         }
     }
-    /// The API is served no longer.
+    /// Stops serving an API.
     func off(_ key: APIKey) { answers[key] = nil }
 
     func add(
@@ -63,15 +62,15 @@ final class ScriptedCluster {
                 }))
     }
 
-    /// The next refusal of a request, 0 when there is none.
+    /// Consumes and returns the next scripted error code for an API, or 0 if there is none.
     func refusal(_ key: APIKey) -> Int16 {
         refusals[key, default: []].isEmpty ? 0 : refusals[key, default: []].removeFirst().code
     }
-    /// Whether all refusals have been said.
+    /// Whether all scripted errors have been returned.
     var hasRefused: Bool { refusals.values.allSatisfy(\.isEmpty) }
 
     func count(_ key: APIKey) -> Int { calls.count { $0.key == key } }
-    /// Who was asked, in order.
+    /// Returns the brokers that received requests for an API, in order.
     func nodes(_ key: APIKey) -> [Int32] { calls.filter { $0.key == key }.map(\.node) }
 
     private var versions: ApiVersionsResponse {
@@ -102,7 +101,7 @@ final class ScriptedCluster {
 
     // MARK: Frames
 
-    /// The answer to a frame (with its length) that came to `node`; `nil` for none.
+    /// Returns the response of `node` to a length-prefixed frame, or `nil` if there is none.
     func answer(_ frame: [UInt8], at node: Int32) throws -> [UInt8]? {
         var reader = WireReader(frame.span.bytes)
         _ = try reader.readInt32()
@@ -117,7 +116,7 @@ final class ScriptedCluster {
         let call = Call(key: key, version: version, node: node)
         calls.append(call)
         guard let message = try answers[key]?(&reader, call) else { return nil }
-        // What an old broker refuses, it refuses in the version that all know.
+        // An old broker rejects ApiVersions with a version 0 response.
         let told = key == .apiVersions && isOld ? 0 : version
         var writer = WireWriter()
         try ResponseHeader(correlationID: header.correlationID).encode(
@@ -133,13 +132,13 @@ final class ScriptedDriver<Core: ClientMachine> {
     let cluster: ScriptedCluster
     var now = ClientInstant(nanoseconds: 1)
     private(set) var outputs: [Core.Output] = []
-    /// What the user does on hearing of something.
+    /// The application's reaction to each output.
     var react: (inout Core, Core.Output, ClientInstant) -> Void = { _, _, _ in }
-    /// Brokers that cannot be connected to.
+    /// Brokers to which connections fail.
     var unreachable: Set<Int32> = []
-    /// Why connections are not made, if that is for want of trust.
+    /// If set, connections fail with this security error.
     var distrust: SecurityFailure?
-    /// What the shell gives for a session.
+    /// Returns the credentials that the shell would supply for a session.
     var credentials: (SaslSettings) -> Result<SaslCredentials, ClientError> = { _ in
         .failure(.security(.noCredentials("none")))
     }
@@ -152,7 +151,7 @@ final class ScriptedDriver<Core: ClientMachine> {
         self.core = core
     }
 
-    /// Has done all that is due.
+    /// Runs all work that is due.
     private func step() {
         var isNews = true
         while isNews {
@@ -166,7 +165,7 @@ final class ScriptedDriver<Core: ClientMachine> {
         }
     }
 
-    /// Whether the core hears of it at once.
+    /// Performs an effect. Returns whether it immediately passed an event to the core.
     private func perform(_ effect: ConnectionEffect) -> Bool {
         switch effect {
         case .connect(let id, let address):
@@ -191,7 +190,7 @@ final class ScriptedDriver<Core: ClientMachine> {
         return false
     }
 
-    /// All connections to the broker end.
+    /// Drops all connections to a broker.
     func drop(_ node: Int32) {
         for id in nodes.keys.sorted() where nodes[id] == node {
             nodes[id] = nil
@@ -199,7 +198,8 @@ final class ScriptedDriver<Core: ClientMachine> {
         }
     }
 
-    /// What was sent arrives and is answered; else time passes until something is due.
+    /// Delivers the sent requests and their responses or, if there are none, advances time to the
+    /// next deadline.
     private func round() throws {
         step()
         let sent = requests
@@ -219,7 +219,7 @@ final class ScriptedDriver<Core: ClientMachine> {
         step()
     }
 
-    /// Lets time and messages flow until `isDone`, or for so long.
+    /// Delivers messages and advances time until `isDone` returns true or `limit` elapses.
     func run(for limit: Duration = .seconds(20), until isDone: () throws -> Bool) throws {
         let end = now + limit
         while try !isDone(), now <= end { try round() }

@@ -8,8 +8,8 @@ import Testing
 typealias ConsumerDriver = ScriptedDriver<ConsumerCore>
 
 extension ScriptedCluster {
-    /// What a consumer and a group of one need, all of it well but for `refusals`. Logs are empty,
-    /// and nothing has been committed.
+    /// Serves the APIs that a consumer and a single-member group need. Requests succeed except for
+    /// `refusals`. Logs are empty, and no offsets are committed.
     func serveConsumers() {
         serveReading()
         serveGroups()
@@ -58,7 +58,7 @@ extension ScriptedCluster {
         }
     }
 
-    /// What is answered of each partition that is fetched.
+    /// Sets the fetch response for each requested partition.
     func read(
         _ answer:
             @escaping (FetchRequest.FetchPartition, Call) throws -> FetchResponse.PartitionData
@@ -110,7 +110,7 @@ extension ScriptedCluster {
 }
 
 extension ScriptedDriver where Core == ConsumerCore {
-    /// A consumer that begins with the first record, and heeds revocations at once.
+    /// Creates a consumer that starts at the earliest offset and completes revocations immediately.
     convenience init(
         _ cluster: ScriptedCluster, _ configure: (inout ConsumerSettings) -> Void = { _ in }
     ) {
@@ -125,12 +125,12 @@ extension ScriptedDriver where Core == ConsumerCore {
         }
     }
 
-    /// Where the consumer stands in its group.
+    /// The consumer's membership state.
     var isStable: Bool { core.group?.member.isStable == true }
     var hasFailed: Bool { if case .failed? = core.group?.member.state { true } else { false } }
     var isAway: Bool { if case .left? = core.group?.member.state { true } else { false } }
 
-    /// The values of all records that are there to be read.
+    /// Returns the values of all buffered records.
     func read() throws -> [String] {
         var values: [String] = []
         while let chunk = core.takeChunk() {
@@ -146,7 +146,7 @@ extension ScriptedDriver where Core == ConsumerCore {
         return values
     }
 
-    /// Runs until an error is told, and gives that.
+    /// Runs until the consumer reports an error, and returns it.
     func error(within limit: Duration = .seconds(20)) throws -> ClientError {
         var error: ClientError?
         try run(for: limit) {
@@ -156,13 +156,13 @@ extension ScriptedDriver where Core == ConsumerCore {
         return try #require(error)
     }
 
-    /// The end of a commit, once it is there.
+    /// Returns the result of a commit, or `nil` while it is pending.
     func committed(_ waiter: UInt64) -> ClientError?? {
         for case .committed(waiter, let error) in outputs { return .some(error) }
         return nil
     }
 
-    /// The end of a question for committed offsets, once it is there.
+    /// Returns the result of a lookup of committed offsets, or `nil` while it is pending.
     func fetched(
         _ waiter: UInt64
     ) -> Result<[TopicPartition: CommittedOffset], ClientError>? {
@@ -170,7 +170,7 @@ extension ScriptedDriver where Core == ConsumerCore {
         return nil
     }
 
-    /// The end of a question for offsets, once it is there.
+    /// Returns the result of an offset lookup, or `nil` while it is pending.
     func found(_ waiter: UInt64) -> Result<[TopicPartition: FoundOffset], ClientError>? {
         for case .offsets(waiter, let result) in outputs { return result }
         return nil

@@ -2,7 +2,7 @@ import Testing
 
 @testable import ClientCore
 
-/// Values of settings as people write them, and those that follow others until they are set.
+/// Tests parsing of setting values, and defaults that derive from other settings.
 @Suite struct SettingValueTests {
     private let bootstrap = ["bootstrap.servers": "b:1"]
     private func producer(_ properties: [String: String]) throws -> ProducerSettings {

@@ -5,7 +5,7 @@ import Testing
 
 @testable import ClientCore
 
-/// Metrics for the cluster (KIP-714), against brokers that want them.
+/// Tests pushing client metrics (KIP-714) to brokers that subscribe to them.
 @Suite struct TelemetryTests {
     private let telemetry = ModelTelemetry()
     private let cluster = ModelCluster(partitions: 2)
@@ -20,7 +20,7 @@ import Testing
         return driver
     }
 
-    /// The time of day is 1000 s when the model's clock begins.
+    /// Takes a metrics sample. The wall clock reads 1000 s when the model's clock starts.
     private func measure(_ driver: ProducerDriver) {
         let timestamp = 1_000_000 + driver.now.nanoseconds / 1_000_000
         _ = driver.core.takeMeasures(now: driver.now, timestamp: timestamp)
@@ -32,7 +32,7 @@ import Testing
         measure(driver)
     }
 
-    /// Has what is on its way arrive, while no time passes.
+    /// Delivers all messages in transit without advancing time.
     private func settle(_ driver: ProducerDriver) throws {
         try driver.step()
         while !driver.requests.isEmpty || !driver.answers.isEmpty {
@@ -84,7 +84,7 @@ import Testing
         #expect(telemetry.asked.count == 1)
     }
 
-    /// What the cluster is told, the user may ask for.
+    /// The application can query the same metrics that are pushed to the cluster.
     @Test func theUserIsToldTheSame() throws {
         let driver = try driver()
         try send(10, driver)
@@ -236,7 +236,7 @@ import Testing
         #expect(disabled == .failure(.invalidState("enable.metrics.push is false")))
     }
 
-    /// What a broker says of quotas in any answer mutes its connection.
+    /// A throttle time in any response mutes the connection.
     @Test func silenceIsKeptForQuotas() throws {
         telemetry.subscription.throttleTimeMs = 5_000
         telemetry.subscription.requestedMetrics = []
@@ -259,7 +259,7 @@ import Testing
                 == [.success(telemetry.subscription.clientInstanceID)])
     }
 
-    /// Averages and rates are of the spans that deltas are told of, and so begin with the first.
+    /// Averages and rates cover the same intervals as deltas, so they start with the first delta.
     @Test func deltasBeginWhenTheyAreFirstAskedFor() throws {
         let driver = try driver()
         try send(10, driver)
@@ -287,7 +287,7 @@ import Testing
         #expect(driver.core.telemetry.takeAnswers().map(\.result) == [.failure(error)])
     }
 
-    /// A push that is under way is not the last one: what came since goes after it.
+    /// An in-flight push is not the terminating one; another push follows with the newer data.
     @Test func theEndWaitsForThePushThatIsUnderWay() throws {
         let driver = try driver()
         try driver.run(for: .seconds(100)) {

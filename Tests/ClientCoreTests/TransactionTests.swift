@@ -120,7 +120,7 @@ import Testing
         #expect(driver.cluster.committed[0] == ["b"])
     }
 
-    /// A transaction with the record `a`, after which no broker can be reached.
+    /// Writes the record `a` in a transaction and then makes all brokers unreachable.
     private func writeAndLoseAllBrokers(_ driver: ProducerDriver) throws {
         #expect(try driver.begin() == nil)
         driver.append("a")
@@ -169,7 +169,7 @@ import Testing
         #expect(driver.cluster.committed[0] == [])
     }
 
-    /// What the coordinator of the transaction does not allow.
+    /// Each argument is an error with which the transaction coordinator rejects the partition.
     @Test(arguments: [KafkaError.topicAuthorizationFailed, .invalidTxnState, .invalidRequest])
     func aPartitionThatCannotBeAddedLeavesOnlyTheAbort(error: KafkaError) throws {
         let driver = try driver(1)
@@ -200,7 +200,7 @@ import Testing
         #expect(try driver.begin() == driver.failed[waiter])
     }
 
-    /// KIP-360: the id was forgotten while it was not used (`transactional.id.expiration.ms`).
+    /// The idle transactional id has expired (`transactional.id.expiration.ms`, KIP-360).
     @Test func aProducerThatWasForgottenBeginsAsANewOne() throws {
         let driver = try driver(1) { $0.batchSize = 1 }
         #expect(try driver.begin() == nil)
@@ -217,8 +217,8 @@ import Testing
         #expect(driver.cluster.committed[0] == ["a"])
     }
 
-    /// Whoever committed was told that it took too long. What the coordinator then does not commit
-    /// is aborted, so that the next transaction has nothing in it of this one.
+    /// The commit has already timed out for its caller. If the coordinator then rejects it, the
+    /// producer aborts, so that none of its records end up in the next transaction.
     @Test func aCommitThatNobodyWaitsForAnyMoreMayBecomeAnAbort() throws {
         let driver = try driver(2) { $0.maxBlock = .seconds(5) }
         try writeAndLoseAllBrokers(driver)
@@ -248,8 +248,8 @@ import Testing
         }
     }
 
-    /// Whatever happens on the way: readers of committed records see all of a transaction or
-    /// nothing, and all of those whose commit was acknowledged, in order.
+    /// Despite random faults, `read_committed` consumers see each transaction completely or not at
+    /// all, and see every acknowledged commit in order.
     @Test(arguments: 1...120)
     func aTransactionIsSeenAsAWholeOrNotAtAll(seed: UInt64) throws {
         let cluster = ModelCluster(partitions: 3)
@@ -304,7 +304,7 @@ extension ProducerDriver {
     }
 }
 
-/// Transactions under faults, and what must be seen of them.
+/// Runs transactions under random faults and checks which records are visible.
 private struct TransactionChaos {
     let driver: ProducerDriver
     private var random: SplitMix64
@@ -320,11 +320,11 @@ private struct TransactionChaos {
         random = SplitMix64(seed: seed)
     }
 
-    /// One transaction from its beginning to its end.
+    /// Runs one complete transaction.
     mutating func transaction(_ number: Int, _ group: ConsumerGroupMetadata) throws {
         let beginning = try driver.begin()
         guard beginning == nil else {
-            // A commit whose answer did not come in time still stands in the way.
+            // A commit that timed out is still pending and blocks the next transaction.
             if case .timedOut? = beginning { return }
             isFenced = true
             Issue.record("seed \(seed): \(String(describing: beginning))")
@@ -367,7 +367,7 @@ private struct TransactionChaos {
         }
     }
 
-    /// Something happens, mostly that messages arrive.
+    /// Runs one random event, usually the delivery of a message.
     private mutating func disturb() throws {
         let cluster = driver.cluster
         switch Int.random(in: 0..<24, using: &random) {

@@ -181,7 +181,7 @@ import Testing
             let quorum = try await admin.describeQuorum()
             #expect(quorum.leader.rawValue >= 0 && !quorum.voters.isEmpty)
         } catch .unsupportedRequest {
-            // Nor does one that serves no DescribeQuorum.
+            // A node that does not serve DescribeQuorum does not advertise it.
         }
         do {
             let set = try await admin.alterClientQuotas([entity: ["producer_byte_rate": 1024]])

@@ -6,8 +6,8 @@ import MartletClient
 import Synchronization
 import Testing
 
-/// Lengths and iteration counts out of range, over real connections: what is sent is refused with
-/// a reason, before it costs anything.
+/// Tests over real connections that out-of-range lengths and iteration counts are rejected with a
+/// reason before they consume resources.
 @Suite(.timeLimit(.minutes(3))) struct AnswerLimitsTests {
     private func network(_ bootstrap: String) throws -> NetworkSettings {
         var network = NetworkSettings(bootstrap: try BrokerAddress.list(bootstrap))
@@ -16,7 +16,8 @@ import Testing
         return network
     }
 
-    /// What an admin client is told of a broker that answers its first question with `bytes`.
+    /// Returns the error that an admin client reports when a broker responds to its first request
+    /// with `bytes`.
     private func complaint(_ bytes: [UInt8]) async throws -> String {
         let told = Mutex("")
         try await ScriptedBroker.with([

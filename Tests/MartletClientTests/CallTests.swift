@@ -1,8 +1,7 @@
 import MartletClient
 import Testing
 
-/// Calls as users write them, one of each form where several functions share a name: a form that is
-/// ambiguous does not compile.
+/// Calls each overload as a user would, so that an ambiguous one fails to compile.
 @Suite(.cluster, .timeLimit(.minutes(2))) struct CallTests {
     @Test func offsetsGoWithATransactionInEachForm() async throws {
         let cluster = try testCluster()
@@ -70,7 +69,8 @@ import Testing
         try await producer.close()
     }
 
-    /// KIP-848: of two static members with one name the first stays, and the second is told.
+    /// Of two static members with the same instance id, the first stays and the second gets an
+    /// error (KIP-848).
     @Test func aNameThatIsTakenIsTold() async throws {
         let cluster = try testCluster()
         let topic = try await cluster.topic(partitions: 1)

@@ -8,7 +8,7 @@ import Testing
 @testable import MartletClient
 
 @Suite(.cluster, .timeLimit(.minutes(2))) struct ConsumerTests {
-    /// A topic with so many records in its partition 0, and that partition.
+    /// Creates a topic with `count` records in partition 0. Returns that partition.
     private func produce(_ count: Int, value: Int = 10) async throws -> TopicPartition {
         let cluster = try testCluster()
         let topic = try await cluster.topic()
@@ -63,7 +63,7 @@ import Testing
         try consumer.assign([partition])
         for offset in 0..<3 { #expect(try await next(consumer) == Offset(Int64(offset))) }
         #expect(try consumer.position(of: partition) == Offset(2))
-        // The rest of the batch, and after it another, begin with what was not read.
+        // The rest of the batch, and the batch after it, each start at the first unread record.
         let rest = try await consumer.poll(timeout: .seconds(30))
         #expect(rest?.records.first?.offset == Offset(3))
         #expect(try consumer.position(of: partition) == Offset(3))
@@ -134,11 +134,11 @@ import Testing
         await consumer.close()
     }
 
-    /// Waits that are cancelled leave a timer that is due before the next one's end, or after it.
+    /// A cancelled poll leaves a timer that is due either before or after the next poll's deadline.
     @Test(arguments: [Duration.milliseconds(150), .seconds(3600)])
     func aPollEndsAtItsOwnTime(after other: Duration) async throws {
         let consumer = try Consumer(bootstrap: testCluster().bootstrap)
-        // A poll whose time is over before it waits sets no timer.
+        // A poll whose timeout expires before it waits sets no timer.
         let first = Task { () async throws -> ConsumerBatch? in
             while !Task.isCancelled {
                 if let batch = try await consumer.poll(timeout: other) { return batch }
@@ -181,7 +181,7 @@ import Testing
         var expected: Int64 = 0
         for try await record in consumer.records {
             #expect(record.offset == Offset(expected))
-            // A batch may be larger than the limit, so one more may have come.
+            // A batch may exceed the limit, so one extra batch may be buffered.
             if expected == 5 { #expect(consumer.bufferedBytes <= 320_000) }
             expected += 1
             if expected == 3000 { break }

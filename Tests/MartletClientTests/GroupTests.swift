@@ -26,7 +26,7 @@ import Testing
             group.heartbeatInterval = .milliseconds(100)
             $0.group = group
             $0.offsetReset = .earliest
-            // Topics of a pattern are looked for each time.
+            // Each metadata refresh looks for topics that match the pattern.
             $0.network.metadataMaxAge = .milliseconds(500)
         }
     }
@@ -56,12 +56,14 @@ import Testing
         try await produce(30..<60, to: topic)
         let second = try member(kind)
         try second.subscribe(to: [topic])
-        // Nobody asked for more after the last record, so it was not done with.
+        // The first member requested nothing after its last record, so that record did not count as
+        // processed.
         #expect(try await read(31, second).isSuperset(of: 30..<60))
         await second.close()
     }
 
-    /// Whoever writes what was read elsewhere does so, and commits, before another takes over.
+    /// An application that writes records elsewhere must be able to finish and commit before
+    /// another member takes over.
     @Test(arguments: [GroupProtocol.classic, .consumer])
     func aHandlerCommitsWhileItsConsumerCloses(kind: GroupProtocol) async throws {
         let cluster = try testCluster()
@@ -123,10 +125,11 @@ import Testing
         _ = try await cluster.topic("bees-a")
         let tag = first.dropFirst("birds-a".count)
         let consumer = try member(kind)
-        // From now on averages are kept.
+        // The first call to `metrics` starts the tracking of averages.
         _ = consumer.metrics()
         let rebalances = Rebalances()
-        // The coordinator matches by the expression, a member of a classic group by the function.
+        // The coordinator matches with the regular expression; a classic group member uses the
+        // closure.
         try consumer.subscribe(
             pattern: "birds-.*\(tag)", matching: { $0.hasPrefix("birds-") && $0.hasSuffix(tag) }
         ) { rebalances.note($0) }
@@ -154,7 +157,7 @@ import Testing
     }
 }
 
-/// The rebalances of some members; each wakes whoever waits for what they come to.
+/// Collects the rebalance events of members, and wakes waiters on each event.
 private final class Rebalances: Sendable {
     private let events = Mutex<[RebalanceEvent]>([])
     private let (stream, wake) = AsyncStream.makeStream(of: Void.self)

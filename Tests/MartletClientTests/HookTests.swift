@@ -9,7 +9,7 @@ import Synchronization
 import Testing
 import Tracing
 
-/// What happens around sending and reading: spans, interceptors, services.
+/// Tests the hooks around producing and consuming: tracing spans, interceptors and services.
 @Suite(.cluster, .timeLimit(.minutes(2))) struct HookTests {
     private func network() throws -> NetworkSettings {
         var network = NetworkSettings(bootstrap: try BrokerAddress.list(testCluster().bootstrap))

@@ -3,7 +3,7 @@ import MartletClient
 import MetricsTestKit
 import Testing
 
-/// What clients report to swift-metrics.
+/// Tests the metrics that clients report to swift-metrics.
 @Suite(.cluster, .timeLimit(.minutes(2))) struct MetricsTests {
     private let metrics = TestMetrics()
     private func client(_ id: String) -> [(String, String)] { [("client-id", id)] }

@@ -6,9 +6,10 @@ import MartletClient
 import Synchronization
 import Testing
 
-/// Calls that no node of ours serves: what is asked, and what becomes of the answers.
+/// Tests the requests and response handling of admin calls that Martlet nodes do not serve.
 @Suite(.timeLimit(.minutes(3))) struct ScriptedAdminTests {
-    /// An admin client of a broker that answers `request`, keeping what it was asked.
+    /// Runs `body` with an admin client whose broker responds to `request` with `answer`. Returns
+    /// the request received.
     private func admin<R: KafkaRequest>(
         _ request: R.Type, answer: R.Response, _ body: (Admin) async throws -> Void
     ) async throws -> R? where R: Sendable, R.Response: Sendable {

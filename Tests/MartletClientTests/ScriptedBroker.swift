@@ -5,13 +5,13 @@ import NIOCore
 import NIOPosix
 import Synchronization
 
-/// A broker on a port of this process that answers as a test says: for APIs that no node of ours
-/// serves, and for answers that no broker should give.
+/// An in-process broker with scripted responses, for APIs that Martlet nodes do not serve and for
+/// invalid responses.
 final class ScriptedBroker: Sendable {
-    /// Answers a request: its bytes from behind the header, and its version.
+    /// Returns the response to a request, given its body and version.
     typealias Script = @Sendable (inout WireReader, Int16) throws -> any KafkaResponse
 
-    /// Bytes that a script throws to have them sent as they are, length and all.
+    /// Thrown by a script to send these bytes verbatim, including the length prefix.
     struct Raw: Error {
         var bytes: [UInt8]
     }
@@ -20,7 +20,7 @@ final class ScriptedBroker: Sendable {
 
     private init(_ scripts: [APIKey: Script]) { self.scripts = Mutex(scripts) }
 
-    /// Runs a broker while `body` does.
+    /// Runs a broker for the duration of `body`.
     static func with(
         _ scripts: [APIKey: Script], _ body: (String) async throws -> Void
     ) async throws {
@@ -41,7 +41,7 @@ final class ScriptedBroker: Sendable {
         try await channel.close()
     }
 
-    /// What every client asks for first.
+    /// Installs default handlers for the requests that every client sends first.
     private func answerUsually(_ port: Int32) {
         scripts.withLock { scripts in
             let given = scripts
@@ -91,7 +91,7 @@ final class ScriptedBroker: Sendable {
     }
 }
 
-/// Reads frames and writes answers, in order.
+/// Reads frames and writes responses, in order.
 private final class Answerer: ChannelInboundHandler {
     typealias InboundIn = ByteBuffer
     private let broker: ScriptedBroker

@@ -4,13 +4,12 @@ import MartletTesting
 import Synchronization
 import Testing
 
-/// The cluster that a test works on: the one that `MARTLET_TEST_BOOTSTRAP` names, of whatever
-/// brokers, or else a node of this process, another one for each test.
+/// The cluster that a test uses: any brokers named by `MARTLET_TEST_BOOTSTRAP`, or else a new
+/// in-process node for each test.
 ///
-/// Others may use the cluster too: whatever a test names there has a name of its own, and what it
-/// made is gone after it.
+/// The cluster may be shared, so each test uses unique names and deletes its resources afterwards.
 final class TestCluster: Sendable {
-    /// That of the test that runs now, for tests with the trait `.cluster`.
+    /// The cluster of the current test, if it has the trait `.cluster`.
     @TaskLocal static var current: TestCluster?
     /// `host:port,…` of the cluster that the environment names.
     static let named = ProcessInfo.processInfo.environment["MARTLET_TEST_BOOTSTRAP"]
@@ -25,15 +24,14 @@ final class TestCluster: Sendable {
     /// A name that no other test uses.
     func name(_ base: String) -> String { "\(base)-\(tag)" }
 
-    /// The name of a topic that the test itself makes.
+    /// Returns a unique name for a topic that the test creates itself.
     func newTopic(_ base: String) -> String {
         let name = name(base)
         topics.withLock { _ = $0.insert(name) }
         return name
     }
 
-    /// Makes a topic of its own for the test, with one replica; every partition has a leader when
-    /// this returns.
+    /// Creates a unique topic with one replica. Every partition has a leader when this returns.
     func topic(_ base: String = "t", partitions: Int32 = 3) async throws -> String {
         let name = newTopic(base)
         let admin = try Admin(bootstrap: bootstrap)
@@ -49,14 +47,14 @@ final class TestCluster: Sendable {
         return name
     }
 
-    /// The name of a group.
+    /// Returns a unique group id.
     func group(_ base: String = "g") -> String {
         let name = name(base)
         groups.withLock { _ = $0.insert(name) }
         return name
     }
 
-    /// Gives `body` a cluster, and takes away what it made there.
+    /// Runs `body` with a cluster and then deletes the resources that it created.
     static func with(_ body: () async throws -> Void) async throws {
         if let named {
             try await TestCluster(bootstrap: named).run(body)
@@ -90,12 +88,12 @@ final class TestCluster: Sendable {
     }
 }
 
-/// Asks again until the condition holds; the suite's time limit is what ends the waiting.
+/// Polls until the condition holds. Only the suite's time limit bounds the wait.
 func eventually(_ condition: () async throws -> Bool) async throws {
     while try await !condition() { try await Task.sleep(for: .milliseconds(10)) }
 }
 
-/// The cluster of the test that runs now.
+/// Returns the cluster of the current test.
 func testCluster() throws -> TestCluster { try #require(TestCluster.current) }
 
 /// Gives each test, and each case of one with arguments, its `TestCluster`.

@@ -9,14 +9,15 @@ import Testing
         }
     }
 
-    /// All values of the topic that a reader of committed records sees.
+    /// Returns all values of the topic that a `read_committed` consumer sees.
     private func committed(_ topic: String) async throws -> [String] {
         let consumer = try Consumer(bootstrap: testCluster().bootstrap) {
             $0.offsetReset = .earliest
             $0.isolation = .readCommitted
         }
         try await consumer.assign(topic: topic)
-        // The ends of all records: a commit is answered before its markers are written.
+        // Uses the uncommitted end offsets, because a commit is acknowledged before its markers are
+        // written.
         let asking = try Consumer(bootstrap: testCluster().bootstrap)
         let ends = try await asking.endOffsets(consumer.assignment)
         await asking.close()

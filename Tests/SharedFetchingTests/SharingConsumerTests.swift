@@ -18,7 +18,7 @@ import Testing
         fetch = SharedFetch(log: Logger(label: "test")) { ConsumerSettings(network: network) }
     }
 
-    /// Each record is a batch.
+    /// Produces `count` records, each in its own batch.
     private func write(_ count: Int, to id: TopicPartition, bytes: Int = 10) async throws {
         let producer = try Producer(bootstrap: bootstrap) { $0.linger = .zero }
         for _ in 0..<count {
@@ -43,7 +43,8 @@ import Testing
         }
     }
 
-    /// One that has read the one record of each partition, and shares them.
+    /// Returns a reader that has read each partition's only record and switched to the shared
+    /// fetch.
     private func reader(of partitions: TopicPartition...) async throws -> SharingConsumer {
         let reader = SharingConsumer(try Consumer(bootstrap: bootstrap), fetch)
         try reader.assign(from: Dictionary(partitions.map { ($0, Offset(0)) }) { $1 })
@@ -98,7 +99,7 @@ import Testing
         try await write(2, to: a)
         try await write(2, to: b)
         _ = try await read(4, reader)
-        // The very place where the consumer itself has stood since it shares.
+        // Seeks to the position that the underlying consumer has had since sharing began.
         try reader.move { [a] consumer throws(ClientError) in try consumer.seek(a, to: Offset(1)) }
         try await write(1, to: b)
         #expect(try await read(3, reader).sorted() == ["a1", "a2", "b3"])

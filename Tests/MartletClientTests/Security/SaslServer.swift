@@ -16,7 +16,7 @@ struct SaslServer {
     private var scram: ScramServer?
     private var isRefused = false
 
-    /// `nil` for a mechanism that is not offered.
+    /// Returns `nil` if the mechanism is not offered.
     init?(_ mechanism: String, _ policy: ListenerPolicy) {
         guard policy.mechanisms.contains(mechanism) else { return nil }
         self.mechanism = mechanism

@@ -8,7 +8,7 @@ struct ScramServer {
     private let password: String
     private let is512: Bool
     var iterations = 4096
-    /// A server that poses as one: it does not know the password.
+    /// Whether the server is an impostor that does not know the password.
     var isImpostor = false
     private var clientFirst = ""
     private var serverFirst = ""
@@ -27,7 +27,7 @@ struct ScramServer {
         let nonce = message.dropFirst("n,,n=\(user),r=".count) + "theServersPart"
         let salt = Data((0..<16).map { _ in UInt8.random(in: .min ... .max) })
         serverFirst = "r=\(nonce),s=\(salt.base64EncodedString()),i=\(iterations)"
-        // An impostor has better to do than to hash.
+        // An impostor skips the hashing.
         salted = isImpostor || !(4096...16_384).contains(iterations) ? Data() : hashed(salt)
         return serverFirst
     }

@@ -3,13 +3,13 @@ import KafkaWire
 import NIOCore
 import NIOPosix
 
-/// One client of a `SecureListener`: answers what concerns SASL, hands all else to the node, and
-/// keeps the answers in the order of the requests.
+/// A client connection of a `SecureListener`. Handles SASL requests, forwards all others to the
+/// node, and keeps responses in request order.
 final class SecureConnection: ChannelInboundHandler {
     typealias InboundIn = ByteBuffer
     typealias OutboundOut = ByteBuffer
 
-    /// An answer that the client waits for.
+    /// A response that the client is waiting for.
     private enum Slot {
         case ofNode(APIKey, version: Int16)
         case own([UInt8])
@@ -19,7 +19,7 @@ final class SecureConnection: ChannelInboundHandler {
     private var frames = FrameCutter()
     private var context: ChannelHandlerContext?
     private var node: (any Channel)?
-    /// Frames for the node, which is not connected yet.
+    /// Frames queued until the connection to the node is established.
     private var waiting: [[UInt8]] = []
     private var slots: [Slot] = []
     private var sasl: SaslServer?
@@ -148,7 +148,7 @@ final class SecureConnection: ChannelInboundHandler {
         }
     }
 
-    /// The node has answered the oldest request that it has.
+    /// Handles the node's response to its oldest in-flight request.
     func answered(_ frame: [UInt8]) {
         guard case .ofNode(let key, let version) = slots.first else { return end() }
         slots.removeFirst()
@@ -177,7 +177,7 @@ final class SecureConnection: ChannelInboundHandler {
         return writer.toArray()
     }
 
-    /// The node's versions, and those of SASL, which it has not.
+    /// Adds the SASL APIs, which the node does not serve, to its versions.
     private func addSasl(_ answer: inout ApiVersionsResponse) {
         for key in [APIKey.saslHandshake, .saslAuthenticate] {
             answer.apiKeys.removeAll { $0.apiKey == key.rawValue }
@@ -188,7 +188,7 @@ final class SecureConnection: ChannelInboundHandler {
         }
     }
 
-    /// Has clients connect to the listener, and not to the node.
+    /// Rewrites broker addresses so that clients connect to the listener instead of the node.
     private func bringBrokersHere(_ answer: inout MetadataResponse) {
         for index in answer.brokers.indices {
             answer.brokers[index].host = "localhost"
@@ -224,7 +224,7 @@ final class SecureConnection: ChannelInboundHandler {
     }
 }
 
-/// What the node sends back.
+/// Receives the node's responses.
 private final class NodeAnswers: ChannelInboundHandler {
     typealias InboundIn = ByteBuffer
     private let client: SecureConnection
@@ -238,7 +238,7 @@ private final class NodeAnswers: ChannelInboundHandler {
     func channelInactive(context: ChannelHandlerContext) { client.end() }
 }
 
-/// Cuts a stream into frames, without their lengths.
+/// Splits a byte stream into frames, without their length prefixes.
 struct FrameCutter {
     private var buffer = ByteBuffer()
 

@@ -5,37 +5,37 @@ import NIOPosix
 import NIOSSL
 import Synchronization
 
-/// What a `SecureListener` asks of clients, and what it has seen; may change at any time.
+/// The requirements and counters of a `SecureListener`. They may change at any time.
 struct ListenerPolicy {
-    /// SASL, unless there are none.
+    /// The SASL mechanisms. If empty, SASL is disabled.
     var mechanisms: [String] = []
     /// Passwords by name.
     var users: [String: String] = [:]
     var tokens: Set<String> = []
-    /// What clients are told: after it a connection must have been authenticated again.
+    /// The session lifetime reported to clients, within which they must re-authenticate.
     var lifetime: Duration?
-    /// So much later the connection ends, if it was not.
+    /// The extra time after which a connection that has not re-authenticated is closed.
     var grace = Duration.zero
     var iterations = 4096
-    /// Whether it does not know the passwords, and poses as if.
+    /// Whether the listener only pretends to know the passwords.
     var isImpostor = false
 
     var connections = 0
     var authentications = 0
     var refusals = 0
-    /// Connections that went on when their session was over.
+    /// The number of connections that were used after their session had expired.
     var expired = 0
 }
 
-/// A listener that speaks TLS and SASL as Kafka's brokers do, in front of a node of this process,
-/// which does not; all else is the node's own traffic.
+/// A proxy that implements TLS and SASL as Kafka brokers do, in front of an in-process node that
+/// uses neither. All other traffic is passed to the node.
 final class SecureListener: Sendable {
     private let state: Mutex<ListenerPolicy>
     private let node: Martlet
     private let channels = Mutex<(listener: (any Channel)?, clients: [any Channel])>((nil, []))
     /// `localhost` and the listener's port.
     var bootstrap: String { "localhost:\(port)" }
-    /// The node's own, without TLS and SASL.
+    /// The node's own address, without TLS or SASL.
     var plainBootstrap: String { node.bootstrap }
 
     private init(_ policy: ListenerPolicy, _ node: Martlet) {
@@ -43,7 +43,7 @@ final class SecureListener: Sendable {
         self.node = node
     }
 
-    /// Gives `body` a listener, and ends it.
+    /// Runs a listener for the duration of `body`.
     static func with(
         tls: NIOSSLContext? = nil, _ policy: ListenerPolicy = ListenerPolicy(),
         _ body: (SecureListener) async throws -> Void
@@ -81,7 +81,7 @@ final class SecureListener: Sendable {
         try await node.stop()
     }
 
-    /// Ends all connections of clients.
+    /// Closes all client connections.
     func dropAll() {
         for client in channels.withLock({ $0.clients }) { client.close(promise: nil) }
     }
@@ -97,7 +97,7 @@ final class SecureListener: Sendable {
 }
 
 extension SecureListener {
-    /// A client of this listener, with network settings as `configure` makes them.
+    /// Returns an admin client of this listener, with network settings adjusted by `configure`.
     func admin(_ configure: (inout NetworkSettings) throws -> Void) throws -> Admin {
         var settings = AdminSettings(
             network: .init(bootstrap: try BrokerAddress.list(bootstrap)))

@@ -4,7 +4,7 @@ import MartletClient
 import Synchronization
 import Testing
 
-/// SASL against a listener that speaks it, in front of a node.
+/// Tests SASL against a `SecureListener` in front of a node.
 @Suite(.timeLimit(.minutes(3))) struct SecurityTests {
     private func policy(_ mechanism: String) -> ListenerPolicy {
         var policy = ListenerPolicy()
@@ -41,7 +41,7 @@ import Testing
         return try Producer(settings)
     }
 
-    /// The values of the only partition of a topic, as the node itself has them.
+    /// Returns the values in a topic's only partition, read directly from the node.
     private func values(_ topic: String, _ count: Int, _ listener: SecureListener) async throws
         -> [String]
     {
@@ -53,7 +53,7 @@ import Testing
         while seen.count < count, let batch = try await consumer.poll(timeout: .seconds(60)) {
             seen += batch.records.map { String(decoding: $0.value ?? [], as: UTF8.self) }
         }
-        // Nothing may come after them.
+        // No further records may follow.
         let id = TopicPartition(topic: topic, partition: 0)
         #expect(try await consumer.endOffsets([id]) == [id: Offset(Int64(count))])
         await consumer.close()
@@ -125,7 +125,7 @@ import Testing
         }
     }
 
-    /// Whoever poses as a broker without knowing the password, or has it hashed without end.
+    /// Covers a broker that does not know the password, and one that demands excessive hashing.
     @Test func aBrokerThatIsNotProvenIsTold() async throws {
         var policy = policy("SCRAM-SHA-256")
         policy.isImpostor = true
@@ -169,7 +169,7 @@ import Testing
         }
     }
 
-    /// KIP-368: sessions of a second are renewed, on their connections and under load.
+    /// One-second sessions are re-authenticated on the same connections, under load (KIP-368).
     @Test func sessionsAreRenewedInTime() async throws {
         var policy = policy("SCRAM-SHA-256")
         policy.lifetime = .seconds(1)
@@ -189,10 +189,10 @@ import Testing
         }
     }
 
-    /// A password is changed under load, and after a while the old one holds again.
+    /// A password is revoked under load and later restored.
     @Test func recordsOutliveExpiredCredentials() async throws {
         var policy = policy("PLAIN")
-        // Long enough to be of use where the machine is busy.
+        // Long enough for a session to be usable on a busy machine.
         policy.lifetime = .seconds(3)
         try await SecureListener.with(policy) { listener in
             let producer = try producer(listener, properties("PLAIN"))

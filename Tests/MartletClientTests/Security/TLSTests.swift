@@ -3,7 +3,7 @@ import MartletClient
 import NIOSSL
 import Testing
 
-/// TLS against a listener that speaks it, in front of a node.
+/// Tests TLS against a `SecureListener` in front of a node.
 @Suite(.timeLimit(.minutes(3))) struct TLSTests {
     private func serverContext(
         _ certificates: TestCertificates, _ name: String, asksForCertificate: Bool = false
@@ -123,7 +123,7 @@ import Testing
             all["ssl.keystore.location"] = try certificates.keystore("client")
             let with = try listener.admin {
                 try $0.apply(all)
-                // By its address, which the certificate names too.
+                // Connects by IP address, which the certificate also lists.
                 $0.bootstrap[0].host = "127.0.0.1"
             }
             _ = try await with.listTopics()
