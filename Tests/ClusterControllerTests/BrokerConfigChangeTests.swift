@@ -4,8 +4,8 @@ import Testing
 
 @testable import ClusterController
 
-/// Each key that Apache Kafka changes in a running broker: the change is in force, or it is refused
-/// with what to do.
+/// Tests that a change to each of Apache Kafka's dynamic broker configs either takes effect or is
+/// rejected with guidance.
 @Suite struct BrokerConfigChangeTests {
     private func set(
         _ cluster: inout TestCluster, _ resource: ConfigResource, _ configs: [String: String]
@@ -35,7 +35,7 @@ import Testing
         return try #require(result.configs.first)
     }
 
-    /// A value that is not the default, written as people write it, and how it is shown.
+    /// For each key, a non-default value as a user might type it, and its described form.
     static let taken: [(key: String, text: String, shown: String)] = [
         ("compression.gzip.level", " 9", "9"), ("compression.lz4.level", "5 ", "5"),
         ("compression.type", " zstd ", "zstd"), ("compression.zstd.level", "\t7", "7"),
@@ -74,7 +74,8 @@ import Testing
     @Test func whatIsTakenIsInForceAndShown() throws {
         for (key, text, shown) in Self.taken {
             var cluster = try TestCluster()
-            // With eligible leaders all brokers have one minimum; cordons are each broker's own.
+            // With eligible leader replicas, `min.insync.replicas` is cluster-wide; cordons are per
+            // broker.
             let resource: ConfigResource =
                 key == "min.insync.replicas" ? .allBrokers : .broker(1)
             let result = try set(&cluster, resource, [key: text])
@@ -103,7 +104,7 @@ import Testing
             ].contains { message.hasSuffix($0) }
             #expect(saysWhy, "\(key): \(message)")
             #expect(cluster.delta.isEmpty)
-            // Internal keys are shown only where they are set.
+            // Internal keys are described only if they are set.
             if definition.isInternal { continue }
             #expect(try describe(cluster, .broker(1), key).readOnly, "\(key)")
         }
@@ -127,7 +128,7 @@ import Testing
         }
     }
 
-    /// Versions before took such values, and did nothing with them.
+    /// Earlier releases accepted such values but ignored them.
     @Test func whatWasStoredAndIsNotTakenIsNotShownAsInForce() throws {
         var cluster = try TestCluster()
         cluster.controller.settings.staticConfigs = ["num.replica.fetchers": "3"]
@@ -179,7 +180,7 @@ import Testing
             own.errorCode, own.errorMessage, is: .invalidRequest,
             "Dynamic thread count update validation failed for num.io.threads=5, value should not "
                 + "be greater than double the current value 2")
-        // What broker 2 has in its file this one does not know.
+        // This node does not know the static configuration of broker 2.
         let other = try set(&cluster, .broker(2), ["num.io.threads": "64"])
         expectError(other.errorCode, other.errorMessage, is: .none)
     }
@@ -193,7 +194,7 @@ import Testing
         #expect(try describe(cluster, .broker(1), "broker.id").value == "1")
     }
 
-    /// Stored by earlier versions, and by Apache Kafka, as they were given.
+    /// Earlier releases and Apache Kafka store values exactly as they were given.
     @Test func storedTextsAreReadAsKafkaReadsThem() throws {
         var cluster = try TestCluster(brokers: 2)
         try cluster.create("t", partitions: -1, replicas: -1, assignments: [[1, 2]])

@@ -89,7 +89,8 @@ import Testing
         #expect(cluster.controller.fenceBroker(77).records == [])
     }
 
-    /// What Apache Kafka wrote when its single broker stopped and came back (golden metadata log).
+    /// Expects the records that Apache Kafka wrote when its only broker restarted (golden metadata
+    /// log).
     @Test func theOnlyReplicaStaysEligibleThroughARestart() throws {
         var cluster = try TestCluster(brokers: 1)
         try cluster.create("t")
@@ -123,8 +124,8 @@ import Testing
         #expect(back.records.last == .partitionChangeRecord(change))
     }
 
-    /// The answer to a registration is lost and its process stops in order: the next one proves the
-    /// epoch before. A broker that was unfenced since may have more to lose.
+    /// The registration response is lost and the process shuts down cleanly, so the next process
+    /// presents the previous epoch. A broker that was unfenced in between may have lost newer data.
     @Test(arguments: [false, true])
     func whoMissedItsRegistrationMayProveTheOneBefore(wasUnfenced: Bool) throws {
         var cluster = try TestCluster(brokers: 2)
@@ -148,7 +149,7 @@ import Testing
         try register()
         #expect(try cluster.partition("t").eligibleLeaderReplicas == (wasUnfenced ? [] : [1]))
 
-        // A snapshot does not tell; images are the same all the same.
+        // A snapshot omits this state, but the images still compare equal.
         var restored = MetadataImage.empty
         try restored.replay(cluster.image.snapshotRecords())
         #expect(restored == cluster.image)
@@ -172,12 +173,12 @@ import Testing
         #expect(try cluster.partition("t").isRecovering == false)
     }
 
-    /// Its broker came back without the log directory, and another replica may have the records.
+    /// The broker restarted without the log directory, and another replica may have the records.
     @Test(arguments: [[1, 2], [1]])
     func aLastLeaderThatBeginsAnewDoesNotLeadBesideOthers(replicas: [Int32]) throws {
         var cluster = try TestCluster(brokers: 2)
         try cluster.create("t", partitions: -1, replicas: -1, assignments: [replicas])
-        // Both lose what they had not flushed, the leader last.
+        // Both brokers lose their unflushed data, the leader last.
         try cluster.register(2, incarnation: 2)
         var request = TestCluster.registration(1, incarnation: 2)
         request.logDirs = [KafkaUUID(high: 77, low: 77)]
@@ -191,7 +192,7 @@ import Testing
         #expect(try cluster.partition("t").lastKnownELR == (replicas.count > 1 ? [] : [1]))
     }
 
-    /// It moved to another directory, and that the old one has failed is told first.
+    /// The replica moved to another directory, and the old directory's failure is reported first.
     @Test func aLastLeaderThatHadMovedLeadsAgain() throws {
         var cluster = try TestCluster(brokers: 2)
         try cluster.create("t", partitions: -1, replicas: -1, assignments: [[1, 2]])
@@ -221,12 +222,12 @@ import Testing
         try cluster.heartbeat(1)
         let elected = try cluster.partition("t")
         #expect(elected.leader == 1 && elected.isRecovering)
-        // The next process knows of no failure.
+        // A new broker epoch starts with no failed directories.
         sessions.touch(1, epoch: epoch + 1, metadataOffset: 0, now: 1)
         #expect(sessions.failedDirectories(of: 1).isEmpty)
     }
 
-    /// Broker 1 tells where it has the first partition of "t".
+    /// Returns a request in which broker 1 assigns partition 0 of "t" to `directory`.
     private func assignment(
         to directory: KafkaUUID, in cluster: TestCluster
     ) throws -> AssignReplicasToDirsRequest {
@@ -389,7 +390,7 @@ import Testing
         #expect(cluster.image.brokers[1]?.cordonedLogDirs == [])
     }
 
-    /// A broker may tell where a replica lies after that directory has failed.
+    /// A broker may report a replica's directory after that directory has failed.
     @Test func aReplicaInAFailedDirectoryLeavesTheISR() throws {
         var cluster = try TestCluster(brokers: 3)
         try cluster.create("t", partitions: -1, replicas: -1, assignments: [[1, 2], [2, 3]])
@@ -415,7 +416,7 @@ import Testing
         #expect(try cluster.partition("t", 1).isr == [2, 3])
     }
 
-    /// Directories are kept from 3.7-IV2 on (KIP-858).
+    /// Directory assignments are stored from metadata version 3.7-IV2 (KIP-858).
     @Test func beforeDirectoriesNoneIsAssigned() throws {
         let version = try #require(MetadataVersion(name: "3.6", allowUnstable: false))
         let cluster = try TestCluster(version: version)
@@ -426,7 +427,7 @@ import Testing
         #expect(KafkaError(rawValue: decision.response.errorCode) == .unsupportedVersion)
     }
 
-    /// Before 3.6, followers took a change of the ISR for one of the epoch (KAFKA-15021).
+    /// Before 3.6, followers expected an ISR change to bump the leader epoch (KAFKA-15021).
     @Test(arguments: [("3.5", 1), ("3.6", 0)] as [(String, Int32)])
     func aShrinkRaisesTheLeaderEpochOfOldLevels(release: String, epoch: Int32) throws {
         let version = try #require(MetadataVersion(name: release, allowUnstable: false))
@@ -512,7 +513,8 @@ import Testing
         #expect(refused.records == [])
     }
 
-    /// The only broker of 5 000 topics dies and comes back: every partition is led again.
+    /// The only broker, which has 5000 topics, crashes and restarts. Every partition gets a leader
+    /// again.
     @Test func manyTopicsSurviveARestart() throws {
         var cluster = try TestCluster(brokers: 1)
         for batch in 0..<10 {

@@ -280,7 +280,8 @@ import Testing
             expectError(result.errorCode, result.errorMessage, is: .none)
             #expect(cluster.image.configs[resource][key] == value)
         }
-        // The same value again is written again: a broker then re-reads files it names.
+        // An unchanged value is written again, which makes the broker reload any file that it
+        // names.
         _ = try change(&cluster, .broker(1), [("log.cleaner.threads", 0, "2")])
         #expect(cluster.delta.configs == [.broker(1)])
     }
@@ -354,7 +355,8 @@ import Testing
         #expect(one.configs.map(\.name) == ["retention.ms"])
     }
 
-    /// As `kafka-configs --describe` printed it for Apache Kafka's own broker (golden manifest).
+    /// Expects the output of `kafka-configs --describe` for an Apache Kafka broker (golden
+    /// manifest).
     @Test func brokerAndGroupConfigsAreDescribed() throws {
         var cluster = try TestCluster()
         cluster.controller.settings.staticConfigs = [

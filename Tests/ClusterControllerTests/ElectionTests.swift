@@ -42,7 +42,7 @@ import Testing
         try cluster.append([.partitionChangeRecord(change)])
     }
 
-    /// The rest is for the next occasion.
+    /// The remaining partitions are left for the next round.
     @Test func leadershipMovesForAThousandPartitionsAtOnce() throws {
         var cluster = try TestCluster(brokers: 2)
         let most = Controller.maxElectionsAtOnce
@@ -139,7 +139,8 @@ import Testing
         return try #require(response.responses.first?.partitions.first)
     }
 
-    /// Kafka keeps it, and lets it lead when it becomes a replica again, with an empty log.
+    /// Kafka keeps a removed replica eligible and can elect it, with an empty log, when it is added
+    /// back.
     @Test func whoIsNoReplicaAnyMoreIsNotEligible() throws {
         var cluster = try TestCluster(brokers: 3)
         try cluster.create(
@@ -217,7 +218,8 @@ import Testing
         #expect(back.leader == 1)
     }
 
-    /// Those that were to come may be the only ones that have all records by then.
+    /// By the time of the cancellation, the adding replicas may be the only ones that have all
+    /// records.
     @Test(arguments: [false, true])
     func aReassignmentIsNotTakenBackWithLoss(mayLose: Bool) throws {
         let version = try #require(MetadataVersion(name: "4.0", allowUnstable: false))
@@ -243,7 +245,7 @@ import Testing
         #expect(back.replicas == [1] && back.isr == [1] && !back.isReassigning)
     }
 
-    /// Who was to go may stay, and who was to come may go.
+    /// A removing replica may be kept, and an adding replica may be dropped.
     @Test func aNewPlanLeavesNothingOfTheOneBefore() throws {
         var cluster = try TestCluster(brokers: 4)
         try cluster.create("t", partitions: -1, replicas: -1, assignments: [[1, 2]])

@@ -79,8 +79,8 @@ import Testing
         #expect(try levels("3.8")["kraft.version"] == 0)
     }
 
-    /// Nodes register the levels of what they do not serve: with them they join a cluster of Apache
-    /// Kafka that has them on.
+    /// Nodes register support for features that they do not serve, so that they can join an Apache
+    /// Kafka cluster that has those features enabled.
     @Test func whatIsNotServedIsSupportedAndOff() throws {
         let supported = SupportedFeatures.ranges(allowUnstable: false)
         #expect(supported["share.version"] == VersionRange(0, 2))

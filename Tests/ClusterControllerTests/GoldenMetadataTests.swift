@@ -6,8 +6,8 @@ import Testing
 
 @testable import ClusterController
 
-/// The metadata log that a real Kafka broker wrote, beside the repository; `MARTLET_GOLDEN` names
-/// another place.
+/// Locates the metadata log of a real Kafka broker, which is stored beside the repository.
+/// `MARTLET_GOLDEN` overrides the path.
 private enum Golden {
     static let directory: URL? = {
         let package = URL(filePath: #filePath).deletingLastPathComponent()
@@ -35,7 +35,7 @@ private struct LoggedRecord {
     var record: MetadataRecord
 }
 
-/// The unpacked metadata log of one archive.
+/// The metadata log extracted from one archive.
 private struct MetadataFiles {
     /// Data records of the log, in order.
     var log: [LoggedRecord] = []
@@ -91,7 +91,7 @@ private struct MetadataFiles {
         return found
     }
 
-    /// The image that the log gives up to `end`.
+    /// Returns the image that results from replaying the log up to `end`.
     func image(upTo end: Int64 = .max) throws -> MetadataImage {
         var image = MetadataImage.empty
         try image.replay(log.filter { $0.offset < end }.map(\.record))
@@ -162,7 +162,7 @@ struct GoldenMetadataTests {
             ])
     }
 
-    /// Each of Kafka's snapshots says the same as the log before it.
+    /// Each of Kafka's snapshots yields the same image as the log up to its end offset.
     @Test(arguments: ["clean", "crashed"])
     func snapshotsAgreeWithTheLog(name: String) throws {
         let files = try MetadataFiles(name)
@@ -175,7 +175,7 @@ struct GoldenMetadataTests {
         }
     }
 
-    /// A snapshot of ours holds the very bytes that Kafka's does, but for the order.
+    /// Martlet's snapshot has the same record bytes as Kafka's, apart from their order.
     @Test(arguments: ["clean", "crashed"])
     func snapshotsAreKafkasByteForByte(name: String) throws {
         let files = try MetadataFiles(name)
@@ -198,7 +198,7 @@ struct GoldenMetadataTests {
         }
     }
 
-    /// Every record of the log comes out as it went in.
+    /// Every record in the log re-encodes to its original bytes.
     @Test(arguments: ["clean", "crashed"])
     func recordsAreWrittenAsKafkaWroteThem(name: String) throws {
         let files = try MetadataFiles(name)

@@ -5,11 +5,11 @@ import Testing
 
 @testable import ClusterController
 
-/// Internal topics that were made while the cluster had fewer brokers.
+/// Tests internal topics that were created when the cluster had fewer brokers.
 @Suite struct InternalTopicTests {
     private static let racks = ["a", "a", "b", "c"]
 
-    /// A cluster of one broker with the topics that it makes by itself.
+    /// Returns a single-broker cluster with its auto-created internal topics.
     private func young(_ configs: [String: String] = [:]) throws -> TestCluster {
         var cluster = try TestCluster(racks: [Self.racks[0]])
         let partitions = [
@@ -32,7 +32,7 @@ import Testing
         #expect(try cluster.grow() == [.groups, .transactions])
         #expect(try cluster.grow() == [])
         try cluster.join(3)
-        // One plan at a time.
+        // Only one reassignment runs at a time.
         #expect(try cluster.grow() == [])
         #expect(try cluster.partition("__consumer_offsets").addingReplicas == [2])
         try cluster.catchUp()
@@ -76,7 +76,8 @@ import Testing
         ])
         for id in 2...3 as ClosedRange<Int32> { try cluster.join(id) }
         try cluster.grow()
-        // New replicas count at once: until they are in sync the topics stay writable.
+        // New replicas count immediately, so the minimum stays at 1 to keep the topics writable
+        // until they are in sync.
         #expect(cluster.minimum(of: .groups) == "1" && cluster.minimum(of: .transactions) == "1")
         try cluster.catchUp()
         #expect(try cluster.grow() == [])
@@ -128,7 +129,7 @@ import Testing
         #expect(
             cluster.image.configs[.allBrokers][InternalTopicNotes.key]
                 == "__consumer_offsets:manual-replicas")
-        // The entry taken away, the controller sees to it again.
+        // Once the entry is removed, the controller manages the topic again.
         try cluster.append([
             .configRecord(ConfigRecord(.allBrokers, InternalTopicNotes.key, nil))
         ])
@@ -149,7 +150,7 @@ import Testing
     @Test(arguments: [true, false])
     func anOperatorsMinimumStays(isIncremental: Bool) throws {
         var cluster = try young()
-        // It is 1, and shall be so with more replicas, too.
+        // The operator pins the minimum at its current value of 1, even for more replicas.
         try cluster.setMinimum(of: .transactions, to: "1", isIncremental: isIncremental)
         for id in 2...3 as ClosedRange<Int32> { try cluster.join(id) }
         #expect(try cluster.grow() == [.groups, .transactions])
@@ -174,7 +175,7 @@ extension TestCluster {
         return try apply(decision)
     }
 
-    /// All replicas get in sync, and their leaders say so.
+    /// Has each leader add all replicas to the ISR.
     fileprivate mutating func catchUp() throws {
         for topic in image.topics.sorted {
             for partition in topic.partitions where partition.isr.count < partition.replicas.count {
@@ -196,7 +197,7 @@ extension TestCluster {
         }
     }
 
-    /// The numbers of replicas that partitions of internal topics have.
+    /// Returns the distinct replica counts of the internal topics' partitions.
     fileprivate func replicaCounts() throws -> Set<Int> {
         let topics = try [InternalTopic.groups, .transactions].map {
             try #require(image.topics[$0.name])

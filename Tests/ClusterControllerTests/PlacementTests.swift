@@ -71,8 +71,8 @@ import Testing
         }
     }
 
-    /// Every shape of up to 6 brokers in up to 3 racks: always as many distinct replicas as asked
-    /// for.
+    /// For any layout of up to 6 brokers in up to 3 racks, placement yields the requested number of
+    /// distinct replicas.
     @Test func everyShapeEnds() throws {
         for seed in 0..<300 as Range<UInt64> {
             var generator = SplitMix64(seed: seed)

@@ -178,9 +178,9 @@ import Testing
     }
 }
 
-/// Which of several quotas holds for a client.
+/// Tests which of several matching quotas applies to a client.
 @Suite struct QuotaPrecedenceTests {
-    /// Kafka's order, the first that is set counts.
+    /// Kafka's order of precedence. The first level that is set applies.
     private static let levels: [(user: String??, clientID: String??)] = [
         ("alice", "app"), ("alice", .some(nil)), ("alice", nil), (.some(nil), "app"),
         (.some(nil), .some(nil)), (.some(nil), nil), (nil, "app"), (nil, .some(nil)),

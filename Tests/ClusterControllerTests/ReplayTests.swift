@@ -105,7 +105,8 @@ import Testing
         #expect(image.topics.partitionCount == 2)
     }
 
-    /// A record of a level that has no directories says nothing of them; another one says of all.
+    /// A record from a metadata version without directories lists none; any other record lists one
+    /// per replica.
     @Test func directoriesGoWithTheReplicas() throws {
         var image = MetadataImage.empty
         try image.replay([
@@ -143,7 +144,7 @@ import Testing
         let cleared = try #require(image.topics["t"]?[0])
         #expect(cleared.eligibleLeaderReplicas == [] && cleared.lastKnownELR == [])
         #expect(cleared.partitionEpoch == 1)
-        // Nothing of the others changes.
+        // Other topics are unchanged.
         #expect(image.topics["u"]?[0]?.partitionEpoch == 0)
         #expect(delta.sortedChangedPartitions.map(\.partitions) == [[0]])
     }

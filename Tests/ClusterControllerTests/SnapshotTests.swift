@@ -5,7 +5,7 @@ import Testing
 @testable import ClusterController
 
 @Suite struct SnapshotTests {
-    /// What a reader of a snapshot at `version` ends up with.
+    /// Returns the image loaded from a snapshot written at `version`.
     private func reread(
         _ image: MetadataImage, at version: MetadataVersion? = nil
     ) throws -> MetadataImage {
@@ -18,8 +18,8 @@ import Testing
         return copy
     }
 
-    /// Decisions of all kinds, drawn at random; every now and then, a snapshot must give the
-    /// same image.
+    /// Applies random decisions of all kinds and periodically checks that a snapshot reproduces the
+    /// image.
     @Test(arguments: 0..<12 as Range<UInt64>)
     func randomHistoriesSurviveASnapshot(seed: UInt64) throws {
         var random = SplitMix64(seed: seed)
@@ -145,8 +145,8 @@ import Testing
 }
 
 extension MetadataDelta {
-    /// Whether `noted`, kept during replay, holds at least what differs about topics, and invents
-    /// no creation or deletion.
+    /// Returns whether `noted`, the delta recorded during replay, includes every topic difference
+    /// and no extra creation or deletion.
     fileprivate func topicsAgree(_ noted: MetadataDelta) -> Bool {
         createdTopics == noted.createdTopics
             && Set(deletedTopics.keys) == Set(noted.deletedTopics.keys)

@@ -4,13 +4,13 @@ import Testing
 
 @testable import ClusterController
 
-/// A controller with a log: what it decides is encoded as in the log, decoded and replayed.
+/// A controller whose decisions are encoded as log records, decoded and replayed.
 struct TestCluster {
     var controller: Controller
     var generator = SplitMix64(seed: 1)
     /// The offset of the next record.
     var nextOffset: Int64 = 0
-    /// What the last applied decision changed.
+    /// The changes made by the last applied decision.
     var delta = MetadataDelta()
 
     var image: MetadataImage { controller.image }
@@ -36,7 +36,7 @@ struct TestCluster {
         }
     }
 
-    /// Appends records as a batch and replays what a reader of the log would see.
+    /// Appends records as a batch and replays them after an encoding round trip.
     mutating func append(_ records: [MetadataRecord]) throws {
         delta = MetadataDelta()
         for record in records {
@@ -114,7 +114,7 @@ struct TestCluster {
         DecisionContext(now: 1_700_000_000_000, requestVersion: version)
     }
 
-    /// Creates one topic and returns its answer.
+    /// Creates one topic and returns its result.
     @discardableResult
     mutating func create(
         _ name: String, partitions: Int32 = 1, replicas: Int16 = 1,

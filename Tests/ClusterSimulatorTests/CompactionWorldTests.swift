@@ -3,7 +3,7 @@ import Testing
 
 @testable import ClusterSimulator
 
-/// What worlds do to compaction.
+/// Tests compaction in simulated worlds.
 @Suite struct CompactionWorldTests {
     @Test(arguments: [SimulatedShape.any, .alone, .short], [false, true])
     func everyWorldCompacts(shape: SimulatedShape, hasClients: Bool) {
@@ -15,16 +15,17 @@ import Testing
         }
     }
 
-    /// Seed 2352 kills a node in a round of the cleaner whose later logs grew while it cleaned the
-    /// earlier ones: recovery that takes their gaps for losses deletes what was acknowledged.
+    /// Seed 2352 kills a node during a cleaner round in which later logs grew while earlier ones
+    /// were cleaned. A recovery that mistakes their offset gaps for data loss deletes acknowledged
+    /// records.
     @Test func aWorldFindsGapsThatAreTakenForLosses() {
         let options = SimulationOptions(seed: 2352, shape: .alone)
         #expect(Simulation.run(options).violations == [])
         #expect(Simulation.run(options, planted: .unexplainedGap).violations != [])
     }
 
-    /// A replica that was away for longer than `delete.retention.ms` does not hear of markers and
-    /// tombstones that have expired, here as in Apache Kafka: a transaction stays open in its log.
+    /// As in Apache Kafka, a replica that is offline for longer than `delete.retention.ms` misses
+    /// expired markers and tombstones, so a transaction stays open in its log.
     @Test func noReplicaIsAwayUntilMarkersExpire() throws {
         for seed in 1...200 {
             let options = SimulationOptions(seed: UInt64(seed))

@@ -16,7 +16,7 @@ import Testing
             sometimes(.isrShrunk, when: holds())
             sometimes(.isrExpanded, when: false)
         }
-        // None runs.
+        // No simulation is running here.
         sometimes(.duplicateBatch)
         sometimes(.duplicateBatch, when: holds())
         #expect(counts.reached == [.tornTailCut: 2, .isrShrunk: 1])

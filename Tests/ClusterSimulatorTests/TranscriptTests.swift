@@ -3,7 +3,8 @@ import Foundation
 import KafkaWire
 import Testing
 
-/// Worlds that once failed, as `simulate --minimise` wrote them down; and how that finds the least.
+/// Replays previously failing worlds that `simulate --minimise` recorded, and tests the
+/// minimization itself.
 @Suite struct TranscriptTests {
     private static let transcripts: [URL] = {
         let directory = URL(filePath: #filePath).deletingLastPathComponent()

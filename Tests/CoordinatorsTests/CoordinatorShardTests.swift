@@ -4,7 +4,8 @@ import KafkaRecords
 import KafkaWire
 import Testing
 
-/// The runtime under all coordinators: what is answered when, and what a failure loses.
+/// Tests the runtime shared by all coordinators: when responses are released, and which state a
+/// failure discards.
 @Suite struct CoordinatorShardTests {
     let now = Moment(wallMs: 1000, monotonicMs: 5)
     let shard = CoordinatorShard<CounterMachine>()
@@ -36,7 +37,7 @@ import Testing
         let first = run { $0.add([1, 2], for: Caller(loop: 0, request: 1)) }
         #expect(first.replies.isEmpty)
         #expect(shard.waitsFor == Offset(2))
-        // A read sees what is not committed yet, and so waits too.
+        // A read sees uncommitted state, so its response also waits.
         let second = run { $0.tell(Caller(loop: 0, request: 2)) }
         #expect(second.replies.isEmpty)
         #expect(sums(shard.committed(upTo: Offset(1))) == [])
@@ -111,7 +112,7 @@ import Testing
         // Java: "ab".hashCode() is 97 * 31 + 98.
         #expect(CoordinatorPartition.of("ab", partitions: 50) == 3105 % 50)
         #expect(CoordinatorPartition.of("", partitions: 50) == 0)
-        // The one string of its kind whose hash is Int32.min.
+        // This string's Java hash code is `Int32.min`.
         #expect(CoordinatorPartition.of("polygenelubricants", partitions: 50) == 0)
     }
 }

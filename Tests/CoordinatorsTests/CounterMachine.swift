@@ -2,7 +2,7 @@ import Coordinators
 import KafkaProtocol
 import KafkaWire
 
-/// A machine that adds up what is committed to it, one record a sum.
+/// A state machine that sums the amounts committed to it, with one record per amount.
 final class CounterMachine: CoordinatorMachine {
     struct Added: CoordinatorRecord {
         var amount: UInt8
@@ -60,7 +60,7 @@ final class CounterMachine: CoordinatorMachine {
     }
 }
 
-/// A log in memory that keeps batches as they come.
+/// An in-memory log that stores batches in append order.
 struct MemoryCoordinatorLog: CoordinatorLog {
     var endOffset = Offset.zero
     var highWatermark = Offset.zero

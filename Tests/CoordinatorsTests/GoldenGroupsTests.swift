@@ -6,7 +6,8 @@ import Testing
 
 @testable import Coordinators
 
-/// `__consumer_offsets` as a real Kafka broker wrote it: what it says, and that we write it alike.
+/// Tests that `__consumer_offsets` from a real Kafka broker loads correctly and re-encodes to the
+/// same bytes.
 @Suite(.enabled(if: GoldenGroups.directory != nil))
 struct GoldenGroupsTests {
     @Test(arguments: ["clean", "crashed"])
@@ -74,7 +75,7 @@ struct GoldenGroupsTests {
     }
 }
 
-/// The files of a real broker, unpacked; `MARTLET_GOLDEN` names another place.
+/// The extracted files of a real broker. `MARTLET_GOLDEN` overrides the path.
 struct GoldenGroups {
     struct Commit: Hashable, Decodable {
         var topic: String
@@ -108,7 +109,8 @@ struct GoldenGroups {
         }
     }()
 
-    /// A commit's text as a Python client shows it, which writes a zero byte behind it.
+    /// Returns commit metadata as the Python client shows it, without the zero byte that the client
+    /// appends.
     static func text(_ metadata: String) -> String? {
         metadata.isEmpty ? nil : metadata.hasSuffix("\0") ? String(metadata.dropLast()) : metadata
     }
@@ -117,7 +119,7 @@ struct GoldenGroups {
     private let kind: String
     private let target: URL
 
-    /// Unpacks the archive; `remove` takes it away again.
+    /// Extracts the archive. `remove` deletes the extracted files.
     init(_ kind: String) throws {
         source = try #require(Self.directory)
         self.kind = kind

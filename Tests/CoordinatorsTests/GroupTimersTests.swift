@@ -2,7 +2,8 @@ import Testing
 
 @testable import Coordinators
 
-/// Timers that are put off by noting it, and looked at again when they come up.
+/// Tests timers that are postponed lazily: the new deadline is recorded and checked when the old
+/// one expires.
 @Suite struct GroupTimersTests {
     private var timers = GroupTimers()
 

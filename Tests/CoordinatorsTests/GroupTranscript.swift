@@ -5,7 +5,7 @@ import KafkaWire
 
 @testable import Coordinators
 
-/// Topics of a transcript, by name: how many partitions they have.
+/// The partition counts of a transcript's topics, by name.
 struct TranscriptTopics: GroupMetadataSource {
     var partitions: [String: Int32] = [:]
     var version: Int64 = 0
@@ -26,10 +26,10 @@ struct TranscriptTopics: GroupMetadataSource {
     func groupConfigs(of group: String) -> ConfigSet { [:] }
 }
 
-/// Runs the events of a transcript on a shard of groups and says what came of them.
+/// Runs the events of a transcript on a group shard and reports their results.
 ///
-/// Events, one a line; words of the form `key=value` are optional. Member ids are written `m1`,
-/// `m2`, … in the order in which the coordinator gave them out.
+/// Each line is one event; words of the form `key=value` are optional. Member ids are written `m1`,
+/// `m2`, … in the order in which the coordinator assigned them.
 ///
 ///     topic NAME PARTITIONS    drop NAME    set KEY=VALUE …    wait MS    hold    release
 ///     crash    unload
@@ -59,7 +59,7 @@ final class GroupTranscript {
 
     init() { load() }
 
-    /// What the event leads to, one line each.
+    /// Runs an event and returns its results, one per line.
     func run(_ event: String) -> [String] {
         lines = []
         let words = event.split(separator: " ").map(String.init)
@@ -244,7 +244,7 @@ final class GroupTranscript {
         shown = log.endOffset
     }
 
-    /// Notes a line, with short names for the ids that the coordinator makes.
+    /// Appends a line, replacing generated member ids with short names.
     private func add(_ line: String) {
         var line = line
         for id in GroupTranscriptText.memberIDs(in: line) where !memberIDs.contains(id) {
@@ -271,8 +271,8 @@ final class GroupTranscript {
     }
 }
 
-/// Makes member ids that sort in the order of their making: members whose sessions end at the same
-/// instant go in the order of their ids, and a transcript must be the same each time.
+/// Generates member ids that sort in creation order. Members whose sessions expire at the same
+/// instant are removed in id order, and a transcript must be deterministic.
 private struct CountingGenerator: RandomNumberGenerator, Sendable {
     var state: UInt64
     mutating func next() -> UInt64 {

@@ -1,7 +1,7 @@
 import KafkaProtocol
 import KafkaWire
 
-/// One line of a transcript, taken apart.
+/// One parsed line of a transcript.
 struct Event {
     /// Words that are neither the event's name nor options.
     var words: [String] = []
@@ -9,7 +9,7 @@ struct Event {
     /// Words of the form `topic-0` or `topic-0=5`.
     var partitions: [(topic: String, number: Int32, offset: Int64)] = []
 
-    /// - Parameter resolve: gives the id for a member's short name.
+    /// - Parameter resolve: Returns the id for a member's short name.
     init(_ line: [String], resolve: (String) -> String) {
         for word in line.dropFirst() {
             let parts = word.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
@@ -102,7 +102,7 @@ struct Event {
             })
     }
 
-    /// A heartbeat of a consumer group: with all that a first one needs when the epoch is 0.
+    /// A consumer group heartbeat. With epoch 0, it includes all fields required to join.
     var beat: ConsumerGroupHeartbeatRequest {
         let epoch = number("epoch", 0)
         var request = ConsumerGroupHeartbeatRequest(

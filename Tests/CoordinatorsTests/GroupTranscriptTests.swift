@@ -1,10 +1,10 @@
 import Foundation
 import Testing
 
-/// Transcripts of group coordinators: events, and below each what it leads to.
+/// Runs group coordinator transcripts, in which each event is followed by its expected results.
 ///
-/// `REWRITE=1 swift test --filter GroupTranscriptTests` writes down what happens now; read the
-/// difference before you keep it.
+/// `REWRITE=1 swift test --filter GroupTranscriptTests` records the current results. Review the
+/// diff before you keep it.
 @Suite struct GroupTranscriptTests {
     static let folder = URL(filePath: #filePath).deletingLastPathComponent().appending(
         path: "Transcripts")

@@ -4,7 +4,7 @@ import KafkaWire
 
 @testable import Coordinators
 
-/// Answers and records as a transcript shows them.
+/// Formats responses and records for transcripts.
 enum GroupTranscriptText {
     static func answer(_ message: any KafkaMessage) -> String {
         switch message {
@@ -149,7 +149,7 @@ enum GroupTranscriptText {
         code == 0 ? "ok" : KafkaError(code: code).name
     }
 
-    /// Text as it is, an assignment of consumers as its partitions.
+    /// Formats printable bytes as a string, and a consumer assignment as its partitions.
     private static func text(_ bytes: [UInt8]) -> String {
         if bytes.allSatisfy({ (32..<127).contains($0) }) {
             return String(decoding: bytes, as: UTF8.self)

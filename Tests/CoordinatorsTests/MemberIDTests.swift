@@ -4,7 +4,7 @@ import Testing
 
 @testable import Coordinators
 
-/// Ids of members, which begin with what the client calls itself, however long that is.
+/// Tests member ids, which start with a client-supplied name of any length.
 @Suite struct MemberIDTests {
     private static let longest = Int(Int16.max)
 
@@ -21,7 +21,7 @@ import Testing
         return answer?.memberID ?? ""
     }
 
-    /// The id has to fit into an answer and into the record of the group.
+    /// The id must fit in a response and in the group's metadata record.
     @Test(
         arguments: [
             ("x", 32_730, 32_767), ("x", 32_731, 32_767), ("x", 32_767, 32_767),

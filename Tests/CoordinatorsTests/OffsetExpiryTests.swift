@@ -5,9 +5,10 @@ import Testing
 
 @testable import Coordinators
 
-/// The end of offsets that nobody commits any more, in groups of any size.
+/// Tests the expiration of committed offsets in groups of any size.
 @Suite struct OffsetExpiryTests {
-    /// The tombstones of a group of so many offsets, its own being the last, by batch.
+    /// Each argument is a number of offsets and the number of tombstones in each batch. The group's
+    /// own tombstone is last.
     @Test(
         arguments: [(4999, [5000]), (5000, [5000, 1]), (10_000, [5000, 5000, 1])]
             as [(Int32, [Int])])
@@ -34,7 +35,7 @@ import Testing
         #expect(harness.log.endOffset == start + Int64(count) + 1)
     }
 
-    /// How many records each batch from `start` on has.
+    /// Returns the record count of each batch from `start` onward.
     private func batches(of log: MemoryCoordinatorLog, from start: Offset) throws -> [Int] {
         let bytes = log.batches
         var counts: [Int] = []

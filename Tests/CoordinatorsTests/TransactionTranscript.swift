@@ -3,23 +3,23 @@ import KafkaProtocol
 import KafkaRecords
 import KafkaWire
 
-/// Runs the events of a transcript on a transaction coordinator's shard and says what came of them.
+/// Runs the events of a transcript on a transaction coordinator shard and reports their results.
 ///
-/// Events, one a line (`ID` a transactional id, `P/E` a producer id and epoch):
+/// Each line is one event (`ID` is a transactional id, `P/E` a producer id and epoch):
 ///
 ///     init ID [timeout=MS] [as P/E]      add ID P/E topic-0 … [tv1] [waits]
 ///     verify ID P/E topic-0 …            commit ID P/E [tv1]      abort ID P/E [tv1]
 ///     allocated N | allocated ERROR      markers ID [topic-0=ERROR …]
 ///     wait MS      hold      release     crash      describe ID      list [state=S] [older=MS]
 ///     cluster tv1  (the cluster's transaction.version)
-///     raise ID E   (a producer that has come to epoch E, over thousands of transactions)
+///     raise ID E   (a producer that has reached epoch E after thousands of transactions)
 final class TransactionTranscript {
     private var log = MemoryCoordinatorLog()
     private var shard = CoordinatorShard<TransactionMachine>()
     private var now = Moment(wallMs: 1_000_000, monotonicMs: 0)
     private var epoch: Int32 = 5
     private var settings = TransactionSettings()
-    /// While set, nothing that is written becomes committed.
+    /// While true, written records are not committed.
     private var holds = false
     private var nextRequest: UInt64 = 1
     private var orders: [MarkerOrder] = []
@@ -28,7 +28,7 @@ final class TransactionTranscript {
 
     init() { load() }
 
-    /// What the event leads to, one line each.
+    /// Runs an event and returns its results, one per line.
     func run(_ event: String) throws -> [String] {
         lines = []
         let words = event.split(separator: " ").map(String.init)
@@ -114,7 +114,8 @@ final class TransactionTranscript {
             }, now)
     }
 
-    /// Says what came of the oldest order for `id`: all is well but for the errors named.
+    /// Completes the oldest marker order for `id`. All partitions succeed except those listed in
+    /// `errors`.
     private func markers(_ id: String, _ errors: [String], _ machine: TransactionMachine) {
         guard let index = orders.firstIndex(where: { $0.transactionalID == id }) else {
             return lines.append("no markers were ordered")
@@ -149,7 +150,7 @@ final class TransactionTranscript {
         let machine = TransactionMachine(coordinatorEpoch: LeaderEpoch(epoch))
         machine.settings = settings
         epoch += 1
-        // What is not committed is as good as lost.
+        // Uncommitted work is treated as lost.
         orders = []
         do {
             var replay = CoordinatorReplay()

@@ -1,10 +1,11 @@
 import Foundation
 import Testing
 
-/// Transcripts of transaction coordinators: events, and below each what it leads to.
+/// Runs transaction coordinator transcripts, in which each event is followed by its expected
+/// results.
 ///
-/// `REWRITE=1 swift test --filter TransactionTranscriptTests` writes down what happens now; read
-/// the difference before you keep it.
+/// `REWRITE=1 swift test --filter TransactionTranscriptTests` records the current results. Review
+/// the diff before you keep it.
 @Suite struct TransactionTranscriptTests {
     static let folder = URL(filePath: #filePath).deletingLastPathComponent().appending(
         path: "Transcripts")

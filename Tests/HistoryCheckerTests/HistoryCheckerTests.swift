@@ -1,7 +1,7 @@
 import HistoryChecker
 import Testing
 
-/// A history with one anomaly of each kind, and the same history without it.
+/// Tests each kind of anomaly with a history that has it and the same history without it.
 @Suite struct HistoryCheckerTests {
     private func check(_ events: [HistoryEvent]) throws -> HistoryReport {
         var checker = HistoryChecker()
@@ -74,7 +74,7 @@ import Testing
         let late = [sent[0], sent[1], sent[2], seek(), read("a", 0), end, sent[3]]
         #expect(try kinds(late) == [])
         #expect(try check(late).unread == 1)
-        // Deleted on request.
+        // The record was deleted on request, so it is not lost.
         let deleted = HistoryEvent.deleted(topic: "t", partition: 0, before: 1)
         #expect(try kinds(sent + [deleted, seek(), read("b", 1)]) == [])
     }
@@ -132,7 +132,8 @@ import Testing
             try kinds([produce("a"), .failed(value: "a"), seek(), read("a", 0)]) == [.abortedRead])
     }
 
-    /// Two records in two partitions, of which a reader of committed records sees the first.
+    /// Returns a transaction of two records in two partitions, of which a `read_committed` consumer
+    /// reads the first.
     private func half(_ end: [HistoryEvent], _ last: [HistoryEvent]) -> [HistoryEvent] {
         [
             .begin(transaction: "T"), produce("a", "T"), produce("b", "T"), acked("a", 0),

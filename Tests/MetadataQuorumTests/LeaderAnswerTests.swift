@@ -5,7 +5,7 @@ import Testing
 
 @testable import MetadataQuorum
 
-/// One member of a quorum of three; the test answers for the others.
+/// One member of a quorum of three. The test responds on behalf of the others.
 private final class LoneMember {
     static let directory = "/meta"
     static let logPath = "/meta/__cluster_metadata-0"
@@ -80,8 +80,8 @@ private final class LoneMember {
         }
     }
 
-    /// The next request of that kind; time passes until it is sent. Others than node 1, which are
-    /// asked for the log while that one has a pause, are not there.
+    /// Advances time until a request of the given API is sent, and returns it. Fetches to nodes
+    /// other than node 1, which are tried during its backoff, fail.
     func next(_ key: APIKey) throws -> QuorumRequest {
         for _ in 0..<100 {
             while let index = sent.firstIndex(where: {
@@ -110,7 +110,7 @@ private final class LoneMember {
         answer(request, .answered(version: version, body: try response.encoded(version: version)))
     }
 
-    /// Answers the next fetch.
+    /// Responds to the next Fetch request.
     func answerFetch(_ change: (inout FetchResponse.PartitionData) -> Void) throws {
         var data = FetchResponse.PartitionData()
         data.currentLeader = .init(leaderID: 1, leaderEpoch: Self.epoch.rawValue)
@@ -121,7 +121,7 @@ private final class LoneMember {
         try answer(try next(.fetch), response)
     }
 
-    /// Answers the next request for a piece of a snapshot.
+    /// Responds to the next FetchSnapshot request.
     func answerSnapshot(
         _ id: SnapshotID, _ change: (inout FetchSnapshotResponse.PartitionSnapshot) -> Void
     ) throws {
@@ -147,7 +147,8 @@ private final class LoneMember {
     }
 }
 
-/// A leader may be of another make, or mad: what it sends that cannot be right is not taken.
+/// Tests that a follower rejects invalid data from its leader, which may be another implementation
+/// or faulty.
 @Suite struct LeaderAnswerTests {
     private let member: LoneMember
 
@@ -209,7 +210,7 @@ private final class LoneMember {
         #expect(try takesTheNextBatch())
     }
 
-    /// It would be another cluster's leader, or one that was elected without a majority.
+    /// Only a leader of another cluster, or one elected without a majority, would request this.
     @Test func whatIsCommittedIsNeverCut() throws {
         try member.answerFetch { $0.divergingEpoch = .init(epoch: 2, endOffset: 0) }
         #expect(member.failure?.contains("those below 1 are committed") == true)
@@ -243,7 +244,7 @@ private final class LoneMember {
         var damaged = bytes
         damaged[bytes.count / 2] ^= 1
         let pieces: [(inout FetchSnapshotResponse.PartitionSnapshot) -> Void] = [
-            // The leader has a newer one by now.
+            // The leader has a newer snapshot by now.
             { $0.errorCode = KafkaError.snapshotNotFound.rawValue },
             { $0.errorCode = KafkaError.kafkaStorageError.rawValue },
             {
@@ -284,7 +285,7 @@ private final class LoneMember {
     }
 }
 
-/// Who cannot say whether it would vote is asked for its vote (KIP-996).
+/// A member that does not support pre-votes gets a regular vote request (KIP-996).
 @Suite struct PreVoteTests {
     @Test func aMemberWithoutPreVotesIsAskedForItsVote() throws {
         let member = try LoneMember()

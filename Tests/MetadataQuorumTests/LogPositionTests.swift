@@ -4,12 +4,12 @@ import Testing
 
 @testable import MetadataQuorum
 
-/// What a leader makes of where a follower's log ends, when its own begins behind a snapshot.
+/// Tests how a leader whose log starts after a snapshot validates a follower's log end.
 @Suite struct LogPositionTests {
     private static let older = SnapshotID(endOffset: Offset(10), epoch: LeaderEpoch(1))
     private static let newer = SnapshotID(endOffset: Offset(20), epoch: LeaderEpoch(3))
 
-    /// A log that began anew behind a snapshot which it had fetched, with an older one at hand.
+    /// Returns a log that was restarted after a fetched snapshot and also has an older snapshot.
     private func makeLog() throws -> MetadataLog {
         let disk = MemoryFileSystem()
         try disk.createDirectory("/meta")
@@ -27,7 +27,7 @@ import Testing
         try makeLog().position(of: Offset(offset), LeaderEpoch(epoch))
     }
 
-    /// It has the snapshot: told to fetch it, it would never get on.
+    /// The follower already has the snapshot, and would never progress if it had to fetch it again.
     @Test func whoEndsWhereTheLogBeginsReadsOn() throws {
         #expect(try position(20, 3) == .valid)
     }

@@ -13,12 +13,12 @@ import Testing
     private static let directoryID = KafkaUUID(high: 3, low: 300)
     private static let now = QuorumTime(monotonic: 0, wall: 5)
 
-    /// What a restarted node finds.
+    /// The state that a restarted node loads.
     private struct Found {
         var quorum: QuorumReplica
         var topics: [String] = []
         var snapshot: SnapshotID?
-        /// What begins the epoch.
+        /// The control records that start the epoch.
         var controls: [QuorumControlRecord] = []
     }
 
@@ -237,7 +237,7 @@ import Testing
         }
     }
 
-    /// A torn tail goes; what lies before it stays.
+    /// A torn tail is truncated, and the data before it is kept.
     @Test func aTornTailIsCut() throws {
         let disk = try makeDisk()
         let quorum = try open(disk).quorum
@@ -254,7 +254,7 @@ import Testing
         }
     }
 
-    /// What the log no longer holds was in the snapshots.
+    /// The records before the log's start existed only in the snapshots.
     @Test func aLogWithoutTheSnapshotBeforeItIsRefused() throws {
         let disk = try makeDisk()
         _ = try snapshots(5, on: disk) {
@@ -272,7 +272,7 @@ import Testing
         #expect(reason.hasSuffix("and no snapshot reaches that far"))
     }
 
-    /// Nobody knows whether it voted in the log's last epoch.
+    /// It is unknown whether the member voted in the log's last epoch.
     @Test func withoutItsStateAMemberVotesInNoEpochOfItsLog() throws {
         let disk = try makeDisk()
         for _ in 0..<3 { try append(0..<1, to: try open(disk).quorum) }
@@ -316,7 +316,7 @@ import Testing
             Issue.record("\(String(describing: error))")
             return
         }
-        // The headers are read first, and then what is to be sent.
+        // The first read is for the headers and the second for the data to send.
         for reads in 0..<2 {
             disk.fail(.init(after: reads, operation: "read", suffix: ".log"))
             #expect(throws: QuorumError.self) { try quorum.log.read(from: .zero, maxBytes: 1000) }
@@ -395,7 +395,7 @@ import Testing
         let found = try open(after)
         #expect(found.quorum.kraftVersion == 1)
         #expect(found.quorum.voters.ids == [BrokerID(1)])
-        // The log takes them over, for others to find.
+        // The version and the voters are written to the log, so that other members learn them.
         #expect(found.controls.map(\.type) == [2, 5, 6])
         #expect(try open(after.afterKill()).controls.map(\.type) == [2])
     }
@@ -415,7 +415,7 @@ import Testing
         #expect(zero?.currentVoters == [1, 2] && zero?.votedID == 2)
         for state in [one, zero].compactMap({ $0 }) {
             #expect(QuorumState(text: state.text) == state)
-            // As an editor lays it out that ends lines with CR LF.
+            // Formats the file as an editor with CR LF line endings might.
             let laidOut = state.text.map { ",{}:".contains($0) ? "\r\n\($0)\r\n" : "\($0)" }
             #expect(QuorumState(text: laidOut.joined()) == state)
         }

@@ -3,13 +3,13 @@ import KafkaWire
 
 @testable import MetadataQuorum
 
-/// What must always hold of a quorum (DESIGN, section 10); violations are collected.
+/// Checks the invariants of a quorum (DESIGN, section 10) and collects violations.
 struct QuorumChecks {
     private(set) var violations: [String] = []
     private var leaders: [LeaderEpoch: BrokerID] = [:]
     private var votes: [MemberKey: [Int32: MemberKey]] = [:]
     private var epochs: [MemberKey: LeaderEpoch] = [:]
-    /// The committed batches by base offset: one for ever.
+    /// The committed batches by base offset. An entry never changes.
     private var history: [Offset: (last: Offset, epoch: LeaderEpoch, names: [String])] = [:]
     private(set) var end = Offset.zero
 
@@ -25,7 +25,8 @@ struct QuorumChecks {
         leaders[epoch] = id
     }
 
-    /// What is committed once is committed everywhere, at the same place, without gaps.
+    /// Checks that a committed batch is the same on every node, at the same offset and without
+    /// gaps.
     mutating func committed(_ batch: MetadataBatch, on node: SimulatedQuorum.Node) {
         let who = "node \(node.id.rawValue)"
         if batch.baseOffset != node.appliedEnd {
@@ -60,7 +61,8 @@ struct QuorumChecks {
         history.filter { $0.key < end }.sorted { $0.key < $1.key }.flatMap(\.value.names)
     }
 
-    /// What is on disk: one vote in an epoch, through crashes too; epochs never go back.
+    /// Checks the persisted state: one vote per epoch, even across crashes, and epochs never
+    /// decrease.
     mutating func state(of member: QuorumReplica, on node: SimulatedQuorum.Node) {
         let state = member.state
         guard state != node.lastState else { return }
@@ -82,7 +84,8 @@ struct QuorumChecks {
         }
     }
 
-    /// All members have what was committed (once they are said to have caught up).
+    /// Checks that all members have every committed record. Call it once they should have caught
+    /// up.
     mutating func allCaughtUp(_ nodes: [SimulatedQuorum.Node]) {
         for node in nodes where node.appliedEnd < end {
             violated(

@@ -7,15 +7,15 @@ import Testing
 
 @testable import MetadataQuorum
 
-/// Ends the life of a member of the quorum at each of its calls to the file system, with each power
-/// cut that may leave something else: what it promised is there again, and nothing half done.
+/// Crashes a quorum member at each file system call, with each distinct power failure. Everything
+/// that it acknowledged must survive, and no change may be partial.
 @Suite struct QuorumCrashTests {
     enum Script: String, CaseIterable, CustomTestStringConvertible {
         case leader, follower
         var testDescription: String { rawValue }
     }
 
-    /// Most power cuts for one call; where there may be more, a selection is tried.
+    /// The maximum number of power failure cases per call. If there are more, a sample is tried.
     private static let limit =
         ProcessInfo.processInfo.environment["POWER_CUTS"].flatMap(Int.init) ?? 4
 
@@ -53,11 +53,11 @@ import Testing
     }
 }
 
-/// A scripted life of a member, and what may be found after it.
+/// A scripted workload of a member, and the states that recovery may yield.
 private final class QuorumLife {
     let files = MemoryFileSystem()
-    /// The topics that its records may make: the last element is what is asked for, those before
-    /// are what was there until that is durable.
+    /// The topic lists that recovery may yield. The last is the requested one; earlier ones remain
+    /// possible until it is durable.
     private var topics: [[String]] = [[]]
     private var states: [QuorumState] = [QuorumState()]
     private static let now = QuorumTime(monotonic: 0, wall: 5)
@@ -74,7 +74,7 @@ private final class QuorumLife {
             staticVoters: VoterSet(
                 voters.map { Voter(key: MemberKey(BrokerID($0)), listeners: []) }),
             listenerName: "CONTROLLER", mayVote: true)
-        // Segments of a few batches, and snapshots that go as soon as they may.
+        // Uses segments of a few batches, and deletes snapshots as early as possible.
         settings.segmentBytes = 400
         settings.retentionBytes = 0
         return settings
@@ -93,7 +93,8 @@ private final class QuorumLife {
         return .topicRecord(TopicRecord(name: name, topicID: id))
     }
 
-    /// Does what leads to these topics; either is found while it is not done.
+    /// Runs `body`, which changes the topics to `next`. Until it completes, either state is
+    /// acceptable.
     private func change(to next: [String], _ body: () throws -> Void) throws {
         topics.append(next)
         try body()
@@ -104,7 +105,7 @@ private final class QuorumLife {
 
     // MARK: Scripts
 
-    /// The only voter appends, writes snapshots, drops old ones, and starts again.
+    /// The only voter appends, writes snapshots, deletes old ones and restarts.
     func lead() throws {
         for start in 0..<3 {
             let quorum = try open(files, voters: [1])
@@ -123,7 +124,7 @@ private final class QuorumLife {
         }
     }
 
-    /// A follower copies, is cut back, takes a leader's snapshot, and votes.
+    /// A follower replicates, truncates, installs a leader's snapshot and votes.
     func follow() throws {
         let log = try MetadataLog(
             logDirectory: Self.root, settings: settings(voters: [1, 2, 3]), fileSystem: files,
@@ -133,7 +134,7 @@ private final class QuorumLife {
             try vote(QuorumState(leaderID: 2, leaderEpoch: epoch, votedID: 2, dataVersion: 0))
             let begin = log.endOffset
             for number in 0..<4 { try copy(["t\(epoch)-\(number)"], epoch, to: log) }
-            // Segments go one by one, the last one first.
+            // Segments are deleted one by one, starting with the last.
             topics.append(current.dropLast())
             try change(to: current.dropLast()) { try log.truncate(to: begin + 2) }
             try copy(["u\(epoch)", "v\(epoch)"], epoch, to: log)
@@ -173,7 +174,7 @@ private final class QuorumLife {
 
     // MARK: Checks
 
-    /// What is wrong with what a member finds here when it starts.
+    /// Starts a member on `left` and returns the violations found.
     func faults(in left: MemoryFileSystem) throws -> [String] {
         var wrong: [String] = []
         let isFollower = states.contains { $0.votedID == 2 }
@@ -189,7 +190,7 @@ private final class QuorumLife {
         return wrong
     }
 
-    /// The topics of the newest snapshot and of the log behind it.
+    /// Returns the topics in the latest snapshot and in the log after it.
     private func names(_ quorum: QuorumReplica) throws -> [String] {
         var records: [MetadataRecord] = []
         var next = quorum.log.startOffset

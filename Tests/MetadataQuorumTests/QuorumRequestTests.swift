@@ -4,7 +4,7 @@ import Testing
 
 @testable import MetadataQuorum
 
-/// Requests that are wrong, stale or meant for others get Kafka's errors, and change nothing.
+/// Tests that invalid, stale or misdirected requests get Kafka's errors and change nothing.
 @Suite struct QuorumRequestTests {
     private let quorum: SimulatedQuorum
     private let leader: SimulatedQuorum.Node
@@ -76,14 +76,14 @@ import Testing
             $0.topics[0].partitions[0].preVote = true
         }
         #expect(follower.member?.state == before)
-        // The epoch counts, the vote does not.
+        // The member adopts the epoch but does not grant the vote.
         try expect(.invalidVoterKey) {
             $0.topics[0].partitions[0].voterDirectoryID = KafkaUUID(high: 1, low: 1)
         }
         #expect(follower.member?.state.votedID == -1)
     }
 
-    /// KIP-996: a working leader and its followers do not help anybody to unseat it.
+    /// A working leader and its followers reject pre-votes (KIP-996).
     @Test func preVotesAreRefusedWhileALeaderWorks() throws {
         for node in [leader, follower] {
             let (code, isGranted) = try vote(

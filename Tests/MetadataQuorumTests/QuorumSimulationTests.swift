@@ -4,14 +4,15 @@ import Testing
 
 @testable import MetadataQuorum
 
-/// Quorums of several members under faults, seed by seed.
+/// Runs seeded simulations of multi-member quorums under faults.
 @Suite struct QuorumSimulationTests {
     private func expectSound(_ quorum: SimulatedQuorum, _ seed: UInt64) {
         #expect(quorum.checks.violations.isEmpty, "seed \(seed): \(quorum.checks.violations)")
         #expect(quorum.failures.isEmpty, "seed \(seed): \(quorum.failures)")
     }
 
-    /// Everybody is up and reachable: a leader comes, and all get all.
+    /// Restores all nodes and links, and expects a leader to be elected and every member to catch
+    /// up.
     private func heal(_ quorum: SimulatedQuorum, _ seed: UInt64) throws {
         quorum.island = []
         quorum.lossPercent = 0
@@ -81,7 +82,8 @@ import Testing
         try heal(quorum, 3)
     }
 
-    /// A leader without a majority stops by itself, and what it appended there is cut off.
+    /// A leader without a majority resigns, and the records that it appended in the meantime are
+    /// truncated.
     @Test func aLeaderThatIsCutOffResignsAndItsRecordsGo() throws {
         let quorum = try makeQuorum(4, voters: 3)
         try quorum.run(ms: 10_000) { quorum.leader != nil }
@@ -98,7 +100,7 @@ import Testing
         #expect(old.applied.map(\.text) == ["kept", "last"])
     }
 
-    /// KIP-996: one that is cut off does not raise epochs, and so does not unseat the leader.
+    /// An isolated member does not bump its epoch, so it does not depose the leader (KIP-996).
     @Test func aFollowerThatComesBackDoesNotDisturb() throws {
         let quorum = try makeQuorum(5, voters: 3)
         try quorum.run(ms: 10_000) { quorum.leader != nil }
@@ -184,8 +186,8 @@ import Testing
 
     // MARK: Seeds
 
-    /// kraft.version is raised while members crash and are cut off; what a lost leader wrote of it
-    /// goes with it. Then voters change.
+    /// Raises `kraft.version` while members crash and are partitioned; a deposed leader's
+    /// uncommitted upgrade is lost. Then changes the voters.
     @Test func fixedVotersBecomeVotersThatChange() throws {
         var raised = 0
         for seed in UInt64(0)..<60 {
@@ -220,7 +222,8 @@ import Testing
         #expect(raised > 12, "faults are to meet quorums at both versions")
     }
 
-    /// Crashes, power cuts, partitions, losses, snapshots, resignations, while records come in.
+    /// Injects crashes, power failures, partitions, message loss, snapshots and resignations while
+    /// records are appended.
     @Test(arguments: [(3, 2), (5, 1)])
     func nothingCommittedIsLostUnderFaults(_ voters: Int, _ observers: Int) throws {
         for seed in UInt64(0)..<60 {
@@ -279,7 +282,7 @@ import Testing
         }
     }
 
-    /// One that has led alone for long has nobody to resign for before the second one could fetch.
+    /// A long-time sole voter must not resign before a newly added voter has had time to fetch.
     @Test func aLoneVoterGivesASecondOneTimeToFetch() throws {
         let quorum = SimulatedQuorum(seed: 31)
         let first = try quorum.add(1)
@@ -337,7 +340,7 @@ import Testing
         expectSound(quorum, seed)
     }
 
-    /// KIP-1186: a controller whose disk is new takes the place of the old one.
+    /// A controller with a new disk replaces its old voter entry (KIP-1186).
     @Test func aControllerWithANewDiskJoinsByItself() throws {
         let quorum = SimulatedQuorum(seed: 9)
         let voters = try (Int32(1)...3).map { try quorum.add($0, autoJoin: true) }
@@ -356,8 +359,8 @@ import Testing
         try heal(quorum, 9)
     }
 
-    /// A broker that died between its first word of a leader and its first records knows who leads,
-    /// not where; the leader answers it as any follower of its epoch.
+    /// A broker that crashed after discovering the leader but before receiving records knows the
+    /// leader's id but not its endpoint. The leader responds to it as to any follower in its epoch.
     @Test func anObserverThatForgotWhereItsLeaderIsFindsIt() throws {
         let quorum = try makeQuorum(12, voters: 1)
         try quorum.run(ms: 10_000) { quorum.leader != nil }

@@ -4,25 +4,25 @@ import LogStorage
 
 @testable import MetadataQuorum
 
-/// Several quorum members on one thread, with a network and disks that obey a seed.
+/// Several quorum members on one thread, with a seeded network and seeded disks.
 ///
-/// Each message takes a random time, or is lost; members crash, with or without their unsynced
-/// bytes, and come back. Every event is followed by the checks of `QuorumChecks`.
+/// Each message is delayed randomly or lost. Members crash, with or without their unsynced data,
+/// and restart. `QuorumChecks` runs after every event.
 final class SimulatedQuorum {
-    /// One node: its disk stays, its member comes and goes.
+    /// A node, whose disk persists across restarts of its member.
     final class Node {
         let id: BrokerID
         let directoryID: KafkaUUID
         var disk: MemoryFileSystem
         var member: QuorumReplica?
-        /// Counts lives; what was under way for an older one is dropped.
+        /// The incarnation number. In-flight messages for an older incarnation are dropped.
         var life = 0
         let mayVote: Bool
         var autoJoin = false
         var isStatic = false
         /// The state that was last found on disk.
         var lastState: QuorumState?
-        /// What the member has given as committed, by offset.
+        /// The records that the member has delivered as committed, with their offsets.
         var applied: [(offset: Offset, text: String)] = []
         var appliedEnd = Offset.zero
         var leadership: (leader: BrokerID?, epoch: LeaderEpoch, isSelf: Bool) = (nil, .none, false)
@@ -38,7 +38,7 @@ final class SimulatedQuorum {
         var key: MemberKey { MemberKey(id, directoryID) }
     }
 
-    /// What is to happen at some instant.
+    /// An event that can be scheduled.
     private enum Event {
         case request(QuorumRequest, from: BrokerID, life: Int)
         case answer(UInt64, QuorumOutcome, to: BrokerID, life: Int)
@@ -48,13 +48,13 @@ final class SimulatedQuorum {
         var sequence: Int
         var event: Event
     }
-    /// A request that a member works on.
+    /// The origin of a request that a member is handling.
     private struct Origin {
         var node: BrokerID
         var life: Int
         var id: UInt64
         var version: Int16
-        /// Who works on it.
+        /// The node that handles the request.
         var by: BrokerID
     }
 
@@ -65,17 +65,17 @@ final class SimulatedQuorum {
     private(set) var now: Int64 = 1_000
     private var origins: [QuorumTicket: Origin] = [:]
     private var nextTicket: UInt64 = 1
-    /// Answers to requests of no node.
+    /// The responses to client requests.
     private(set) var clientAnswers: [QuorumTicket: any KafkaResponse] = [:]
     /// Probability in percent that a message is lost.
     var lossPercent = 0
-    /// Longest way of a message, in ms.
+    /// The maximum message delay in ms.
     var longestDelay: Int64 = 5
-    /// Nodes that reach only each other; the rest reaches the rest.
+    /// The nodes on one side of a network partition. All other nodes are on the other side.
     var island: Set<BrokerID> = []
     var checks = QuorumChecks()
     var failures: [String] = []
-    /// What all say that they can do of the quorum's protocol.
+    /// The range of `kraft.version` that all members advertise.
     var kraftVersions: ClosedRange<Int16> = 0...1
     /// Timeouts and sizes for all members.
     var tune: (inout QuorumSettings) -> Void = { _ in }
@@ -101,7 +101,7 @@ final class SimulatedQuorum {
 
     // MARK: Nodes
 
-    /// Makes a node with a formatted disk.
+    /// Creates a node with a formatted disk.
     @discardableResult
     func add(
         _ id: Int32, directory: UInt64 = 7, mayVote: Bool = true, autoJoin: Bool = false
@@ -145,7 +145,7 @@ final class SimulatedQuorum {
                     Voter(key: MemberKey($0.id), listeners: [$0.listener])
                 })
         }
-        // Logs are cleaned as soon as may be.
+        // Cleans logs as early as possible.
         settings.retentionBytes = 0
         tune(&settings)
         return settings
@@ -166,7 +166,7 @@ final class SimulatedQuorum {
 
     func startAll() throws { for node in sorted { try start(node) } }
 
-    /// Ends a member as a crash does; with a power cut also what was not synced.
+    /// Crashes a member. With `losingPower`, unsynced data may also be lost.
     func crash(_ node: Node, losingPower: Bool) {
         node.member = nil
         node.life += 1
@@ -196,7 +196,7 @@ final class SimulatedQuorum {
         island.contains(a) == island.contains(b)
     }
 
-    /// Carries out what a member wants done.
+    /// Performs a member's pending effects.
     private func carry(_ node: Node) throws {
         guard let member = node.member else { return }
         for effect in member.takeEffects() {
@@ -231,7 +231,7 @@ final class SimulatedQuorum {
                 return schedule(
                     .request(request, from: node.id, life: node.life), in: pick(0...longestDelay))
             }
-            // Lost on a path that is not known to be broken: only the clock tells.
+            // The request is lost silently, so the sender sees only a timeout.
             return schedule(
                 .answer(request.id, .failed("timed out"), to: node.id, life: node.life),
                 in: request.timeoutMs)
@@ -281,7 +281,7 @@ final class SimulatedQuorum {
                         request.id, .answered(version: version, body: body), to: from, life: life),
                     in: 1)
             }
-            // Over the wire, so that fields that a version lacks are missing.
+            // Encodes and decodes the request, so that fields that its version lacks are dropped.
             let body = try request.message.encoded(version: version)
             let ticket = newTicket()
             origins[ticket] = Origin(
@@ -303,7 +303,7 @@ final class SimulatedQuorum {
         return QuorumTicket(nextTicket)
     }
 
-    /// Gives a request of a client to a node; the answer is found among `clientAnswers`.
+    /// Sends a client request to a node. The response appears in `clientAnswers`.
     func ask(_ message: QuorumMessage, version: Int16, of node: Node) throws -> QuorumTicket {
         let ticket = newTicket()
         node.member?.receive(message, version: version, ticket: ticket, now: time)
@@ -311,7 +311,8 @@ final class SimulatedQuorum {
         return ticket
     }
 
-    /// Appends a topic on the leader; its offset, or `nil` when it does not lead.
+    /// Appends a topic record on the leader. Returns its offset, or `nil` if the node is not the
+    /// leader.
     @discardableResult
     func append(_ name: String, on node: Node) throws -> Offset? {
         guard let member = node.member, member.isActiveLeader else { return nil }
@@ -346,7 +347,7 @@ final class SimulatedQuorum {
         try member.writeSnapshot(of: records, upTo: node.appliedEnd, now: time) { _ in 0 }
     }
 
-    /// Each member in a few words.
+    /// A short description of each member.
     var summary: String {
         running.compactMap { node in
             node.member.map {
@@ -357,10 +358,10 @@ final class SimulatedQuorum {
         }.joined(separator: "; ")
     }
 
-    /// Events that beget events, and no time passes.
+    /// Thrown when events keep causing events without time advancing.
     struct Stalled: Error { var roles: [String] }
 
-    /// Lets time pass.
+    /// Runs for `ms` milliseconds or until `isDone` returns true.
     func run(ms: Int64, until isDone: () -> Bool = { false }) throws {
         let end = now + ms
         var steps = 0
@@ -402,7 +403,7 @@ extension QuorumRole {
 }
 
 extension QuorumMessage {
-    /// Reads a request as it came over the wire.
+    /// Decodes a request from its wire format.
     init(_ key: APIKey, _ body: [UInt8], version: Int16) throws {
         switch key {
         case .vote: self = .vote(try VoteRequest(decoding: body, version: version))

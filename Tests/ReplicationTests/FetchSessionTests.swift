@@ -40,7 +40,7 @@ import Testing
         #expect(
             cache.resume(id: session.id, epoch: 2, usesTopicIDs: false, now: 1).failure
                 == .fetchSessionTopicIDError)
-        // The epoch wraps past 0, which would begin a session anew.
+        // The epoch wraps around but skips 0, which would start a new session.
         next.nextEpoch = Int32.max
         let last = try cache.resume(
             id: session.id, epoch: Int32.max, usesTopicIDs: true, now: 1
@@ -82,7 +82,7 @@ import Testing
         session.update(with: [interest(0, from: 9), interest(2)], forgetting: [interest(1).key])
         #expect(session.interests.map(\.partition) == [0, 2])
         #expect(session[place].fetchOffset == Offset(9))
-        // Who names a partition again is told all of it again.
+        // A partition that a request lists again is reported in full again.
         #expect(session[place].toldHighWatermark == Offset(-1) && !session[place].toldError)
         session.update(with: [], forgetting: [interest(7).key])
         #expect(session.interests.map(\.partition) == [0, 2])
@@ -104,14 +104,14 @@ import Testing
         serve(0, 3)
         #expect(session.interests.map(\.partition) == [2, 1, 0, 3])
         #expect(session.inOrder.reversed().sorted(by: session.isServedBefore) == session.inOrder)
-        // Places stay: an update finds its partition.
+        // Reordering does not move entries, so an update still finds its partition.
         session.update(with: [interest(3, from: 8)], forgetting: [])
         #expect(session.interests.map(\.fetchOffset) == [0, 0, 0, 8].map { Offset($0) })
         serve(0, 1, 2, 3)
         #expect(session.interests.map(\.partition) == [2, 1, 0, 3])
     }
 
-    /// Sessions go through many requests, and what they hold stays what a plain list would.
+    /// Compares a session with a plain list as the model, over many random requests.
     @Test func theOrderIsThatOfAPlainList() {
         var random = SplitMix64(seed: 11)
         let session = FetchSession.sessionless([], usesTopicIDs: true)

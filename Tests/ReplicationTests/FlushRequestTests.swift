@@ -4,7 +4,7 @@ import LogStorage
 import Replication
 import Testing
 
-/// Which sync a replica asks for, and when it asks again.
+/// Tests which flush urgency a replica requests, and when it requests again.
 @Suite struct FlushRequestTests {
     private let disk = MemoryFileSystem()
     private let replica: PartitionReplica

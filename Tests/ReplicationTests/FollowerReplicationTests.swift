@@ -5,7 +5,7 @@ import Testing
 
 @testable import Replication
 
-/// A follower's log: appends, high watermark, and where it is cut off.
+/// Tests a follower's log: appends, high watermark and truncation.
 @Suite struct FollowerReplicationTests {
     private let replica: PartitionReplica
     private let files = MemoryFileSystem()
@@ -69,7 +69,8 @@ import Testing
                     offset: Offset(3), lastEpoch: LeaderEpoch(1), logStartOffset: .zero))
     }
 
-    /// The first batch begins below the log start: the log is begun anew, on a disk that fails.
+    /// The first batch starts below the log start offset, so the log is restarted, and the disk
+    /// fails meanwhile.
     @Test func aLogThatCannotBeginAnewIsAFailedDisk() throws {
         try replica.truncateFullyAndStart(at: Offset(5))
         files.fail(.init(operation: "create"))
@@ -93,7 +94,7 @@ import Testing
         replica.awaitData(ticket: ticket)
         #expect(try replica.learn(highWatermark: Offset(5), logStartOffset: .zero) == [ticket])
         #expect(replica.highWatermark == Offset(3))
-        // It never goes back.
+        // The high watermark never decreases.
         #expect(try replica.learn(highWatermark: Offset(1), logStartOffset: .zero).isEmpty)
         #expect(replica.highWatermark == Offset(3))
         #expect(try replica.learn(highWatermark: Offset(3), logStartOffset: Offset(2)).isEmpty)
@@ -140,14 +141,14 @@ import Testing
         try append(5, epoch: 2)
         // The leader never had epoch 2; its epoch 1 ended at 8.
         #expect(cut(epoch: 1, end: 8) == 8)
-        // It has more of epoch 1 than this log.
+        // The leader has more records of epoch 1 than this log.
         #expect(cut(epoch: 1, end: 30) == 10)
     }
 
     @Test func kip279CutsToTheLastEpochThatBothMayHave() throws {
         try append(10, epoch: 1)
         try append(5, epoch: 3)
-        // The leader tells of epoch 2, which this log never had: nothing above epoch 1 is shared.
+        // The leader reports epoch 2, which this log never had, so nothing after epoch 1 is shared.
         #expect(cut(epoch: 2, end: 20) == 10)
         #expect(cut(epoch: 1, end: 20) == 10)
     }
@@ -187,7 +188,7 @@ import Testing
 
     @Test func anEpochWithoutRecordsGoesWithoutTruncation() throws {
         try append(4, epoch: 1)
-        // It led in epoch 10 and wrote nothing.
+        // This replica led epoch 10 without appending any records.
         _ = replica.adopt(
             PartitionAssignment(
                 leader: BrokerID(1), leaderEpoch: LeaderEpoch(10), partitionEpoch: 10,

@@ -6,7 +6,7 @@ import Testing
 
 @testable import Replication
 
-/// One leader and its followers: high watermark over the in-sync set, and changes of the set.
+/// Tests a leader and its followers: the high watermark over the ISR, and ISR changes.
 @Suite struct LeaderReplicationTests {
     private let replica: PartitionReplica
     private let topicID = KafkaUUID(high: 1, low: 1)
@@ -96,7 +96,7 @@ import Testing
         #expect(replica.highWatermark == Offset(3))
         fetch(by: 3, at: 5)
         #expect(replica.highWatermark == Offset(4))
-        // A follower that has lost records takes nothing back.
+        // A follower that has lost records does not lower the high watermark.
         fetch(by: 2, at: 0)
         #expect(replica.highWatermark == Offset(4))
     }
@@ -160,7 +160,8 @@ import Testing
                 .init(broker: BrokerID(2), brokerEpoch: 7),
                 .init(broker: BrokerID(3), brokerEpoch: 9),
             ])
-        // While the controller decides, the new one counts and the old set is the one known.
+        // While the expansion is pending, the new replica counts for the high watermark, but the
+        // committed ISR is unchanged.
         try append(1)
         fetch(by: 2, at: 6)
         #expect(replica.highWatermark == Offset(5))
@@ -174,7 +175,7 @@ import Testing
     @Test func aFollowerJoinsOnlyWithinTheLeadersEpoch() throws {
         lead()
         try append(5)
-        // Elected anew with records that may be committed and are not known to be.
+        // The leader is re-elected with records that may be committed but are not known to be.
         lead(epoch: 2, partitionEpoch: 2, isr: [1, 2])
         #expect(fetch(by: 3, at: 3).proposal == nil)
         #expect(fetch(by: 3, at: 5).proposal != nil)
@@ -185,7 +186,7 @@ import Testing
         #expect(fetch(by: 3, at: 0, isEligible: false).proposal == nil)
         #expect(fetch(by: 4, at: 0).proposal == nil)
         #expect(fetch(by: 3, at: 0).proposal != nil)
-        // One at a time.
+        // Only one proposal is in flight at a time.
         #expect(fetch(by: 3, at: 0).proposal == nil)
     }
 
@@ -193,7 +194,7 @@ import Testing
         lead(isr: [1, 2])
         try append(5)
         fetch(by: 2, at: 5, now: 10)
-        // It had all when it asked, but for what came meanwhile.
+        // The follower was caught up when it fetched, except for records appended since.
         try append(1)
         #expect(fetch(by: 3, at: 0, now: 10).proposal == nil)
         #expect(!replica.followers[1].isJoining)
@@ -202,7 +203,7 @@ import Testing
         try append(4)
         fetch(by: 2, at: 10, now: 30)
         #expect(replica.highWatermark == Offset(6))
-        // It has not come back in time: nobody waits any more.
+        // The follower has not fetched again in time, so the high watermark no longer waits for it.
         _ = check(at: 121)
         #expect(replica.highWatermark == Offset(10))
     }
@@ -212,7 +213,7 @@ import Testing
         try append(5)
         fetch(by: 2, at: 5, now: 10)
         fetch(by: 3, at: 5, now: 10)
-        // Fenced; it comes back with an empty disk within `replica.lag.time.max.ms`.
+        // The follower is fenced and returns with an empty disk within `replica.lag.time.max.ms`.
         lead(partitionEpoch: 2, isr: [1, 2])
         try append(1)
         fetch(by: 3, at: 0, epoch: 8, now: 20)
@@ -233,7 +234,7 @@ import Testing
         #expect(check(at: 50) == nil)
         let proposal = try #require(check(at: 151))
         #expect(proposal.isr.map(\.broker) == [BrokerID(1), BrokerID(2)])
-        // It counts until the controller says otherwise.
+        // The lagging follower counts until the controller accepts the shrink.
         #expect(replica.highWatermark == Offset(2))
         replica.awaitHighWatermark(Offset(5), ticket: ticket(1))
         #expect(accept(proposal, partitionEpoch: 2) == [ticket(1)])
@@ -245,7 +246,8 @@ import Testing
         var now: Int64 = 0
         for offset in 0..<10 {
             try append(1)
-            // Always one behind, and always with what there was when it asked before.
+            // The follower is always one record behind, but has everything that existed at its
+            // previous fetch.
             fetch(by: 2, at: Int64(offset), now: now)
             now += 45
             #expect(check(at: now) == nil)
@@ -286,7 +288,7 @@ import Testing
     @Test func answersToOldProposalsChangeNothing() throws {
         lead(isr: [1, 2])
         let proposal = try #require(fetch(by: 3, at: 0).proposal)
-        // The metadata was faster, and then something else happened.
+        // The metadata arrives before the response, and is followed by another ISR change.
         lead(partitionEpoch: 2, isr: [1, 2, 3])
         lead(partitionEpoch: 3, isr: [1, 3])
         #expect(accept(proposal, partitionEpoch: 2).isEmpty)

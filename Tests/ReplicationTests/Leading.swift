@@ -4,7 +4,7 @@ import LogStorage
 @testable import Replication
 
 extension PartitionReplica {
-    /// Leads alone, as broker 1.
+    /// Makes broker 1 the leader and only replica.
     func becomeLeader(epoch: LeaderEpoch, durability: Durability) -> Wakes {
         adopt(
             PartitionAssignment(

@@ -92,7 +92,7 @@ import Testing
                 : replica.becomeFollower(of: BrokerID(2), epoch: LeaderEpoch(2))
             #expect(woken == [ticket(1), ticket(2)])
             #expect(replica.leaderEpoch == nil)
-            // Nobody is woken twice.
+            // No waiter is woken twice.
             #expect(replica.goOffline(reason: "again").isEmpty)
         }
     }

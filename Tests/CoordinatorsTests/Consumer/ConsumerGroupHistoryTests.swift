@@ -4,8 +4,8 @@ import Testing
 
 @testable import Coordinators
 
-/// Consumer groups under random histories: members come, go and crash, topics grow, coordinators
-/// fail over. No partition is ever read by two members, and in the end each is read by one.
+/// Runs consumer groups through random histories in which members join, leave and crash, topics
+/// grow and coordinators fail over. No partition ever has two owners, and each eventually has one.
 @Suite struct ConsumerGroupHistoryTests {
     private struct History {
         var random: SplitMix64
@@ -64,7 +64,7 @@ import Testing
         _ = history.harness.heartbeat(request)
     }
 
-    /// A member that crashes reads no more; its partitions are taken until it is put out.
+    /// Crashes a member. It stops consuming, but its partitions stay assigned until it is evicted.
     private func crash(_ history: inout History) {
         let index = history.members.indices.randomElement(using: &history.random) ?? 0
         history.crashed.append(
@@ -91,7 +91,8 @@ import Testing
         if Bool.random(using: &history.random) { history.members[index].settle() }
     }
 
-    /// All that are alive, in some order; some answers are lost, some members are slow to give up.
+    /// Sends a heartbeat from each live member in random order. Some responses are lost, and some
+    /// members are slow to revoke.
     private func beat(_ history: inout History) {
         for index in history.members.indices.shuffled(using: &history.random) {
             let request = history.members[index].request()
@@ -123,7 +124,7 @@ import Testing
         history.members[0].regex = nil
         history.members[0].epoch = 0
         history.members[0].owned = []
-        // Beyond the session timeout of whoever has crashed, and with time to reconcile.
+        // Runs past the session timeout of any crashed member, with time left to reconcile.
         for _ in 0..<30 {
             history.harness.advance(2500)
             for index in history.members.indices { history.members[index].beat(history.harness) }

@@ -4,7 +4,7 @@ import Testing
 
 @testable import Coordinators
 
-/// ConsumerGroupHeartbeat: who may join, go on and leave, and what is written for it.
+/// Tests joining, heartbeating and leaving with ConsumerGroupHeartbeat, and the records written.
 @Suite struct ConsumerHeartbeatTests {
     private func error(_ response: ConsumerGroupHeartbeatResponse) -> KafkaError? {
         KafkaError(rawValue: response.errorCode)
@@ -24,7 +24,7 @@ import Testing
         let types = try harness.records(from: .zero).map { type(of: $0) }
         #expect(types == [5, 3, 7, 6, 8])
         #expect(harness.describe("g")?.groupState == "Stable")
-        // Nothing to say, nothing to write.
+        // A heartbeat without changes returns no assignment and writes no record.
         let end = harness.log.endOffset
         a.beat(harness)
         #expect(a.beat(harness).assignment == nil)
@@ -42,7 +42,7 @@ import Testing
         a.beat(harness)
         #expect(partitions(b.beat(harness)) == [])
         #expect(b.epoch == 3)
-        // `a` is told to give up, keeps its epoch, and only then does it move on.
+        // `a` must revoke partitions, and keeps its epoch until it has done so.
         #expect(partitions(a.beat(harness)) == [0, 1])
         #expect(a.epoch == 2)
         #expect(b.beat(harness).assignment == nil)
@@ -97,7 +97,7 @@ import Testing
         }
         #expect(send(3, nil) == .fencedMemberEpoch)
         #expect(send(1, []) == .fencedMemberEpoch)
-        // The answer with the new epoch may have been lost.
+        // The response with the new epoch may have been lost.
         var b = StubConsumer("b")
         b.beat(harness)
         a.beat(harness)
@@ -150,7 +150,7 @@ import Testing
         #expect(refused { $0.memberEpoch = 1 } == .groupIDNotFound)
         #expect(refused { $0.memberEpoch = -1 } == .groupIDNotFound)
         #expect(harness.log.endOffset == .zero)
-        // Version 0 lets the broker make the member's id.
+        // In version 0, the broker generates the member id.
         join.memberID = ""
         let response = harness.heartbeat(join, version: 0)
         #expect(error(response) == KafkaError.none && response.memberID?.count == 22)
@@ -172,7 +172,7 @@ import Testing
             "consumer.session.timeout.ms": "50000", "consumer.heartbeat.interval.ms": "99999",
         ]
         var a = StubConsumer("a")
-        // What is beyond the broker's range counts as its end.
+        // A value outside the broker's range is clamped.
         #expect(a.beat(harness).heartbeatIntervalMs == 15_000)
         harness.advance(49_999)
         #expect(harness.describe("g")?.members.count == 1)
@@ -201,7 +201,7 @@ import Testing
         var a = StubConsumer("a")
         var b = StubConsumer("b")
         #expect(partitions(a.beat(harness)) == [0, 1, 2, 3])
-        // Another node coordinates now, whose clock is a minute behind.
+        // The coordinator moves to a node whose clock is one minute behind.
         harness.nowMs -= 60_000
         try harness.reload()
         b.beat(harness)
@@ -233,7 +233,7 @@ import Testing
         let epoch = harness.describe("g")?.groupEpoch
         again.beat(harness)
         #expect(again.owned == before && before.count == 2)
-        // Nobody else had to move.
+        // No rebalance was needed.
         #expect(harness.describe("g")?.groupEpoch == epoch)
         #expect(error(a.beat(harness)) == .fencedInstanceID)
     }
@@ -261,7 +261,7 @@ import Testing
         #expect(partitions(a.beat(harness)) == [0])
         #expect(a.owned.map(\.topic) == ["orders-1"])
         harness.metadata.set("orders-2", 2)
-        // Patterns are not looked at more often than every ten seconds.
+        // Patterns are re-evaluated at most every ten seconds.
         a.beat(harness)
         #expect(a.owned.count == 1)
         harness.advance(10_001)

@@ -3,7 +3,7 @@ import KafkaWire
 
 @testable import Coordinators
 
-/// Answers and records of consumer groups as a transcript shows them.
+/// Formats consumer group responses and records for transcripts.
 enum GroupConsumerText {
     static func beat(_ message: ConsumerGroupHeartbeatResponse) -> String {
         guard message.errorCode == 0 else { return GroupTranscriptText.name(message.errorCode) }

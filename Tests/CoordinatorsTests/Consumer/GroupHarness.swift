@@ -5,7 +5,7 @@ import KafkaWire
 
 @testable import Coordinators
 
-/// Topics for groups in tests.
+/// Topic metadata for group tests.
 struct StubMetadata: GroupMetadataSource {
     var version: Int64 = 0
     var groupVersion: Int16 = 1
@@ -38,7 +38,8 @@ struct StubMetadata: GroupMetadataSource {
     func groupConfigs(of group: String) -> ConfigSet { configs[group] ?? [:] }
 }
 
-/// One shard of groups in memory: answers come at once, time moves when told to.
+/// An in-memory group shard whose writes commit immediately and whose clock advances only
+/// explicitly.
 final class GroupHarness {
     let shard = CoordinatorShard<GroupMachine>()
     var log = MemoryCoordinatorLog()
@@ -49,7 +50,7 @@ final class GroupHarness {
     private var epoch: Int32 = 0
     private var nextRequest: UInt64 = 0
     private var answers: [UInt64: any KafkaMessage] = [:]
-    /// Topics that streams groups have had made.
+    /// The topics created for streams groups.
     private(set) var created: [String] = []
 
     init(_ topics: [String: Int32] = [:]) {
@@ -70,7 +71,7 @@ final class GroupHarness {
         _ = shard.finishLoading(LeaderEpoch(epoch), machine, &log, now: now)
     }
 
-    /// A failover: the log is all that is left.
+    /// Simulates a failover by rebuilding all state from the log.
     func reload() throws {
         machine = GroupMachine(random: MemberIDs(seed: UInt64(epoch)))
         var replay = CoordinatorReplay()
@@ -79,7 +80,7 @@ final class GroupHarness {
         activate()
     }
 
-    /// Runs an operation; `answer(to:)` has its answer, at once or later.
+    /// Runs an operation. `answer(to:)` returns its response, immediately or later.
     func send(_ operation: (GroupMachine, Caller) -> Void) -> UInt64 {
         nextRequest += 1
         let request = nextRequest
@@ -99,17 +100,17 @@ final class GroupHarness {
         }
     }
 
-    /// Takes the answer to a request, once there is one.
+    /// Removes and returns the response to a request, or `nil` if there is none yet.
     func answer<Answer: KafkaMessage>(to request: UInt64) -> Answer? {
         answers.removeValue(forKey: request) as? Answer
     }
 
-    /// Runs an operation that is answered at once.
+    /// Runs an operation that responds immediately.
     func run<Answer: KafkaMessage>(_ operation: (GroupMachine, Caller) -> Void) -> Answer? {
         answer(to: send(operation))
     }
 
-    /// Moves the clock, running timers on the way.
+    /// Advances the clock, running timers as they become due.
     func advance(_ ms: Int64) {
         let end = nowMs + ms
         while let due = shard.nextDeadline, due <= end {
@@ -135,10 +136,10 @@ final class GroupHarness {
         return response?.groups.first
     }
 
-    /// The group "g" as it is.
+    /// The current state of the group "g".
     var machineGroup: Group? { machine.groups["g"] }
 
-    /// The kinds of the records from `offset` on, for what an operation wrote.
+    /// Returns the records from `offset` onward, to check what an operation wrote.
     func records(from offset: Offset) throws -> [GroupRecord] {
         let collector = RecordCollector()
         var replay = CoordinatorReplay()
@@ -148,7 +149,7 @@ final class GroupHarness {
     }
 }
 
-/// Keeps what a log holds.
+/// Collects the records of a log.
 private final class RecordCollector: CoordinatorMachine {
     var outbox = CoordinatorOutbox<GroupRecord, GroupCommand>()
     var records: [GroupRecord] = []
@@ -162,7 +163,7 @@ private final class RecordCollector: CoordinatorMachine {
     var nextDeadline: Int64? { nil }
 }
 
-/// A consumer as KIP-848 wants it: it gives up what it must before it says so.
+/// A consumer that follows KIP-848: it revokes partitions before it reports them as released.
 struct StubConsumer {
     let group: String
     let id: String
@@ -170,12 +171,12 @@ struct StubConsumer {
     var topics: [String]? = ["t"]
     var regex: String?
     var epoch: Int32 = 0
-    /// What it reads from.
+    /// The partitions that the consumer reads.
     var owned: Set<TopicPartition> = []
-    /// What it has been told to have, once it has given up the rest.
+    /// The target assignment, which takes effect after revocation.
     private var assigned: Set<TopicPartition>?
     private var lastReported: Set<TopicPartition>?
-    /// Whether the last answer was lost: the next request says everything.
+    /// Whether the last response was lost, so that the next request must be a full one.
     private var hasLostAnswer = false
 
     init(_ id: String, group: String = "g", topics: [String]? = ["t"]) {
@@ -184,7 +185,7 @@ struct StubConsumer {
         self.topics = topics
     }
 
-    /// The next request, in full when it joins.
+    /// Returns the next heartbeat request, which is a full one when joining.
     func request() -> ConsumerGroupHeartbeatRequest {
         var request = ConsumerGroupHeartbeatRequest(
             groupID: group, memberID: id, memberEpoch: epoch, instanceID: instanceID)
@@ -202,7 +203,7 @@ struct StubConsumer {
         return request
     }
 
-    /// Sends a heartbeat and takes over what it says, at once.
+    /// Sends a heartbeat and applies the response immediately.
     @discardableResult
     mutating func beat(_ harness: GroupHarness) -> ConsumerGroupHeartbeatResponse {
         let request = request()
@@ -240,14 +241,14 @@ struct StubConsumer {
 
     mutating func loseAnswer() { hasLostAnswer = true }
 
-    /// Gives up what it must, then has what it may.
+    /// Completes the revocation and adopts the target assignment.
     mutating func settle() {
         if let assigned { owned = assigned }
         assigned = nil
     }
 }
 
-/// What member ids are made of: the same in each run, others after each failover.
+/// Generates member ids that are the same in every run but differ after each failover.
 private struct MemberIDs: RandomNumberGenerator, Sendable {
     private var state: UInt64
 

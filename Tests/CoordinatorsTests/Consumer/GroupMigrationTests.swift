@@ -4,7 +4,7 @@ import Testing
 
 @testable import Coordinators
 
-/// Groups that change from the classic protocol to that of KIP-848 and back, while they run.
+/// Tests online migration of groups between the classic protocol and the KIP-848 protocol.
 @Suite struct GroupMigrationTests {
     private struct World {
         let harness = GroupHarness(["t": 6])
@@ -13,7 +13,7 @@ import Testing
 
         init() { harness.settings.initialRebalanceDelayMs = 0 }
 
-        /// Everybody has a turn; time passes.
+        /// Runs each member once and advances time.
         mutating func turn() {
             for index in classic.indices { classic[index].poll(harness) }
             for index in consumers.indices { consumers[index].beat(harness) }
@@ -127,7 +127,7 @@ import Testing
         world.settle()
         #expect(world.type == "consumer")
         #expect(world.harness.describe("g")?.members.count == 2)
-        // And back: it was the last of its protocol.
+        // The group downgrades, because this was its last member of the consumer protocol.
         world.consumers.removeFirst()
         world.classic.append(StubClassicConsumer(instanceID: "i"))
         world.settle()
@@ -148,7 +148,7 @@ import Testing
         #expect((joined == 0) == up)
         world.classic.removeAll()
         world.harness.advance(60_000)
-        // An empty group changes whatever the policy.
+        // An empty group can change its protocol under any policy.
         world.add(0, ["b"])
         world.settle()
         #expect(world.type == "consumer")
@@ -181,7 +181,7 @@ import Testing
         expectRefusal(group(of: obstacle), obstacle.reason)
     }
 
-    /// librdkafka's assignor writes user data, of which the coordinator needs nothing.
+    /// librdkafka's assignor writes user data that the coordinator does not need.
     @Test func aStickyGroupOfLibrdkafkaIsUpgraded() {
         let harness = group(
             of: Obstacle(

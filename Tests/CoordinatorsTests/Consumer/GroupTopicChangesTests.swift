@@ -1,7 +1,7 @@
 import Coordinators
 import Testing
 
-/// The last changes of topics, by which groups tell whether theirs are among them.
+/// Tests the list of recent topic changes, which groups check for their subscribed topics.
 @Suite struct GroupTopicChangesTests {
     private func change(_ version: Int64) -> GroupTopicChange {
         GroupTopicChange(topic: "t\(version)", version: version, isCreation: true)

@@ -3,7 +3,7 @@ import Testing
 
 @testable import Coordinators
 
-/// The hash of topics, against values that xxHash's own test and a real broker give.
+/// Checks the topic metadata hash against values from xxHash's own test and from a real broker.
 @Suite struct MetadataHashTests {
     /// The input of xxHash's sanity test.
     private func sanityBytes(_ count: Int) -> [UInt8] {

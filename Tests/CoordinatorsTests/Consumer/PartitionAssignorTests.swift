@@ -78,7 +78,7 @@ import Testing
             expectValid(task, result)
             let loads = result.map(load)
             #expect((loads.max() ?? 0) - (loads.min() ?? 0) <= 1)
-            // No assignment of this balance keeps more.
+            // No equally balanced assignment keeps more partitions with their previous owners.
             let total = loads.reduce(0, +)
             let share = total / members.count
             var extras = total % members.count
@@ -125,7 +125,7 @@ import Testing
         }
     }
 
-    /// No partition could move to a subscriber that has two fewer.
+    /// Expects that no partition could move to a subscriber that has two fewer partitions.
     private func expectLevel(_ task: AssignmentTask, _ result: [PartitionsByTopic]) {
         for (giver, assignment) in result.enumerated() {
             for topic in assignment.keys {

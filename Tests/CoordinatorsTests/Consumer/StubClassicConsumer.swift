@@ -3,7 +3,7 @@ import KafkaWire
 
 @testable import Coordinators
 
-/// A consumer of the classic protocol, eager: it gives everything up before it joins.
+/// An eager consumer of the classic protocol, which revokes all partitions before it joins.
 struct StubClassicConsumer {
     let group = "g"
     var id = ""
@@ -13,12 +13,12 @@ struct StubClassicConsumer {
     var assignor = "range"
     private var joining: UInt64?
     private var syncing: UInt64?
-    /// The outcome of the last request that was an error.
+    /// The most recent error in a response.
     private(set) var lastError = KafkaError.none
 
     init(instanceID: String? = nil) { self.instanceID = instanceID }
 
-    /// One turn of the client: asks, or looks whether its answer has come.
+    /// Runs one client step: sends a request or checks for a pending response.
     mutating func poll(_ harness: GroupHarness) {
         if let request = joining {
             guard let response: JoinGroupResponse = harness.answer(to: request) else { return }

@@ -2,7 +2,7 @@ import Testing
 
 @testable import Coordinators
 
-/// Patterns of topic names: RE2's syntax, matched as a whole.
+/// Tests topic name patterns, which use RE2 syntax and must match the whole name.
 @Suite struct TopicPatternTests {
     private func matches(_ pattern: String, _ names: [String]) throws -> [String] {
         var matcher = try TopicPattern(pattern).matcher()
@@ -73,7 +73,7 @@ import Testing
     }
 
     @Test func theAutomatonIsBounded() throws {
-        // 2^12 states if they were all kept.
+        // This pattern would need 2^12 states if all were cached.
         let pattern = "(a|b)*a(a|b){11}"
         let names = (0..<4096).map { number in
             String((0..<12).map { number >> $0 & 1 == 1 ? "a" : "b" })

@@ -5,7 +5,7 @@ import Testing
 
 @testable import Coordinators
 
-/// What Kafka Streams in Java has sent.
+/// Replays requests recorded from Java Kafka Streams.
 @Suite struct RecordedStreamsTests {
     private func requests() throws -> [StreamsGroupHeartbeatRequest] {
         let file = URL(filePath: #filePath).deletingLastPathComponent()
@@ -23,7 +23,7 @@ import Testing
         let harness = GroupHarness(Dictionary(uniqueKeysWithValues: inputs.map { ($0, 2) }))
         var (epoch, active): (Int32, Set<StreamsTask>) = (0, [])
         for var request in try requests() {
-            // It had others beside it then.
+            // The group had other members during the recording, so the recorded epochs differ.
             if request.memberEpoch > 0 { request.memberEpoch = epoch }
             let response = harness.heartbeat(request)
             #expect(response.errorCode == 0, "\(response.errorMessage ?? "")")

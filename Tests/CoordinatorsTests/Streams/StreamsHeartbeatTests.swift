@@ -5,7 +5,7 @@ import Testing
 
 @testable import Coordinators
 
-/// StreamsGroupHeartbeat: who gets which tasks, and which topics are made for them.
+/// Tests task assignment and internal topic creation with StreamsGroupHeartbeat.
 @Suite struct StreamsHeartbeatTests {
     private func error(_ response: StreamsGroupHeartbeatResponse) -> KafkaError? {
         KafkaError(rawValue: response.errorCode)
@@ -26,7 +26,7 @@ import Testing
         #expect(a.statuses == [])
         #expect(a.owned.active == tasks("0", [0, 1]).union(tasks("1", [0, 1])))
         #expect(harness.describeStreams()?.groupState == "Stable")
-        // Nothing to say, nothing to write.
+        // A heartbeat without changes returns no tasks and writes no record.
         a.beat(harness)
         let end = harness.log.endOffset
         #expect(a.beat(harness).activeTasks == nil)
@@ -36,7 +36,7 @@ import Testing
         #expect(error(a.beat(harness)) == KafkaError.none && a.epoch > 1)
     }
 
-    /// Connections break: an answer that says which tasks a member has may never arrive.
+    /// A response with a member's tasks may be lost when a connection breaks.
     @Test func anAnswerThatWasLostIsGivenAgain() {
         let harness = GroupHarness([
             "words": 2, "app-counts-changelog": 2, "app-counts-repartition": 2,
@@ -80,7 +80,7 @@ import Testing
         #expect(a.owned.active.count == 4)
         b.beat(harness)
         #expect(b.owned.active.isEmpty)
-        // `a` is told to give up, and says that it has with its next heartbeat.
+        // `a` must revoke tasks, and confirms the revocation in its next heartbeat.
         a.beat(harness)
         #expect(a.owned.active.count == 2)
         b.beat(harness)
@@ -91,7 +91,7 @@ import Testing
         #expect(harness.describeStreams()?.groupState == "Stable")
     }
 
-    /// The process with the copy goes on where another has died.
+    /// The process with the standby takes over the task of a dead process.
     @Test func standbysTakeOver() {
         let harness = GroupHarness([
             "words": 1, "app-counts-changelog": 1, "app-counts-repartition": 1,
@@ -113,8 +113,8 @@ import Testing
         #expect(threads[other].owned.standby.isEmpty)
     }
 
-    /// Threads come and go in any order: no task ever runs twice, none is forgotten, and copies are
-    /// never where the task is.
+    /// Threads join and leave in random order. No task ever runs twice, none stays unassigned, and
+    /// no standby shares a process with its active task.
     @Test(arguments: 0..<40) func noTaskRunsTwice(seed: UInt64) {
         var random = SplitMix64(seed: seed)
         let harness = GroupHarness([

@@ -3,15 +3,14 @@ import KafkaWire
 
 @testable import Coordinators
 
-/// A thread of a streams application as KIP-1071 wants it: it gives up what it must before it says
-/// so.
+/// A stream thread that follows KIP-1071: it revokes tasks before it reports them as released.
 struct StubThread {
     let id: String
     let process: String
     var instanceID: String?
     var topology = Self.counting()
     var epoch: Int32 = 0
-    /// What it runs.
+    /// The tasks that the thread runs.
     var owned = StreamsTasks()
     private(set) var statuses: [StreamsStatus] = []
     private var lastReported: StreamsTasks?
@@ -22,7 +21,8 @@ struct StubThread {
         self.process = process ?? id
     }
 
-    /// Reads `words`, writes a topic between its two parts, and keeps counts in the second.
+    /// Returns a topology that reads `words`, repartitions between two subtopologies and keeps
+    /// counts in the second.
     static func counting(_ between: Int32 = 0) -> StreamsGroupHeartbeatRequest.Topology {
         .init(
             epoch: 0,
@@ -60,7 +60,7 @@ struct StubThread {
         return request
     }
 
-    /// Sends a heartbeat and takes over what it says, at once.
+    /// Sends a heartbeat and applies the response immediately.
     @discardableResult
     mutating func beat(_ harness: GroupHarness) -> StreamsGroupHeartbeatResponse {
         let request = request()
