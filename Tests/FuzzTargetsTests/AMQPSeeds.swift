@@ -1,7 +1,7 @@
 @testable import AMQPWire
 
 extension Seeds {
-    /// What a server answers to a source, and a message.
+    /// A server's frames in response to a source connector, and a message.
     static let amqpFrames: [[UInt8]] = {
         var open = Performative.Open(container: "rabbit@host")
         open.idleLimit = 15_000
@@ -34,7 +34,7 @@ extension Seeds {
         ]
     }()
 
-    /// A text, and a map with values of several types.
+    /// A string message, and a map message with values of several types.
     static let amqpMessages: [[UInt8]] = {
         var text = AMQPMessage()
         text.id = .string("ID:1")

@@ -2,11 +2,11 @@ import Foundation
 import FuzzTargets
 import Testing
 
-/// What `make fuzz` explores for hours, in seconds: every target takes all inputs that are known to
-/// reach something in it, and those that once broke it.
+/// Replays in seconds the corpus that `make fuzz` takes hours to find. Every target runs all inputs
+/// that are known to add coverage or that once crashed it.
 ///
-/// A target that is at fault traps, which ends the test run; run it on the input by itself with
-/// `scripts/fuzz TARGET FILE`.
+/// A failing target traps, which ends the test run. To run it on a single input, use `scripts/fuzz
+/// TARGET FILE`.
 @Suite struct CorpusTests {
     @Test func everyTargetHasACorpusAndTheOtherWayRound() throws {
         let names = FuzzTarget.all.map(\.name)
@@ -32,7 +32,7 @@ import Testing
         for seed in seeds { take(seed, target) }
     }
 
-    /// `FUZZ_SEEDS=directory` writes the seeds where `scripts/fuzz` takes them from.
+    /// `FUZZ_SEEDS=directory` writes the seeds to the directory that `scripts/fuzz` reads.
     @Test(.enabled(if: Seeds.directory != nil)) func writeSeeds() throws {
         let directory = URL(filePath: try #require(Seeds.directory))
         for (name, seeds) in try Seeds.all() {
@@ -48,7 +48,7 @@ import Testing
     private func take(_ bytes: [UInt8], _ target: FuzzTarget) { target.run(bytes.span.bytes) }
 }
 
-/// The inputs that are kept: `Corpus/TARGET/`, a file each.
+/// The stored inputs, one file each, in `Corpus/TARGET/`.
 enum Corpus {
     private static let folder = URL(filePath: #filePath).deletingLastPathComponent()
         .appending(path: "Corpus")

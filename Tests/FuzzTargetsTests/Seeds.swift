@@ -5,8 +5,8 @@ import KafkaRecords
 import KafkaWire
 import MetadataQuorum
 
-/// Valid inputs of each target, made by our encoders and from messages that Kafka wrote: where a
-/// fuzzer begins.
+/// The initial inputs of each fuzz target: valid data built with Martlet's encoders and from
+/// messages that Kafka wrote.
 enum Seeds {
     static let directory = ProcessInfo.processInfo.environment["FUZZ_SEEDS"]
 
@@ -32,7 +32,7 @@ enum Seeds {
         return all
     }
 
-    /// `bytes` with their length before them.
+    /// Returns `bytes` with a length prefix.
     static func piece(_ bytes: [UInt8]) -> [UInt8] {
         [UInt8(bytes.count >> 8 & 0xFF), UInt8(bytes.count & 0xFF)] + bytes
     }
@@ -47,7 +47,7 @@ enum Seeds {
         return Array(OTLPMetrics(families, .strimzi, of: origin))
     }()
 
-    /// A mechanism, and what a server says.
+    /// Each seed is a mechanism and the server's messages.
     private static let saslSeeds: [[UInt8]] = [
         (0, ["r=nonceAndMore,s=W22ZaJ0SNY7soEsUEjb6gQ==,i=4096", "v=6rriTRBi23WpRR/wtup+mA=="]),
         (1, ["r=nonce1,s=W22ZaJ0=,i=4097", "e=invalid-proof"]), (1, ["m=x,r=nonce1,s=W22Z,i=1"]),
@@ -56,22 +56,23 @@ enum Seeds {
         [mechanism] + challenges.flatMap { piece(Array($0.utf8)) }
     }
 
-    /// A mechanism, and what a client says.
+    /// Each seed is a mechanism and the client's messages.
     private static let saslServerSeeds: [[UInt8]] = [
         (0, ["n,,n=user,r=abc", "c=biws,r=abcdef,p=AAAA"]), (2, ["\0user\0pencil"]),
         (1, ["y,a=u=2Cs,n=u=2Cs,r=abc,tokenauth=true", "c=biws,r=,p="]), (2, ["a\0user\0pencil"]),
         (1, ["p=tls-unique,,n=user,r=abc"]), (2, ["\0user\0pen"]),
     ].map { mechanism, messages in [mechanism] + messages.flatMap { piece(Array($0.utf8)) } }
 
-    /// An election that is won, a record, fetches of both others, a power cut; a leader that is
-    /// heard of, fetched from, and cut to.
+    /// Seeds in which the member wins an election, appends a record, serves both other voters and
+    /// loses power, or discovers a leader, fetches from it and truncates.
     private static let memberSeeds: [[UInt8]] = [
         [0, 15, 160, 7, 7, 5, 1, 11, 2, 0, 0, 0, 10, 1, 11, 3, 0, 0, 0, 10, 6, 3, 0, 15, 160],
         [1, 10, 2, 1, 3, 0, 4, 2, 0, 1, 1, 3, 0, 0, 0, 1, 0, 3, 0, 4, 2, 0, 0, 0, 1, 0, 1, 0],
         [1, 9, 2, 1, 0, 1, 6, 1, 1, 9, 3, 0, 0, 1, 1, 10, 3, 2, 3, 0, 1, 3, 0, 2],
     ]
 
-    /// A request that is answered after the handshake; one that is lost with its connection.
+    /// A request that gets a response after the handshake, and one that is lost with its
+    /// connection.
     private static let peerSeeds: [[UInt8]] = [
         [0, 0, 3, 6, 1, 15, 15, 3, 6, 0] + piece([0, 0, 0, 0]) + [2, 3, 0],
         [0, 0, 0, 1, 3, 6, 1, 15, 15, 0, 3, 6, 1, 15, 15, 0, 4, 0, 2, 0, 200, 3, 5, 0]
@@ -224,7 +225,7 @@ enum Seeds {
         ]
     }
 
-    /// Records, a high watermark, another epoch's end, and a log that begins elsewhere.
+    /// Seeds with records, a high watermark, a diverging epoch and a different log start offset.
     private static func followers() throws -> [[UInt8]] {
         let plain = [0x80] + piece(try batch())
         let producer = [0x80] + piece(try batch(producer: 9, sequence: 0))
@@ -291,7 +292,8 @@ enum Seeds {
         return seeds
     }
 
-    /// Clients whose broker behaves, then gives the answers that Kafka wrote.
+    /// Returns seeds in which the broker first responds normally and then replays responses that
+    /// Kafka wrote.
     private static func clients(flags: [UInt8], answering name: String) throws -> [[UInt8]] {
         let answers = try Golden.all.filter { $0.name == name && $0.isFull }
         return flags.flatMap { flag in

@@ -3,7 +3,8 @@ import Testing
 @testable import KafkaConfig
 
 @Suite struct ChangesWhileRunningTests {
-    /// Each key that Apache Kafka changes in a running broker: does it take effect here?
+    /// Checks how a change to each of Apache Kafka's dynamic broker configs takes effect in
+    /// Martlet.
     @Test func everyDynamicKeyIsAccountedFor() {
         let dynamic = Set(KafkaKeys.dynamic)
         let kafkas = BrokerConfigs.changedAtOnce.filter { !$0.hasPrefix("martlet.") }

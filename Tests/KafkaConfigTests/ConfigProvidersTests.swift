@@ -2,7 +2,7 @@ import Testing
 
 @testable import KafkaConfig
 
-/// Files in memory; `/link` leads to `/secrets`.
+/// In-memory files, in which `/link` is a symbolic link to `/secrets`.
 private struct Files: ConfigFiles {
     var texts = [
         "/secrets/db.properties": "user=me\npassword=s3cret word\n", "/secrets/rack": "b\n",

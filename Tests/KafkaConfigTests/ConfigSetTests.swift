@@ -12,7 +12,8 @@ private let node = """
 
     """
 
-/// Values as people and tools write them: blanks at both ends, tabs, booleans in any case.
+/// Tests values as users and tools write them: with surrounding spaces or tabs, and booleans in any
+/// case.
 @Suite struct ConfigSetTests {
     struct Spelling: Sendable {
         let name: String

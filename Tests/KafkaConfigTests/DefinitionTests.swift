@@ -100,7 +100,7 @@ import Testing
         #expect(GroupConfigs.brokerSynonym("unknown") == nil)
     }
 
-    /// So that hours and minutes in milliseconds fit 64 bits.
+    /// This ensures that hours and minutes fit in 64 bits when converted to milliseconds.
     @Test func keysThatCountHoursAndMinutesHave32Bits() {
         for definition in TopicConfigs.all {
             for synonym in TopicConfigs.synonyms(definition.name) where synonym.unit != .same {
@@ -109,7 +109,7 @@ import Testing
         }
     }
 
-    /// `ConfigSet` reads a key without asking what it is set for.
+    /// `ConfigSet` parses a key without knowing its resource type.
     @Test func keysOfOneNameAreReadInOneWay() {
         let tables = [
             BrokerConfigs.all, TopicConfigs.all, GroupConfigs.all, ClientMetricsConfigs.all,

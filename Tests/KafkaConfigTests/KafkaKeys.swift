@@ -1,4 +1,5 @@
-/// The keys of Apache Kafka 4.4 by table, as its own config definitions have them, to hold ours to.
+/// The config keys of Apache Kafka 4.4 by table, taken from its own definitions, as a reference for
+/// Martlet's.
 enum KafkaKeys {
     /// Topic keys, the internal one included.
     static let topic = words(
@@ -78,7 +79,7 @@ enum KafkaKeys {
         transaction.partition.verification.enable unclean.leader.election.enable
         """)
 
-    /// Of those, the ones that cannot be set for all brokers at once.
+    /// The dynamic keys that cannot be set cluster-wide.
     static let perBroker = words(
         """
         cordoned.log.dirs listener.security.protocol.map listeners principal.builder.class

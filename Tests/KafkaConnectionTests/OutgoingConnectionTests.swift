@@ -10,7 +10,7 @@ import Testing
     private var connection = Connection(clientID: "me")
     private var random = SplitMix64(seed: 1)
 
-    /// Sends what the connection asks and takes the answer to it.
+    /// Writes the connection's own request and passes it the response.
     private mutating func settle(
         _ question: Connection.Question, _ answer: any KafkaMessage, version: Int16? = nil,
         now: Int64 = 0

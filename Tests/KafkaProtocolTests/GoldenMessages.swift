@@ -14,7 +14,7 @@ struct GoldenMessage: Sendable, CustomStringConvertible {
 
     struct BadLine: Error { var line: Substring }
 
-    /// All lines; throws for one that names no message of ours.
+    /// Returns all lines. Throws if a line names an unknown message.
     static func all() throws -> [GoldenMessage] {
         let file = URL(filePath: #filePath).deletingLastPathComponent()
             .appending(path: "Golden/messages.txt")
@@ -44,7 +44,7 @@ struct GoldenMessage: Sendable, CustomStringConvertible {
     }
 }
 
-/// `message` with the records that lie in `frame` copied, so that it can be written again.
+/// Returns `message` with its records copied out of `frame`, so that it can be re-encoded.
 func withRecords<Message: KafkaMessage>(_ message: Message, from frame: [UInt8]) -> Message {
     func copied(_ records: RecordsField) -> RecordsField {
         if case .inFrame(let range) = records { return .bytes(Array(frame[range])) }

@@ -2,9 +2,9 @@ import KafkaProtocol
 import KafkaWire
 import Testing
 
-/// The codec against the bytes of Apache Kafka's own message classes.
+/// Checks the codec against bytes written by Apache Kafka's own message classes.
 @Suite struct GoldenTests {
-    /// Decodes, looks at every field's value, encodes and compares all bytes.
+    /// Decodes the message, checks every field, re-encodes it and compares the bytes.
     private func check<Message: KafkaMessage>(_: Message.Type, _ golden: GoldenMessage) throws {
         let decoded = try Message(decoding: golden.bytes, version: golden.version)
         if golden.isFull { checkFields(Mirror(reflecting: decoded), golden) }
@@ -25,8 +25,8 @@ import Testing
         }
     }
 
-    /// Every field must hold the value that its name asks for, or its default where the version
-    /// has no such field; a field that is at its default everywhere is caught by the byte count.
+    /// Expects each field to hold the value derived from its name, or its default if the version
+    /// lacks the field. The byte count catches a field that always has its default.
     private func checkFields(_ mirror: Mirror, _ golden: GoldenMessage) {
         for child in mirror.children {
             guard let label = child.label else { continue }

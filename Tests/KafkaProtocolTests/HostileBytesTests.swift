@@ -2,7 +2,7 @@ import KafkaProtocol
 import KafkaWire
 import Testing
 
-/// Bytes that nobody vouches for end in an error, never in a trap or a large allocation.
+/// Tests that malformed input causes an error, never a trap or a large allocation.
 @Suite struct HostileBytesTests {
     private func decode<Message: KafkaMessage>(
         _: Message.Type, _ bytes: [UInt8], _ version: Int16
@@ -27,7 +27,7 @@ import Testing
         }
     }
 
-    /// What decodes after a byte was changed must also encode, or say why not.
+    /// A message that still decodes after one byte was changed must either encode or throw.
     @Test func changedBytesNeverTrap() throws {
         var outcomes = (decoded: 0, refused: 0)
         for golden in try GoldenMessage.all() where golden.bytes.count <= 512 {

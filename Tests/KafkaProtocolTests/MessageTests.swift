@@ -2,7 +2,7 @@ import KafkaProtocol
 import KafkaWire
 import Testing
 
-/// Rules of single messages, headers, records and error codes.
+/// Tests the rules of individual messages, headers, records and error codes.
 @Suite struct MessageTests {
     @Test func aVersionThatLacksAFieldRefusesItsValue() throws {
         #expect(throws: WireError.self) {
@@ -15,7 +15,7 @@ import Testing
         #expect(throws: WireError.self) {
             _ = try InitProducerIDRequest(producerID: 5).encoded(version: 2)
         }
-        // A tagged field in a version before it.
+        // A tagged field in a version that predates it.
         #expect(throws: WireError.self) {
             _ = try FetchRequest(replicaState: .init(replicaID: 1)).encoded(version: 14)
         }
@@ -93,7 +93,7 @@ import Testing
             _ = try MetadataRecord(decoding: [2] + value.dropFirst())
         }
         #expect(throws: WireError.self) { _ = try MetadataRecord(decoding: [1, 99, 0, 0]) }
-        // A type and a version that are more than 16 bits can hold.
+        // A type and a version that do not fit in 16 bits.
         for header: [UInt8] in [[1, 0x80, 0x80, 0x02, 0], [1, 2, 0x80, 0x80, 0x02]] {
             #expect(throws: WireError.badVarint) { _ = try MetadataRecord(decoding: header) }
         }
@@ -102,7 +102,7 @@ import Testing
         }
     }
 
-    /// A tagged field of more than 127 bytes takes a longer size than the one set aside.
+    /// A tagged field of more than 127 bytes needs a longer size varint than the encoder reserved.
     @Test func largeTaggedFields() throws {
         for length in [125, 126, 127, 128, 16_382, 16_383, 20_000] {
             let request = FetchRequest(clusterID: String(repeating: "x", count: length))

@@ -25,7 +25,8 @@ struct CRC32CTests {
         #expect(crc32(Array("123456789".utf8)) == 0xCBF4_3926)
     }
 
-    /// Every tail and the seams of the interleaved streams: 3 x 64 and 3 x 1024 bytes.
+    /// Covers every tail length and the boundaries of the interleaved streams, 3 x 64 and 3 x 1024
+    /// bytes.
     @Test func hardwareAgreesWithTables() {
         var generator = SplitMix64(seed: 1)
         let bytes = generator.bytes(count: 10_000)

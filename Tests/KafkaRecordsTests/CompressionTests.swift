@@ -41,7 +41,7 @@ struct CompressionTests {
         }
     }
 
-    /// A span of nothing has no address, which a codec in C would take amiss.
+    /// An empty span has no base address, which a C codec would not accept.
     @Test(arguments: codecs) func nothingAtAll(type: CompressionType) throws {
         let compressed = try Compression.compress(RawSpan(), as: type)
         #expect(try decompress(compressed, from: type, limit: 0) == [])
@@ -95,8 +95,8 @@ struct CompressionTests {
         }
     }
 
-    /// What Kafka's Java client writes: the framing of snappy-java, and lz4 frames of version 1
-    /// with independent blocks of 64 KiB, without checksums or a content size.
+    /// Matches Kafka's Java client: snappy-java framing, and version 1 lz4 frames with independent
+    /// 64 KiB blocks and no checksums or content size.
     @Test func writesKafkasFrames() throws {
         let snappy = try compress(Fixtures.plain, as: .snappy)
         #expect(Array(snappy[..<8]) == SnappyFraming.magic)
@@ -110,7 +110,7 @@ struct CompressionTests {
         #expect(try decompress(joined, from: .snappy) == Fixtures.plain + Fixtures.plain)
     }
 
-    /// As in Kafka: bytes after the end mark of lz4, and after the last member of gzip.
+    /// As in Kafka, bytes after the lz4 end mark or after the last gzip member are ignored.
     @Test func ignoresWhatFollowsTheEnd() throws {
         for (type, bytes) in [
             (CompressionType.gzip, Fixtures.gzip), (.lz4, Fixtures.lz4Independent),
@@ -124,7 +124,8 @@ struct CompressionTests {
         #expect(throws: CompressionError.self) { try decompress([], from: type) }
     }
 
-    /// Ratios of a thousand and more: refused at the limit, whatever the input declares.
+    /// Input with a ratio of 1000 or more is rejected at the limit, regardless of its declared
+    /// size.
     @Test(arguments: codecs)
     func bombs(type: CompressionType) throws {
         let bomb = try compress([UInt8](repeating: 0, count: 20_000_000), as: type)
@@ -134,13 +135,13 @@ struct CompressionTests {
     }
 
     @Test func liesAboutSizes() {
-        // A raw block that declares 4 GiB less a byte, and one that it cannot hold.
+        // One raw block declares 4 GiB minus one byte; the other declares more than it can hold.
         for block in [
             [0xFF, 0xFF, 0xFF, 0xFF, 0x0F, 0x00, 0x61], [0x80, 0x80, 0x40, 0x00, 0x61],
         ] as [[UInt8]] {
             #expect(throws: CompressionError.self) { try decompress(block, from: .snappy) }
         }
-        // The content size of an lz4 frame and of a zstd frame, one more than there is.
+        // An lz4 frame and a zstd frame whose declared content size is one byte too large.
         var lz4 = Fixtures.lz4Linked
         lz4[6] &+= 1
         lz4 = repaired(lz4) ?? []
@@ -159,7 +160,7 @@ struct CompressionTests {
         #expect(throws: CompressionError.self) { try decompress(above, from: .zstd) }
     }
 
-    /// Threads keep their zstd context: a frame left half read must not show in the next.
+    /// Threads reuse their zstd context, so a partly read frame must not affect the next one.
     @Test func zstdForgetsAHalfReadFrame() throws {
         let bomb = try compress([UInt8](repeating: 0, count: 3_000_000), as: .zstd)
         for cut in [bomb, Array(Fixtures.zstdStream.dropLast(9)), [1, 2, 3, 4, 5]] {
@@ -197,8 +198,8 @@ struct DamagedCompressionTests {
     @Test(arguments: inputs)
     func cutShort(type: CompressionType, bytes: [UInt8]) {
         for count in 0..<bytes.count {
-            // A framed stream may end after any of its blocks, which only the record count can
-            // tell.
+            // A framed stream may end after any block, so only the record count can reveal the
+            // truncation.
             let result = Result { () throws(CompressionError) in
                 try decompress(Array(bytes[..<count]), from: type)
             }
@@ -208,7 +209,8 @@ struct DamagedCompressionTests {
         }
     }
 
-    /// An error or some output within the limit, never a crash; what has a checksum finds it.
+    /// The result is an error or output within the limit, never a crash. Formats with a checksum
+    /// detect the flip.
     @Test(arguments: inputs)
     func flippedBits(type: CompressionType, bytes: [UInt8]) {
         for index in bytes.indices {

@@ -14,19 +14,19 @@ func compress(
     try Compression.compress(bytes.span.bytes, as: type, level: level)
 }
 
-/// The records of a batch whose checksum is right.
+/// Returns the records of a batch after verifying its checksum.
 func records(_ bytes: [UInt8], limit: Int = 1 << 20) throws(BatchError) -> [Record] {
     let header = try RecordBatchHeader(bytes.span.bytes)
     try RecordBatchHeader.verifyCRC(bytes.span.bytes, header: header)
     return try recordsUnchecked(bytes, limit: limit)
 }
 
-/// The records of a batch, whatever its checksum.
+/// Returns the records of a batch without verifying its checksum.
 func recordsUnchecked(_ bytes: [UInt8], limit: Int = 1 << 20) throws(BatchError) -> [Record] {
     try BatchReader.records(bytes.span.bytes, limit: limit)
 }
 
-/// All records of all batches in `bytes`, and the headers of these.
+/// Returns the header and the records of every batch in `bytes`.
 func walk(_ bytes: [UInt8]) throws(BatchError) -> [(header: RecordBatchHeader, records: [Record])] {
     var found: [(RecordBatchHeader, [Record])] = []
     var batches = BatchIterator(bytes.span.bytes)

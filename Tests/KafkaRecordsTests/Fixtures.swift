@@ -211,7 +211,7 @@ enum Fixtures {
         00ffffffff00000000
         """)
 
-    /// Reads pairs of hexadecimal digits; line ends are passed over.
+    /// Parses pairs of hexadecimal digits, skipping line breaks.
     static func hex(_ text: String) -> [UInt8] {
         let digits = text.utf8.compactMap { byte -> UInt8? in
             switch byte {

@@ -4,8 +4,8 @@ import Testing
 
 @testable import KafkaRecords
 
-/// Log files that a real Kafka broker wrote, beside the repository; `MARTLET_GOLDEN` names another
-/// place.
+/// Locates the log files of a real Kafka broker, which are stored beside the repository.
+/// `MARTLET_GOLDEN` overrides the path.
 private enum Golden {
     static let directory: URL? = {
         let environment = ProcessInfo.processInfo.environment["MARTLET_GOLDEN"].map {
@@ -24,7 +24,7 @@ private enum Golden {
     static let whyNot: Comment =
         "needs the files of a real broker in ../shared/golden or at MARTLET_GOLDEN"
 
-    /// Unpacks the archive to a new directory, which the caller removes.
+    /// Extracts the archive into a new directory, which the caller must remove.
     static func unpack(_ name: String) throws -> URL {
         let source = try #require(directory).appendingPathComponent("\(name).tar.gz")
         let target = FileManager.default.temporaryDirectory
@@ -45,7 +45,7 @@ private enum Golden {
     }
 }
 
-/// What `NAME.manifest.json` says was read from each partition.
+/// The records read from each partition, as listed in `NAME.manifest.json`.
 private struct Manifest: Decodable {
     struct Topic: Decodable {
         var uncommitted: [String: Partition]?
@@ -67,7 +67,7 @@ private struct Manifest: Decodable {
     var topics: [String: Topic]
 }
 
-/// Text, `null`, `{"b64": ...}`, or the length and the first characters.
+/// A manifest value: a string, `null`, `{"b64": ...}`, or a length with the first characters.
 private enum Text: Decodable, Equatable {
     case null
     case bytes([UInt8])
@@ -139,7 +139,7 @@ struct GoldenLogTests {
         }
     }
 
-    /// The records for consumers in all segments of a partition.
+    /// Returns the data records in all segments of a partition.
     private func read(_ log: URL) throws -> [(header: RecordBatchHeader, record: Record)] {
         try segments(log).flatMap { segment in
             try walk(segment).filter { !$0.header.isControl }.flatMap { batch in
@@ -180,7 +180,7 @@ struct GoldenLogTests {
         #expect(types.isSuperset(of: [.commit, .abort, .leaderChange, .snapshotHeader]))
     }
 
-    /// An uncompressed batch of a real broker, decoded and built again, has the same bytes.
+    /// Decoding and rebuilding a real broker's uncompressed batch yields the same bytes.
     @Test func rebuiltBatchesAreTheSame() throws {
         let directory = try Golden.unpack("clean")
         defer { try? FileManager.default.removeItem(at: directory.deletingLastPathComponent()) }

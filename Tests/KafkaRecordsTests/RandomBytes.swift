@@ -5,7 +5,7 @@ extension SplitMix64 {
         (0..<count).map { _ in UInt8(truncatingIfNeeded: next()) }
     }
 
-    /// Bytes that compress: words of a small vocabulary.
+    /// Returns compressible bytes, made of words from a small vocabulary.
     mutating func text(count: Int) -> [UInt8] {
         let words = ["martlet ", "swift ", "offset ", "broker ", "epoch ", "0123456789 "]
         var out: [UInt8] = []

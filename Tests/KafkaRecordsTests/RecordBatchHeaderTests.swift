@@ -3,7 +3,7 @@ import Testing
 
 @testable import KafkaRecords
 
-/// A format-2 batch with `payload` for records and a right checksum.
+/// Returns a format 2 batch with `payload` as its records and a valid checksum.
 func rawBatch(_ header: RecordBatchHeader, payload: [UInt8] = []) -> [UInt8] {
     var header = header
     header.batchLength = Int32(RecordBatchHeader.byteCount - 12 + payload.count)
@@ -102,7 +102,8 @@ struct RecordBatchHeaderTests {
         }
     }
 
-    /// Whoever sets nothing new must not make a damaged batch valid.
+    /// Setting an unchanged timestamp must not recompute the checksum, which would make a corrupt
+    /// batch valid.
     @Test func aTimestampThatIsThereAlreadyLeavesTheChecksum() throws {
         var bytes = rawBatch(Self.sample, payload: [1, 2, 3])
         bytes[bytes.count - 1] ^= 1

@@ -34,7 +34,7 @@ struct RecordBatchTests {
         #expect(header.maxTimestamp == 1_700_000_000_005)
     }
 
-    /// Byte for byte, where no compressor has a say.
+    /// Compares byte for byte, which is possible without compression.
     @Test func writesWhatKafkaPythonWrites() throws {
         var builder = RecordBatchBuilder(
             .init(
@@ -123,7 +123,7 @@ struct RecordBatchTests {
             value: bytes(&generator), headers: headers)
     }
 
-    /// With the checksum left aside, so that the lengths within are what is tried.
+    /// Skips the checksum in order to exercise the length checks within the batch.
     @Test(arguments: fixtures)
     func damage(bytes: [UInt8]) {
         for count in 0..<bytes.count {
@@ -213,7 +213,7 @@ struct LegacyMessageTests {
         }
     }
 
-    /// The wrapper's offset and time of format 1, patched as a broker of that age did.
+    /// Patches the offset and timestamp of a format 1 wrapper, as brokers of that era did.
     @Test func wrapperGivesOffsetsAndTime() throws {
         var bytes = Fixtures.messages1Gzip
         bytes.replaceSubrange(0..<8, with: [0, 0, 0, 0, 0, 0, 0, 50])
@@ -236,7 +236,7 @@ struct LegacyMessageTests {
         return time + UInt32(covered.count + 4).bigEndianBytes + crc.bigEndianBytes + covered
     }
 
-    /// Each level could unpack to many more.
+    /// Each level of nesting could multiply the decompressed size.
     @Test func compressedMessagesHoldNoCompressedOnes() throws {
         let plain = message([7], attributes: 0)
         let inner = message(try compress(plain, as: .gzip), attributes: 1)

@@ -38,7 +38,7 @@ import Testing
         #expect(try walk(try batch([-1, -1])) == -1)
         #expect(try walk(try batch([-5])) == -1, "what lies before 1970 is no largest timestamp")
         #expect(try walk(try batch([0, .max])) == .max)
-        // Differences wrap, as those of Kafka's clients do.
+        // Timestamp deltas wrap around, as in Kafka's clients.
         #expect(try walk(try batch([.min, 5])) == 5)
     }
 
@@ -66,7 +66,8 @@ import Testing
         #expect(header.isSilentOnTime && header.latestKnownTimestamp == 500)
         header.maxTimestamp = 500
         #expect(!header.isSilentOnTime && header.latestKnownTimestamp == 500)
-        // A delete horizon is no time of a record, a producer's time none of log-append time.
+        // A delete horizon is not a record timestamp, and a producer's timestamp is irrelevant
+        // under log append time.
         for attribute in [BatchAttributes.deleteHorizon, BatchAttributes.logAppendTime] {
             header.attributes = attribute
             header.maxTimestamp = 400

@@ -1,7 +1,7 @@
 import KafkaSecurity
 import Testing
 
-/// Who may do what by Kafka's rules.
+/// Tests authorization decisions against Kafka's ACL semantics.
 @Suite struct AuthorizerTests {
     private let alice = Requester(Principal(user: "alice"), host: "10.1.2.3")
 
@@ -30,7 +30,7 @@ import Testing
         #expect(mayRead("orders", by: ACL(.allow, "User:*", .read, .topic, "orders")))
         #expect(mayRead("orders", by: ACL(.allow, "User:alice", .read, .topic, "*")))
         #expect(mayRead("orders", by: ACL(.allow, "User:alice", .all, .topic, "orders")))
-        // A prefix is no pattern.
+        // In a prefixed ACL, `*` is not a wildcard.
         #expect(!mayRead("orders", by: ACL(.allow, "User:alice", .read, .topic, "*", .prefixed)))
     }
 
@@ -52,7 +52,7 @@ import Testing
         ] {
             #expect(!mayRead("orders", by: allowing, denying))
         }
-        // To deny reading is not to deny a look.
+        // Denying `Read` does not deny `Describe`.
         let rules = [allowing, ACL(.deny, "User:alice", .read, .topic, "orders")]
         #expect(authorizer(rules).allows(.describe, .topic, "orders", by: alice))
     }
@@ -105,7 +105,7 @@ import Testing
         #expect(!rules.allows(.read, .topic, "t", by: alice))
     }
 
-    /// Who may write to some topic, whatever it is called, may write idempotently.
+    /// `Write` on any topic permits idempotent writes.
     @Test func anyTopicWillDo() {
         func mayWrite(_ rules: ACL...) -> Bool {
             authorizer(rules).allowsAny(.write, .topic, by: alice)
@@ -120,7 +120,7 @@ import Testing
         #expect(!mayWrite(allowed, ACL(.deny, "User:alice", .write, .topic, "orders")))
         #expect(!mayWrite(allowed, ACL(.deny, "User:alice", .all, .topic, "*")))
         #expect(!mayWrite(prefix, ACL(.deny, "User:*", .write, .topic, "ord", .prefixed)))
-        // Names longer than the denied one are left.
+        // The denied prefix is longer, so other names remain allowed.
         #expect(mayWrite(prefix, ACL(.deny, "User:*", .write, .topic, "orders-eu", .prefixed)))
         #expect(
             authorizer([]) { $0.allowsWithoutRules = true }.allowsAny(.write, .topic, by: alice))

@@ -2,7 +2,7 @@ import Testing
 
 @testable import KafkaSecurity
 
-/// OAUTHBEARER's messages (RFC 7628) and what follows them.
+/// Tests the server side of the OAUTHBEARER exchange (RFC 7628).
 @Suite struct BearerServerTests {
     private struct Nobody: SaslAccounts {
         func password(of user: String) -> Secret? { nil }
@@ -30,7 +30,8 @@ import Testing
         #expect(try server.take(.accepted(alice, [])) == .done(alice, []))
     }
 
-    /// The client is told, and the login ends with its answer.
+    /// The server sends the error as a challenge, and authentication fails after the client's
+    /// response.
     @Test func aRefusalIsHeardByTheClient() throws {
         var server = server()
         _ = try server.take(Array("n,,\u{1}auth=Bearer abc\u{1}\u{1}".utf8), Nobody())

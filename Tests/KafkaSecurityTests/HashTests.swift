@@ -2,7 +2,7 @@ import Testing
 
 @testable import KafkaSecurity
 
-/// Held against Python's hashlib and hmac: the first eight bytes of each.
+/// Compares the first eight bytes of each hash with the output of Python's hashlib and hmac.
 @Suite struct HashTests {
     private static let bytes = (0..<300).map { UInt8($0 % 251) }
 
@@ -10,7 +10,7 @@ import Testing
         hash.prefix(8).map { ($0 < 16 ? "0" : "") + String($0, radix: 16) }.joined()
     }
 
-    /// Around the lengths at which padding takes another block.
+    /// Covers the lengths around which the padding needs another block.
     @Test(arguments: [
         (0, "e3b0c44298fc1c14", "cf83e1357eefb8bd"), (55, "463eb28e72f82e0a", "6856647f269c2ee3"),
         (56, "da2ae4d6b36748f2", "8b12b2f6fe400a51"), (63, "29af2686fd53374a", "9dc9c5598e55dc42"),
@@ -42,7 +42,7 @@ import Testing
         #expect(start(ScramHash.sha512.code(of: message, key: key)) == of512)
     }
 
-    /// Empty ones too: a server chooses the salt.
+    /// Includes empty inputs, because the server chooses the salt.
     @Test(arguments: [
         ("", "salt", "ea25800b7cc40c98", "1076ee7d4dea9136"),
         ("pencil", "", "b9e79e573e2f9243", "b89df930afc1d35c"),

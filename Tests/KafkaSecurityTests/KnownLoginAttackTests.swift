@@ -2,7 +2,7 @@ import Testing
 
 @testable import KafkaSecurity
 
-/// Logins as somebody else that the field has reported; each test is named by its report.
+/// Tests publicly reported impersonation attacks. Each test is named after its advisory.
 @Suite struct KnownLoginAttackTests {
     private struct Accounts: SaslAccounts {
         func password(of user: String) -> Secret? { "sesame" }
@@ -15,7 +15,7 @@ import Testing
         ) -> (credential: ScramCredential, owner: LoggedIn)? { nil }
     }
 
-    /// Whoever logs in by his own password does not become another user.
+    /// A client that authenticates with its own password cannot assume another identity.
     @Test func cve_2017_12610_anotherIdentity() throws {
         var nonces = Nonces(secret: [1])
         var plain = SaslServer(.plain, &nonces)
@@ -30,7 +30,7 @@ import Testing
         }
     }
 
-    /// The comparison of secrets looks at all bytes, wherever the first difference is.
+    /// The comparison of secrets checks all bytes, regardless of where the first difference is.
     @Test func cve_2021_38153_comparison() {
         let secret = Array("0123456789abcdef".utf8)
         #expect(areEqual(secret, secret))

@@ -2,7 +2,8 @@ import Testing
 
 @testable import KafkaSecurity
 
-/// Both sides of each mechanism against each other, and a server against clients that do it wrong.
+/// Runs the client and server of each mechanism against each other, and the server against faulty
+/// clients.
 @Suite struct SaslServerTests {
     private struct Accounts: SaslAccounts {
         func password(of user: String) -> Secret? { user == "ali,ce=" ? "secret" : nil }
@@ -43,7 +44,7 @@ import Testing
         #expect(JAASEntry("M required a=\"\u{301}\";")?.options["a"] == "\u{301}")
     }
 
-    /// Mechanisms by which a server lets in who knows a password.
+    /// The password-based mechanisms.
     private static let mechanisms: [LoginMechanism] = [.scramSHA512, .scramSHA256, .plain]
 
     private static func credentials(
@@ -58,7 +59,7 @@ import Testing
         }
     }
 
-    /// How many messages a login takes; who has logged in.
+    /// Authenticates a client. Returns the authenticated user and the number of client messages.
     private func logIn(
         _ mechanism: LoginMechanism, as user: String, _ password: Secret
     ) throws -> (user: String, messages: Int) {
@@ -90,7 +91,8 @@ import Testing
         #expect(done == ("ali,ce=", mechanism == .plain ? 1 : 2))
     }
 
-    /// Nobody learns which users there are: both are challenged, and refused at the end.
+    /// User names cannot be enumerated: known and unknown users are both challenged and then
+    /// rejected.
     @Test(
         arguments: mechanisms, [("ali,ce=", "wrong"), ("bob", "secret"), ("bob", "x")])
     func othersAreNot(mechanism: LoginMechanism, login: (user: String, password: String)) {
@@ -143,7 +145,7 @@ import Testing
         guard case .otherIdentity = refusal else { return #expect(refusal == nil) }
     }
 
-    /// As librdkafka up to 2.0 does, with its own part of the nonce twice.
+    /// librdkafka up to 2.0 sends its own part of the nonce twice.
     @Test func aNonceMayBeginTwice() throws {
         var nonces = Nonces(secret: [1])
         var server = SaslServer(.scramSHA256, &nonces)
@@ -163,7 +165,7 @@ import Testing
                 == .done(LoggedIn(Principal(user: "ali,ce=")), Array(signature.utf8)))
     }
 
-    /// A final message that belongs to another challenge, or comes twice.
+    /// Covers a final message that belongs to another challenge or is sent twice.
     @Test func messagesAreOfOneLogin() throws {
         var nonces = Nonces(secret: [1])
         var server = SaslServer(.scramSHA256, &nonces)

@@ -2,7 +2,7 @@ import Testing
 
 @testable import KafkaSecurity
 
-/// What a broker keeps of a password.
+/// Tests the credential that a broker derives from a password and stores.
 @Suite struct ScramCredentialTests {
     typealias Known = (
         mechanism: String, password: String, salt: String, stored: String, server: String

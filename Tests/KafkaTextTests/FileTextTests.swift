@@ -43,7 +43,7 @@ private func bytes(_ text: String, utf16 mark: [UInt8], isBigEndian: Bool) -> [U
         ("", ""), (" \t\r\n", ""), ("a b", "a b"), ("\r\n a b\t\u{0}", "a b"),
         // Java's `trim` leaves the white space above U+0020.
         (" \u{A0}a\u{2003} ", "\u{A0}a\u{2003}"),
-        // A mark on a blank: both ends are cut between scalars, not between characters.
+        // A combining mark follows a space. Trimming works on scalars, not on characters.
         (" \u{301}a\u{301} ", "\u{301}a\u{301}"),
     ])
     func trimsAsJava(text: String, trimmed: String) {

@@ -23,7 +23,8 @@ import Testing
         mutating func next() -> UInt64 { numbers.removeFirst() }
     }
 
-    /// What begins with a dash looks like an option. Of the others the bits of version 4 are set.
+    /// An id that starts with a dash looks like a command-line option, so it is redrawn. Other ids
+    /// get the UUID version 4 bits.
     @Test func noRandomIDBeginsWithADash() {
         let dash = UInt64(62) << 58
         #expect(KafkaUUID(high: dash, low: 7).description.hasPrefix("-"))

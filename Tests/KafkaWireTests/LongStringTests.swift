@@ -1,11 +1,11 @@
 import KafkaWire
 import Testing
 
-/// Strings have at most 32767 bytes, also where their length could tell of more.
+/// Strings are limited to 32767 bytes, even where the length encoding allows more.
 @Suite struct LongStringTests {
     private func bytes(_ count: Int) -> [UInt8] {
         var writer = WireWriter()
-        // A compact length is one more, 0 being null.
+        // A compact length is the length plus one; 0 means null.
         writer.writeUnsignedVarint(UInt32(count + 1))
         writer.writeRaw(Array(repeating: 0x78, count: count))
         return writer.toArray()
@@ -29,7 +29,7 @@ import Testing
             var reader = WireReader(long.span.bytes)
             _ = try reader.readNullableString(compact: true)
         }
-        // Bytes may be as many as a frame holds.
+        // A bytes field is limited only by the frame size.
         var reader = WireReader(long.span.bytes)
         #expect(try reader.readBytes(compact: true).count == 32_768)
     }

@@ -3,7 +3,7 @@ import Testing
 
 @testable import LogStorage
 
-/// Which aborted transactions a reader of committed data is told.
+/// Tests which aborted transactions are reported to a `read_committed` consumer.
 @Suite struct AbortedTransactionTests {
     private struct Aborted: Hashable {
         var producer: Int64
@@ -11,7 +11,8 @@ import Testing
         var last: Offset
     }
 
-    /// Appends transactions of several producers that overlap as `seed` says; those aborted.
+    /// Appends transactions of several producers, interleaved according to `seed`. Returns the
+    /// aborted ones.
     private func fill(_ log: PartitionLog, seed: UInt64) throws -> [Aborted] {
         var random = SplitMix64(seed: seed)
         var sequences: [Int64: Int32] = [:]
@@ -48,7 +49,8 @@ import Testing
                         producer: $0.producerID.rawValue, first: $0.firstOffset,
                         last: $0.lastOffset)
                 }
-                // One that reaches into what is read must be told; another one does no harm.
+                // Every transaction that overlaps the read range must be reported; extra ones are
+                // harmless.
                 #expect(Set(told).isSuperset(of: wanted), "from \(from) to \(upTo)")
                 #expect(Set(told).isSubset(of: all))
             }
@@ -88,8 +90,8 @@ import Testing
         try expect(all, in: try TestLog.open(files, clean: true))
     }
 
-    /// A follower and a copy get many batches at once, with transactions that begin and end in them
-    /// and others that stay open.
+    /// A follower or a future replica receives many batches at once, with some transactions that
+    /// complete within them and others that stay open.
     @Test(arguments: UInt64(1)...8)
     func aReplicaThatGotAllAtOnceTellsThemToo(seed: UInt64) throws {
         let leader = try TestLog.open(try TestLog.fileSystem())

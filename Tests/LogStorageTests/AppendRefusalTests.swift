@@ -5,7 +5,7 @@ import Testing
 @testable import KafkaRecords
 @testable import LogStorage
 
-/// A batch with other bytes at `position`, and the checksum that they need.
+/// Returns `batch` with `replacement` written at `position` and the checksum updated.
 func patched(_ batch: [UInt8], at position: Int, with replacement: [UInt8]) -> [UInt8] {
     var bytes = batch
     bytes.replaceSubrange(position..<position + replacement.count, with: replacement)
@@ -16,7 +16,7 @@ func patched(_ batch: [UInt8], at position: Int, with replacement: [UInt8]) -> [
     return bytes
 }
 
-/// A control batch whose record is none of the markers that end a transaction.
+/// Returns a control batch with an arbitrary record instead of a valid transaction marker.
 func controlBatch(key: [UInt8], value: [UInt8], at offset: Int64 = 0) throws -> [UInt8] {
     var options = RecordBatchBuilder.Options(TestProducer(id: 7, isTransactional: true))
     options.baseOffset = Offset(offset)
@@ -27,7 +27,7 @@ func controlBatch(key: [UInt8], value: [UInt8], at offset: Int64 = 0) throws -> 
     return try builder.finish()
 }
 
-/// Batches that are not taken: the error that the writer is told, and a log that stays as it was.
+/// Tests that a rejected batch yields the right error and leaves the log unchanged.
 @Suite struct AppendRefusalTests {
     private func refusal(of body: () throws -> Void) throws -> KafkaError? {
         do {
@@ -168,8 +168,8 @@ func controlBatch(key: [UInt8], value: [UInt8], at offset: Int64 = 0) throws -> 
         #expect(log.logEndOffset == Offset(Int64(most)))
     }
 
-    /// A coordinator that could not write would lose its place for good, and a follower whose topic
-    /// has smaller segments by now would never catch up.
+    /// Otherwise a coordinator that could not write would fail permanently, and a follower would
+    /// never catch up after the topic's segment size was reduced.
     @Test func whatIsWrittenAlreadyMayBeLargerThanASegment() throws {
         let size = TestLog.config.segmentBytes
         let large = try data(value: String(repeating: "v", count: size))

@@ -4,7 +4,7 @@ import Testing
 
 @testable import LogStorage
 
-/// What compaction leaves of single batches.
+/// Tests the compaction of individual batches.
 @Suite struct BatchCleanerTests {
     private static let now: Int64 = 10_000
     private static let deleteRetentionMs: Int64 = 500
@@ -24,7 +24,7 @@ import Testing
         return cleaner
     }
 
-    /// A map of the keys' last offsets, that has seen all up to `end`.
+    /// Returns a map of each key's last offset that covers the log up to `end`.
     private func map(_ last: [String: Int64], upTo end: Int64 = 100) -> OffsetMap {
         var map = OffsetMap(
             memoryLimit: 1 << 16, loadFactor: 0.9, keys: 100,
@@ -57,7 +57,7 @@ import Testing
         return bytes
     }
 
-    /// What is left: the batch's bytes as they are or anew; `nil` when it is dropped.
+    /// Returns the retained batch, unchanged or rewritten, or `nil` if it is dropped.
     private func clean(
         _ bytes: [UInt8], _ cleaner: inout BatchCleaner, _ map: OffsetMap
     ) throws -> [UInt8]? {
@@ -91,7 +91,7 @@ import Testing
             at: 10, [.init("a", "1"), .init("b", "1"), .init("a", "2")], compression: .lz4)
         let left = try clean(bytes, &cleaner, map(["a": 12, "b": 40]))
         #expect(try offsets(left) == [12])
-        // Whoever counts on the batch's range and sequence numbers finds them as they were.
+        // The batch keeps its offset range, and thus its sequence numbers.
         let after = try header(left)
         #expect(after.baseOffset == Offset(10) && after.lastOffset == Offset(12))
         #expect(after.compression == .lz4)
@@ -101,7 +101,7 @@ import Testing
         var cleaner = cleaner()
         let bytes = try batch(at: 10, [.init("a", "1"), .init("b", "1")])
         #expect(try clean(bytes, &cleaner, map(["a": 10, "b": 11])) == bytes)
-        // Keys of which the dirty part knows nothing.
+        // Keys that do not occur in the dirty section are retained.
         #expect(try clean(bytes, &cleaner, map([:])) == bytes)
     }
 
@@ -179,7 +179,8 @@ import Testing
         let keys = map(["c": 50])
         var first = cleaner(aborted: [abort])
         #expect(try clean(data, &first, keys) == nil)
-        // Readers of the old segment may still hold the data: the index goes on listing it.
+        // Readers of the old segment may still hold the data, so the index keeps listing the
+        // transaction.
         #expect(try clean(end, &first, keys) == end)
         #expect(first.listed == [abort])
 
@@ -198,7 +199,7 @@ import Testing
         var first = cleaner()
         #expect(try offsets(try clean(data, &first, keys)) == [10])
         #expect(try clean(end, &first, keys) == end)
-        // All superseded: nothing of it was seen before its marker.
+        // All records were superseded, so the cleaner sees none before the marker.
         var second = cleaner()
         #expect(try header(try clean(end, &second, keys)).deleteHorizonMs != nil)
     }
@@ -214,7 +215,7 @@ import Testing
         #expect(left.recordCount == 0 && left.isControl && left.producerEpoch == 2)
     }
 
-    /// The cleaner knows nothing of them, and somebody may.
+    /// The cleaner does not interpret these records, but another reader may need them.
     @Test(arguments: [
         ControlRecordType.leaderChange.key, ControlRecordType.kraftVoters.key, [0, 0, 0, 99],
     ])
@@ -232,7 +233,7 @@ import Testing
         var second = cleaner(now: later, last: last)
         let emptied = try #require(try clean(marked, &second, map([:])))
         #expect(try header(emptied).recordCount == 0)
-        // As long as nobody has written since, it tells the producer's epoch.
+        // The empty marker preserves the producer's epoch as long as there is no later write.
         var third = cleaner(now: later, last: last)
         #expect(try clean(emptied, &third, map([:])) == emptied)
         var fourth = cleaner(now: later)

@@ -5,11 +5,11 @@ import Testing
 @testable import KafkaRecords
 @testable import LogStorage
 
-/// What a client writes into a batch's header about time, and what the leader makes of it.
+/// Tests how the leader handles the maximum timestamp that a client writes in a batch header.
 @Suite struct BatchTimestampTests {
     private static let hour: Int64 = 3_600_000
     private static let now: Int64 = 1_700_000_000_000
-    /// Of records in no order, the largest in the middle.
+    /// Unordered record timestamps, with the largest in the middle.
     private static let times = [now - 2 * hour, now - 10, now - hour]
 
     private func log(_ change: (inout LogConfig) -> Void = { _ in }) throws -> PartitionLog {
@@ -20,7 +20,7 @@ import Testing
         return try TestLog.open(try TestLog.fileSystem(), config, now: Self.now)
     }
 
-    /// A batch whose header says something else.
+    /// Returns a batch whose header claims `claim` as its maximum timestamp.
     private func claiming(
         _ claim: Int64?, _ times: [Int64] = times, _ compression: CompressionType = .none,
         value: String = "v", by producer: TestProducer = .none
@@ -98,7 +98,7 @@ import Testing
         }
     }
 
-    /// Bounds that somebody has set are looked after in every record of every batch.
+    /// Explicitly configured bounds are checked for every record of every batch.
     @Test func aBoundThatIsSetCountsForLargeBatchesToo() throws {
         let value = String(repeating: "v", count: 10)
         let times = (0...2000 as ClosedRange<Int64>).map { Self.now - $0 * 7 % 2000 }
@@ -112,8 +112,8 @@ import Testing
 
     // MARK: What is taken unseen
 
-    /// What the log's header says of a compressed batch of `size` bytes at least, whose largest
-    /// timestamp is a second after what its own says.
+    /// Appends a compressed batch whose largest record timestamp is one second later than its
+    /// header claims. Returns the maximum timestamp in the stored header.
     private func stored(
         claim: Int64, isSmall: Bool = false, _ change: (inout LogConfig) -> Void = { _ in }
     ) throws -> Int64 {
@@ -138,7 +138,7 @@ import Testing
         }
     }
 
-    /// A batch that unpacks to more than the broker takes is no reason to refuse what was taken.
+    /// A batch that exceeds the decompression limit is still accepted, as it was before.
     @Test func whatIsTooLargeToUnpackIsBelieved() throws {
         let log = try log { $0.maxDecompressedBatchBytes = 1000 }
         let batch = try claiming(-1, [5, 7], .zstd, value: String(repeating: "v", count: 1000))
@@ -160,7 +160,7 @@ import Testing
 
     // MARK: Logs that hold silent headers
 
-    /// A batch as an earlier leader stored it.
+    /// Returns a batch as a leader of an earlier release stored it.
     private func old(
         _ times: [Int64], at offset: Int64, by producer: TestProducer = .none
     ) throws -> [UInt8] {
@@ -178,7 +178,7 @@ import Testing
         _ = try unsafe log.appendReplicated(bytes.span.bytes)
     }
 
-    /// - Parameter forgets: the time index is one that knows nothing of such batches.
+    /// - Parameter forgets: Whether the time index has no entries for such batches.
     @Test(arguments: [false, true]) func storedBatchesWithSilentHeadersAreNotAncient(
         forgets: Bool
     ) throws {
@@ -219,7 +219,7 @@ import Testing
         #expect(log.segments.count == 2)
     }
 
-    /// Records without any timestamp are as old as their file.
+    /// The age of records without timestamps is that of their file.
     @Test func aSegmentWithoutTimestampsIsAsOldAsItsLastWrite() throws {
         let files = try TestLog.fileSystem()
         files.setTime(Self.now)
@@ -237,7 +237,7 @@ import Testing
             try log.retentionPlan(now: Self.now + 2 * Self.hour + 1, highWatermark: end).count == 1)
     }
 
-    /// Earlier leaders took the time of a producer from silent headers into their snapshots.
+    /// Earlier releases copied a producer's timestamp into snapshots from headers that had none.
     @Test func aProducerOfUnknownAgeOutlivesARestart() throws {
         let files = try TestLog.fileSystem()
         let log = try TestLog.open(files, now: -1)
@@ -251,7 +251,7 @@ import Testing
         #expect(next.producer(ProducerID(7))?.lastTimestamp == Self.now)
     }
 
-    /// To load old data is not to be silent: a retry is still known.
+    /// A producer that writes old records is not idle, so its retries are still deduplicated.
     @Test func aProducerOfOldRecordsIsNotForgotten() throws {
         let log = try log()
         let batch = try claiming(nil, [5], by: TestProducer(id: 7))

@@ -3,7 +3,7 @@ import LogStorage
 import PosixFiles
 import Testing
 
-/// What the operating system tells of its cache.
+/// Tests querying the operating system's page cache.
 @Suite struct CachedReadTests {
     @Test func aFileIsCachedOnceItIsPrefetched() throws {
         let folder = FileManager.default.temporaryDirectory.path + "/cached-\(UUID().uuidString)"

@@ -3,10 +3,10 @@ import Testing
 
 @testable import LogStorage
 
-/// A log that was closed cleanly, whose files are not as they were left.
+/// Tests a log whose files were modified after a clean shutdown.
 @Suite struct CleanStartTests {
-    /// Were bytes that are no batch to stay at the end, what is written after them would be lost
-    /// at the next start.
+    /// If invalid trailing bytes were kept, data appended after them would be lost at the next
+    /// start.
     @Test(arguments: [false, true]) func whatFollowsTheLastBatchIsCutOff(isClean: Bool) throws {
         let files = try TestLog.fileSystem()
         let log = try TestLog.open(files)

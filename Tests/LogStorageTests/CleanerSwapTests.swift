@@ -3,8 +3,8 @@ import Testing
 
 @testable import LogStorage
 
-/// Whole cleanings: with little memory, over damage, and on a disk that fails while cleaned
-/// segments take the place of others.
+/// Tests complete cleaner runs with little memory, with corrupt data, and with disk failures during
+/// the segment swap.
 @Suite struct CleanerSwapTests {
     private static var config: LogConfig {
         var config = TestLog.config
@@ -22,7 +22,7 @@ import Testing
             try log.append(testBatch([TestRecord(key, last[key])]))
         }
         try log.flush()
-        // As before each cleaning: below it gaps are legal.
+        // The recovery point is checkpointed before each cleaning, because gaps are legal below it.
         try TestLog.write(.recoveryPoint, log.flushedOffset, files)
         return (log, last)
     }
@@ -92,7 +92,7 @@ import Testing
         }
     }
 
-    /// The log is left as it is, for somebody to look at.
+    /// The log is left unchanged for an operator to inspect.
     @Test(arguments: Damage.allCases) func damageIsNamedWithItsFile(_ damage: Damage) throws {
         let files = try TestLog.fileSystem()
         let (log, _) = try filledLog(files)

@@ -3,7 +3,7 @@ import Testing
 
 @testable import LogStorage
 
-/// Logs whose compaction a kill has ended, with checkpoints that are older than what was done.
+/// Tests recovery after a kill during compaction, with checkpoints that predate the cleaner's work.
 @Suite struct CompactionRecoveryTests {
     private static var config: LogConfig {
         var config = TestLog.config
@@ -54,7 +54,7 @@ import Testing
         return found
     }
 
-    /// Empties a segment's file as earlier cleaners did, with the next one left where it is.
+    /// Empties a segment's file as earlier cleaners did, leaving the next segment in place.
     private func empty(_ segment: LogSegment) throws {
         let file = try segment.file()
         try file.truncate(to: 0)
@@ -75,7 +75,7 @@ import Testing
         #expect(try lastValues(found) == last)
     }
 
-    /// At each call to the disk the process ends; no checkpoint was ever written.
+    /// Kills the process at each file system call. No checkpoint has been written.
     @Test func aKillAtAnyStepLosesNothing() throws {
         for calls in 0..<1000 {
             let files = try TestLog.fileSystem()
@@ -93,7 +93,7 @@ import Testing
         Issue.record("the cleaning does not end")
     }
 
-    /// The bug that the simulator is to find, as it was released.
+    /// Reproduces the released bug that the simulator must find.
     @Test func aGapAboveTheRecoveryPointWouldEndTheLog() throws {
         try PlantedBug.$active.withValue(.unexplainedGap) {
             let files = try TestLog.fileSystem()
@@ -111,14 +111,14 @@ import Testing
         let (log, _) = try filledLog(files)
         for index in [1, 2, 4] { try empty(log.segments[index]) }
         let left = files.afterKill()
-        // As they do when they open the log.
+        // Other cleaners remove this file when they open the log.
         try left.remove(GapLimit.path(in: TestLog.directory))
         let found = try TestLog.open(left, Self.config)
         #expect(found.logEndOffset == log.logEndOffset)
         #expect(found.segmentCount == log.segmentCount)
         #expect(found.setAside == nil)
 
-        // Once they are noted, they are legal, and others are not.
+        // Once recorded, these gaps are legal, but later ones are not.
         try found.flush()
         try found.noteGaps()
         #expect(found.gapLimit == found.logEndOffset)
@@ -133,7 +133,7 @@ import Testing
         #expect(cut.setAside != nil)
     }
 
-    /// A power cut leaves such a hole in a log that nobody has compacted.
+    /// A power failure leaves such a hole in a log that was never compacted.
     @Test func aNewLogHasNoGaps() throws {
         let files = try TestLog.fileSystem()
         let (log, _) = try filledLog(files)

@@ -4,23 +4,23 @@ import Testing
 
 @testable import LogStorage
 
-/// What must hold of a log that was recovered after a crash.
+/// The invariants of a log after crash recovery.
 struct CrashChecks {
     let expected: ExpectedLog
     let config: LogConfig
     let now: Int64
-    /// Where the crash was, for the message.
+    /// The crash point, for failure messages.
     var place: String
 
-    /// Recovers what is left and checks it; also that a second recovery finds the same, that the
-    /// log can be written to, and that indexes and snapshots are only caches.
+    /// Recovers the log and checks it. Also checks that a second recovery yields the same log, that
+    /// appends work, and that indexes and snapshots are only caches.
     func recover(_ files: MemoryFileSystem, _ loss: String) throws {
         var checks = self
         checks.place += ", \(loss)"
         try checks.recover(files)
     }
 
-    /// Recovers what is left and checks it.
+    /// Recovers the log once and checks it.
     func recoverOnce(_ files: MemoryFileSystem, _ loss: String) throws {
         var checks = self
         checks.place += ", \(loss)"
@@ -30,7 +30,8 @@ struct CrashChecks {
     }
 
     private func recover(_ files: MemoryFileSystem) throws {
-        // The checkpoints as they were found are what this recovery goes by, and the next one.
+        // Makes the current checkpoints durable, so that this recovery and the next use the same
+        // ones.
         try files.syncDirectory(TestLog.root)
         let log = try TestLog.open(files, config, now: now)
         try log.flush()
@@ -42,7 +43,7 @@ struct CrashChecks {
         #expect(second.differences(from: found) == [], "second recovery, \(place)")
         let durable = try TestLog.open(files.afterPowerCut(), config, now: now)
         let kept = try Contents(durable)
-        // An empty log from 0 on is not synced: what was there before may come back.
+        // An empty log at offset 0 is not synced, so its earlier contents may reappear.
         if found.end > .zero {
             #expect(kept.differences(from: found) == [], "power cut after, \(place)")
         }
@@ -92,7 +93,7 @@ struct CrashChecks {
         }
     }
 
-    /// A reader of committed data ends up with the same values as without compaction.
+    /// Checks that a `read_committed` consumer ends up with the same values as without compaction.
     private func checkCompacted(_ log: PartitionLog) throws {
         let stable = log.lastStableOffset(highWatermark: log.logEndOffset)
         var values: [String: String] = [:]
@@ -116,11 +117,12 @@ struct CrashChecks {
         }
     }
 
-    /// With no index, snapshot or checkpoint of epochs left, a full recovery finds the same.
+    /// Checks that a full recovery yields the same log without any index, snapshot or epoch
+    /// checkpoint.
     private func checkCaches(_ files: MemoryFileSystem, _ found: Contents) throws {
         for name in try files.list(TestLog.directory) {
             let kind = SegmentFileName(name)?.kind
-            // Where the cleaner dropped aborted data, only the index still tells of it.
+            // After the cleaner has dropped aborted data, only the transaction index records it.
             let isNeeded = kind == .log || (kind == .transactionIndex && expected.isCompacted)
             if !isNeeded, name != PartitionMetadataFile.fileName {
                 try files.removeTree("\(TestLog.directory)/\(name)")
@@ -132,12 +134,13 @@ struct CrashChecks {
         #expect(contents.differences(from: found) == [], "without caches, \(place)")
     }
 
-    /// All that can be seen of a log.
+    /// The observable state of a log.
     struct Contents {
         var start: Offset
         var end: Offset
         var batches: [[UInt8]]
-        /// Without the batches before the last one, which snapshots do not keep.
+        /// The producer states, with only each producer's last batch, because snapshots do not keep
+        /// earlier ones.
         var producers: [String]
         var committed: [Offset]
         var stable: Offset

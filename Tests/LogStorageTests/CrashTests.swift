@@ -3,8 +3,8 @@ import Testing
 
 @testable import LogStorage
 
-/// Ends scripted workloads at each of their calls to the file system, with a power cut that keeps a
-/// legal part of what was not synced, and checks what recovery makes of it.
+/// Interrupts scripted workloads at each file system call with a power failure that keeps a legal
+/// part of the unsynced data, and checks the recovery.
 @Suite struct CrashTests {
     enum Script: String, CaseIterable, CustomTestStringConvertible {
         case append, roll, transactions, truncate, startAnew, delete, compact, compactTransactions
@@ -30,7 +30,8 @@ import Testing
         tally.report("\(script)")
     }
 
-    /// What recovery leads to is checked of one case in eight: it depends little on what was lost.
+    /// Runs the follow-up checks for only one case in eight, because they barely depend on which
+    /// data was lost.
     private func check(
         _ left: MemoryFileSystem, _ number: Int, _ loss: String, _ checks: CrashChecks
     ) throws {
@@ -41,8 +42,8 @@ import Testing
         }
     }
 
-    /// The crash comes while a crash is being recovered from. One place in thirteen of the script
-    /// is tried, or all of them when all cases are asked for; each call of the recovery.
+    /// Crashes at each call of a recovery. The first crash is tried at every thirteenth call of the
+    /// script, or at every call if `POWER_CUTS` is set.
     @Test(arguments: Script.allCases)
     func aCrashDuringRecoveryIsRecoveredFrom(_ script: Script) throws {
         let step = PowerCutTally.isThorough ? 1 : 13
@@ -75,7 +76,8 @@ import Testing
         Issue.record("no recovery ends, \(checks.place)")
     }
 
-    /// Runs the script up to its call number `count` to the file system. False when it has fewer.
+    /// Runs the script up to file system call number `count`. Returns false if it makes fewer
+    /// calls.
     private func run(
         _ script: Script, until count: Int,
         _ check: (MemoryFileSystem, CrashChecks) throws -> Void
@@ -167,7 +169,7 @@ extension CrashTests.Script {
         }
     }
 
-    /// What a follower does whose leader has deleted all that it has.
+    /// Restarts the log as a follower does when its leader has deleted all the follower's offsets.
     private func startAnew(_ log: CrashWorkload) throws {
         for round in 0..<3 {
             for number in 0..<4 { try log.append([("k", "\(round) \(number)")]) }

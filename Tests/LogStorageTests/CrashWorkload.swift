@@ -4,8 +4,8 @@ import Testing
 
 @testable import LogStorage
 
-/// A scripted life of one log, which a fault may end at any call to the file system, and what a
-/// reader may expect of the log after that.
+/// A scripted workload on one log that a fault may end at any file system call. Tracks the log's
+/// expected contents after the fault.
 final class CrashWorkload {
     let files: MemoryFileSystem
     var config: LogConfig
@@ -24,7 +24,7 @@ final class CrashWorkload {
         log = try TestLog.open(files, config, now: now)
     }
 
-    /// Where the log ends now.
+    /// The current log end offset.
     var expectedEnd: Offset { log.logEndOffset }
 
     // MARK: Appends
@@ -137,14 +137,14 @@ final class CrashWorkload {
         discarded = []
     }
 
-    /// A crash of the process and a start.
+    /// Simulates a process crash and a restart.
     func restartAfterKill() throws {
         log = try TestLog.open(files, config, now: now)
         try flush()
     }
 }
 
-/// What a log may hold after a crash.
+/// The contents that a log may have after a crash.
 struct ExpectedLog {
     /// A record as it was appended.
     struct Entry: Equatable {
@@ -153,14 +153,15 @@ struct ExpectedLog {
         var producer: Int64
         var isTransactional: Bool
     }
-    /// Where an offset has had several records (truncation), the newest one is last.
+    /// The records by offset. If an offset was reused after a truncation, the newest record is
+    /// last.
     private(set) var entries: [Int64: [Entry]] = [:]
     /// The ends of transactions, by offset.
     private(set) var markers: [Int64: (producer: Int64, commit: Bool)] = [:]
     private(set) var end = Offset.zero
-    /// Everything below is on disk.
+    /// All offsets below this one are on disk.
     private(set) var flushedEnd = Offset.zero
-    /// The log start is between these.
+    /// The log start offset is between `earliestStart` and `latestStart`.
     private(set) var earliestStart = Offset.zero
     private(set) var latestStart = Offset.zero
     var isCompacted = false
@@ -194,18 +195,18 @@ struct ExpectedLog {
         mayBeDeleted(below: offset)
     }
 
-    /// What lay at or above `offset` never comes back.
+    /// Discards the entries at or above `offset`, which must never reappear.
     mutating func didTruncate(to offset: Offset) {
         entries = entries.filter { $0.key < offset.rawValue }
         markers = markers.filter { $0.key < offset.rawValue }
         end = offset
     }
 
-    /// For each key the value that a reader of committed data ends up with at the last stable
-    /// offset `stable` of a log up to `end`; absent when the key was deleted.
+    /// Returns each key's final value for a `read_committed` consumer that reads up to the last
+    /// stable offset `stable` of a log that ends at `end`. Deleted keys are absent.
     func committedValues(below stable: Offset, of end: Offset) -> [String: String] {
         var values: [String: String] = [:]
-        // Records of a transaction count at their own offset: their order is that of the log.
+        // Transactional records apply in log order, not in commit order.
         let decided = decisions(upTo: end)
         for offset in entries.keys.sorted() where offset < stable.rawValue {
             guard let entry = entries[offset]?.last else { continue }
@@ -215,7 +216,7 @@ struct ExpectedLog {
         return values
     }
 
-    /// For each offset of a transaction's record whether the transaction was committed.
+    /// Returns, for each transactional record's offset, whether its transaction committed.
     private func decisions(upTo end: Offset) -> [Int64: Bool] {
         var decided: [Int64: Bool] = [:]
         var open: [Int64: [Int64]] = [:]

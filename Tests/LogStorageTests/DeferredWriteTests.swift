@@ -4,7 +4,7 @@ import Testing
 
 @testable import LogStorage
 
-/// Small batches may stay in memory, but nothing that uses the file finds it without them.
+/// Small batches may be buffered in memory, but they are written before any use of the file.
 @Suite struct DeferredWriteTests {
     private let files: MemoryFileSystem
     private let log: PartitionLog

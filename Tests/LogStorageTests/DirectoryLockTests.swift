@@ -4,7 +4,7 @@ import Testing
 
 @testable import LogStorage
 
-/// The lock file against the operating system's own locks.
+/// Tests the lock file with the operating system's real locks.
 @Suite struct DirectoryLockTests {
     @Test func aLockKeepsOthersOutUntilItIsReleased() throws {
         let directory = NSTemporaryDirectory() + "martlet-lock-\(UUID().uuidString)"
@@ -15,7 +15,7 @@ import Testing
             try LogDirectories.open([directory], in: files)
         }
         #expect(error?.description.contains(directory) == true)
-        // Java's locks are record locks of the process: they meet ours.
+        // Java uses per-process record locks, which must conflict with Martlet's lock.
         #expect(try holdsRecordLock(directory + "/.lock"))
         first.releaseLocks()
         #expect(try !holdsRecordLock(directory + "/.lock"))
@@ -23,7 +23,7 @@ import Testing
         second.releaseLocks()
     }
 
-    /// Whether a classic `fcntl` lock on the whole file would be refused.
+    /// Returns whether a classic `fcntl` lock on the whole file would be denied.
     private func holdsRecordLock(_ path: String) throws -> Bool {
         let descriptor = Glibc.open(path, O_RDWR)
         try #require(descriptor >= 0)

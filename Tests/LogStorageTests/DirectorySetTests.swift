@@ -30,7 +30,7 @@ import Testing
             try LogDirectories.open(["/c", "/b"], in: files)
         }
         #expect(error?.description.contains("log directory /b is in use by another node") == true)
-        // The refused node keeps nothing locked.
+        // The node that failed to open holds no locks.
         var third = try LogDirectories.open(["/c"], in: files)
         third.releaseLocks()
         first.releaseLocks()
@@ -51,7 +51,7 @@ import Testing
         #expect(directories.online.map(\.path) == ["/b"])
         #expect(directories.offline.map(\.reason) == ["no space left"])
         #expect(directories.directory(at: "/a")?.isOnline == false)
-        // Its lock is free, so that an operator can look at it.
+        // The failed directory is unlocked, so that an operator can inspect it.
         var other = try LogDirectories.open(["/a"], in: files)
         other.releaseLocks()
     }
@@ -119,7 +119,7 @@ import Testing
         }
     }
 
-    /// Draws the same id again and again.
+    /// A scripted generator that can return the same id repeatedly.
     private struct Repeating: RandomNumberGenerator {
         var numbers: [UInt64]
         mutating func next() -> UInt64 { numbers.removeFirst() }

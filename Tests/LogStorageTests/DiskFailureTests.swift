@@ -4,8 +4,7 @@ import Testing
 
 @testable import LogStorage
 
-/// What a disk that does not give back what was written, or takes only a part, does to a log and to
-/// the files beside it.
+/// Tests the effect of failed reads and partial writes on a log and its auxiliary files.
 @Suite struct DiskFailureTests {
     private func filled(_ files: MemoryFileSystem, records: Int = 30) throws -> PartitionLog {
         let log = try TestLog.open(files)
@@ -62,11 +61,11 @@ import Testing
             return
         }
         #expect(cause.description.contains("the index is shorter than it was"))
-        // The next start builds it anew.
+        // The next start rebuilds the index.
         #expect(try TestLog.open(files.afterKill()).texts().count == 30)
     }
 
-    /// The batches are on disk, but nothing could find them: the log is not to be trusted.
+    /// The batches are on disk but not indexed, so the log can no longer be trusted.
     @Test func anIndexThatCannotGrowFailsTheLog() throws {
         let files = try TestLog.fileSystem()
         var config = TestLog.config
@@ -90,7 +89,7 @@ import Testing
         try files.put(
             TestLog.directory + "/" + PartitionMetadataFile.fileName,
             PartitionMetadataFile.encode(KafkaUUID(high: 1, low: 200)))
-        // Whichever of its reads it is.
+        // Fails each read of the file in turn.
         var reads = 0
         while true {
             let copy = files.afterKill()
@@ -168,7 +167,7 @@ import Testing
         #expect(try files.list(TestLog.directory).allSatisfy { !$0.hasSuffix(".snapshot") })
     }
 
-    /// Another broker has written it: what it was to end stays open.
+    /// Another broker wrote the malformed marker. Its transaction stays open.
     @Test func aMarkerOnDiskThatCannotBeReadEndsNothing() throws {
         let files = try TestLog.fileSystem()
         let log = try TestLog.open(files)
@@ -185,7 +184,7 @@ import Testing
         #expect(again.lastStableOffset(highWatermark: Offset(2)) == .zero)
     }
 
-    /// A record that cannot be unpacked is found by its batch.
+    /// If the records cannot be decoded, the lookup falls back to the batch header.
     @Test func aDamagedBatchIsFoundByItsLargestTimestamp() throws {
         let log = try TestLog.open(try TestLog.fileSystem())
         try log.append(try testBatch([TestRecord("k", "a", at: 1000)]))
@@ -195,7 +194,7 @@ import Testing
         for time: Int64 in [1500, 2000] { builder.append(timestamp: time, key: nil, value: [1]) }
         let batch = patched(
             try builder.finish(), at: RecordBatchHeader.byteCount, with: [254, 127])
-        // A leader would refuse it. Bytes have no padding.
+        // A leader would reject this batch. Bytes have no padding.
         _ = try unsafe log.appendReplicated(batch.span.bytes)
         let found = try log.offset(forTimestamp: 1200, upTo: log.logEndOffset)
         #expect(found?.timestamp == 2000 && found?.offset == Offset(1))

@@ -24,7 +24,7 @@ import Testing
         let again = try #require(log.beginFlush())
         #expect(throws: FileError.self) { try log.completeFlush(again.run()) }
         #expect(log.flushedOffset == .zero)
-        // Nor may its directory be taken for one that was closed in order.
+        // The log must not count as cleanly closed either.
         #expect(throws: LogError.self) { try log.close(clean: true) }
     }
 

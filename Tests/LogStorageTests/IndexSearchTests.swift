@@ -2,7 +2,7 @@ import Testing
 
 @testable import LogStorage
 
-/// Searches in an index of several pages, part of which waits to be written.
+/// Tests searching an index of several pages, some of whose entries are not written yet.
 @Suite struct IndexSearchTests {
     private let files: MemoryFileSystem
     private let index: IndexFile

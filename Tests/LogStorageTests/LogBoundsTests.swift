@@ -3,7 +3,7 @@ import Testing
 
 @testable import LogStorage
 
-/// Offsets that a log does not have, and files that are not its own.
+/// Tests out-of-range offsets and foreign files in a log's directory.
 @Suite struct LogBoundsTests {
     private func filled(_ files: MemoryFileSystem, records: Int = 12) throws -> PartitionLog {
         let log = try TestLog.open(files)
@@ -52,7 +52,7 @@ import Testing
         #expect(try log.texts() == [2: TestRecord("k", "v")])
     }
 
-    /// Where the cleaner has been, offsets are missing; a log can end in such a gap.
+    /// Compaction leaves offset gaps, and a truncated log can end inside one.
     @Test func aLogThatIsCutBehindAGapHasNothingThere() throws {
         let leader = try filled(try TestLog.fileSystem(), records: 3)
         let follower = try TestLog.open(try TestLog.fileSystem())
@@ -68,8 +68,8 @@ import Testing
         #expect(try follower.texts().keys.sorted() == [0])
     }
 
-    /// Recovery trusts what is below the checkpointed recovery point, which is lowered before the
-    /// cut: to where the log ends after it.
+    /// Recovery trusts data below the checkpointed recovery point, so before a truncation that
+    /// point is lowered to the resulting log end offset.
     @Test func aCutWithinABatchCountsNoneOfItAsOnDisk() throws {
         let log = try filled(try TestLog.fileSystem(), records: 3)
         try log.append(try testBatch(["a", "b", "c"].map { TestRecord("k", $0) }))
@@ -81,7 +81,7 @@ import Testing
         #expect(log.flushedOffset == Offset(3) && log.logEndOffset == Offset(3))
     }
 
-    /// `segment.jitter.ms`: so that partitions do not roll all at once.
+    /// `segment.jitter.ms` keeps partitions from rolling all at once.
     @Test func segmentsRollSomewhatEarlierThanTheirTime() throws {
         var config = TestLog.config
         config.segmentBytes = 1 << 20
@@ -101,7 +101,7 @@ import Testing
         #expect(Set(ages).count > 1)
     }
 
-    /// The disk has lost what the log start had been raised to.
+    /// The disk has lost the records up to the checkpointed log start offset.
     @Test func aLogThatEndsBelowItsStartIsEmpty() throws {
         let files = try TestLog.fileSystem()
         _ = try filled(files)
@@ -146,7 +146,7 @@ import Testing
         #expect(cause.path == path && cause.description.contains("4097 bytes"))
     }
 
-    /// Nothing but the transactions of this log may be listed in its indexes.
+    /// A log's indexes must list only its own transactions.
     @Test func whatStandsUnderTheNameOfANewSegmentIsEmptied() throws {
         let files = try TestLog.fileSystem()
         let log = try filled(files)

@@ -4,14 +4,14 @@ import Testing
 
 @testable import LogStorage
 
-/// A log is copied while all that can happen to a log happens to it.
+/// Tests copying a log while it undergoes every kind of change.
 @Suite struct LogMoveTests {
     static let future = "/other/t-0.1-future"
     static let placed = "/other/t-0"
     static let aside = "/data/t-0.1-delete"
 
-    /// Every call of a life of a log is a place where the copy begins, and after each change a step
-    /// of the move is made.
+    /// The copy starts at a random point of the workload, and the move advances one step after each
+    /// change.
     @Test(arguments: 0..<60)
     func theCopyIsTheLog(_ seed: Int) throws {
         var random = SplitMix64(seed: UInt64(seed))
@@ -39,7 +39,7 @@ import Testing
         #expect(move.copy.flushedOffset == move.copy.logEndOffset)
     }
 
-    /// A process that is killed at any step leaves a copy from which another one can go on.
+    /// A process killed at any step leaves a copy from which the next process can resume.
     @Test(arguments: 0..<40)
     func aRestartGoesOn(_ seed: Int) throws {
         var random = SplitMix64(seed: UInt64(seed))
@@ -96,7 +96,7 @@ import Testing
         #expect(move.copy.flushedOffset == Offset(1))
         #expect(try move.replace(log, movingItTo: Self.aside, now: 1000) == .done)
         #expect(move.copy.logEndOffset == Offset(2) && move.copy.flushedOffset == Offset(1))
-        // What the original's flush did says nothing of the copy.
+        // A flush of the original does not make the copy durable.
         try move.copy.completeFlush(ticket.run())
         #expect(move.copy.failure == nil)
         try move.copy.flush()
@@ -148,7 +148,8 @@ import Testing
                 Issue.record("\(String(describing: error))")
                 return
             }
-            // The second time the first batch is known, and the next ones are read.
+            // In the second round the first batch is already known, and the following ones are
+            // read.
             files.fail(nil)
             try move.perform(try move.next(log), now: 1000)
         }
@@ -173,7 +174,7 @@ import Testing
         try finish(move, log, files)
     }
 
-    /// They part in an epoch that the original never had.
+    /// The logs diverge in an epoch that the original never had.
     @Test func aCopyOfAnotherEpochIsCutToWhatBothHave() throws {
         let files = try TestLog.fileSystem()
         try files.createDirectory("/other")
@@ -195,7 +196,7 @@ import Testing
         try finish(move, log, files)
     }
 
-    /// What was to be copied is cut off, and other records lie in its place by the time it is read.
+    /// The range to be copied is truncated and overwritten with other records before it is read.
     @Test func whatWasCutWhileItWasReadIsNotTaken() throws {
         let (files, log) = try filled(records: 0)
         let two = try testBatch([TestRecord("k", "x"), TestRecord("k", "y")])
@@ -265,7 +266,7 @@ import Testing
     }
 }
 
-/// Does at random what can be done to a log.
+/// Applies random operations to a log.
 private final class RandomLife {
     let files: MemoryFileSystem
     let log: PartitionLog

@@ -5,8 +5,8 @@ import Testing
 
 /// A log whose start lies within a batch.
 @Suite struct LogStartTests {
-    /// The batch's producer and its transaction are not forgotten: what is left of an aborted batch
-    /// must not look committed after a crash.
+    /// The batch's producer and transaction are retained, because the rest of an aborted batch must
+    /// not appear committed after a crash.
     @Test func anAbortedBatchThatTheStartLiesInStaysAborted() throws {
         let files = try TestLog.fileSystem()
         let log = try TestLog.open(files)
@@ -27,7 +27,8 @@ import Testing
         #expect(again.producer(ProducerID(7))?.lastSequence == 2)
     }
 
-    /// A batch that comes again is known, though it has been deleted and the log was recovered.
+    /// A retried batch is deduplicated even after it has been deleted and the log has been
+    /// recovered.
     @Test(arguments: [false, true])
     func aProducerWhoseRecordsAreDeletedIsNotForgotten(isClean: Bool) throws {
         let files = try TestLog.fileSystem()
@@ -51,8 +52,8 @@ import Testing
         #expect(again.logEndOffset == log.logEndOffset)
     }
 
-    /// Nor when the records are still in a segment that the log's start lies in: behind the last
-    /// snapshot, or without one.
+    /// The same holds for records below the log start offset in its segment, whether they follow
+    /// the last snapshot or there is no snapshot.
     @Test(arguments: [false, true])
     func aProducerWhoseRecordsLieBelowTheStartIsNotForgotten(hasSnapshot: Bool) throws {
         let files = try TestLog.fileSystem()

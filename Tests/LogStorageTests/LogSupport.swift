@@ -4,7 +4,7 @@ import Testing
 
 @testable import LogStorage
 
-/// The partition that log tests work on, and where it lies.
+/// The partition that log tests use, and its paths.
 enum TestLog {
     static let root = "/data"
     static let partition = TopicPartition(topic: "t", partition: 0)
@@ -27,7 +27,7 @@ enum TestLog {
         return files
     }
 
-    /// Opens the log as a node does after a crash: with what the checkpoints say.
+    /// Opens the log with the checkpointed offsets, as a node does after a crash.
     static func open(
         _ files: MemoryFileSystem, _ config: LogConfig = config, clean: Bool = false,
         now: Int64 = 1000
@@ -71,7 +71,7 @@ struct TestRecord: Equatable {
     }
 }
 
-/// Who writes a batch.
+/// The producer of a batch.
 struct TestProducer {
     var id: Int64 = -1
     var epoch: Int16 = 0
@@ -106,7 +106,7 @@ func testBatch(
     return try builder.finish()
 }
 
-/// A transaction's end.
+/// Returns a batch with a transaction marker.
 func testMarker(commit: Bool, of producer: TestProducer, at timestamp: Int64 = 1000) throws
     -> [UInt8]
 {
@@ -129,7 +129,7 @@ extension PartitionLog {
             mayDeferWrite: mayDeferWrite)
     }
 
-    /// The batches from `offset` to the end, as a reader gets them.
+    /// Returns all batches from the log start offset to the end, through the read path.
     func batches() throws -> [(header: RecordBatchHeader, bytes: [UInt8])] {
         var found: [(header: RecordBatchHeader, bytes: [UInt8])] = []
         var next = logStartOffset
@@ -159,7 +159,7 @@ extension PartitionLog {
         return records
     }
 
-    /// What a reader of committed data gets, up to the end.
+    /// Returns the records that a `read_committed` consumer gets up to the log end.
     func committedRecords() throws -> [Record] {
         let aborted = try abortedTransactions(from: logStartOffset, upTo: logEndOffset)
         let stable = lastStableOffset(highWatermark: logEndOffset)
@@ -179,7 +179,7 @@ extension PartitionLog {
         return records
     }
 
-    /// Texts of the data records by offset.
+    /// Returns the data records as strings, by offset.
     func texts() throws -> [Int64: TestRecord] {
         var texts: [Int64: TestRecord] = [:]
         for batch in try batches() where !batch.header.isControl {

@@ -2,7 +2,7 @@ import Testing
 
 @testable import LogStorage
 
-/// The file system that tests and simulation stand on behaves as POSIX has it.
+/// Tests that the in-memory file system used by tests and simulations follows POSIX.
 @Suite struct MemoryFileSystemTests {
     private let files = MemoryFileSystem()
 
@@ -30,7 +30,8 @@ import Testing
         #expect(try after.open("/b/y", .read).readBytes(at: 0, count: 9) == [7])
     }
 
-    /// Ten writes make 1024 cases; losing one and keeping one of each make 22.
+    /// Ten writes yield 1024 cases. The cases that lose or keep all writes, or exactly one, number
+    /// 22.
     @Test func whatIsTooMuchToTryIsDrawnUpToTheLimit() throws {
         for number in 0..<10 { try files.put("/\(number)", []) }
         for number in 0..<10 {
@@ -38,7 +39,7 @@ import Testing
             // Bytes have no padding.
             try unsafe files.open("/\(number)", .readWrite).write(byte.span.bytes, at: 0)
         }
-        /// The files of which the write is left.
+        /// Returns, for each case, the files whose write survived.
         func cases() throws -> [[String]] {
             try PowerCuts(of: files, limit: 40).map { left in
                 try left.list("/").filter { try left.status("/" + $0)?.size == 1 }

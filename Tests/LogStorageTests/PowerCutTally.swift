@@ -1,16 +1,16 @@
 import Foundation
 import LogStorage
 
-/// Counts the cases of an enumeration of power cuts, and says how many there may be for one call.
+/// Counts the enumerated power failure cases and defines the maximum number per call.
 ///
-/// `POWER_CUTS=256 swift test --filter Crash` tries every legal choice of unsynced changes where
-/// there are no more than 256, and prints how many that are.
+/// `POWER_CUTS=256 swift test --filter Crash` tries every legal subset of unsynced changes where
+/// there are at most 256, and prints the totals.
 struct PowerCutTally {
     private static let asked = ProcessInfo.processInfo.environment["POWER_CUTS"].flatMap(Int.init)
     static let isThorough = asked != nil
     static let limit = asked ?? 4
 
-    /// The calls to the file system that were the last ones so far.
+    /// The number of file system calls at which a crash has been simulated so far.
     private(set) var calls = 0
     private var cases = 0
     private var complete = 0

@@ -41,7 +41,7 @@ import Testing
         #expect(found.logEndOffset == Offset(bases[2] - 1))
         #expect(found.segmentCount == 2)
         #expect(try found.allRecords().count == Int(bases[2] - 1))
-        // The producer goes on where the log ends.
+        // The producer continues from the recovered log end.
         var writer = producer
         writer.sequence = Int32(bases[2] - 1)
         let info = try found.append(try testBatch([TestRecord("k", "v")], by: writer))
@@ -87,7 +87,7 @@ import Testing
         let other = try TestLog.fileSystem()
         let long = try makeLog(other, records: Int(bases[2]) + 1)
         try long.log.flush()
-        // The second segment's file, with one batch more than belongs there.
+        // Appends an extra batch to the second segment's file.
         let segment = log.segments[1]
         let spill = try long.log.segments[2].file().readBytes(at: 0, count: 1 << 20)
         // Bytes have no padding.
@@ -137,7 +137,7 @@ import Testing
         #expect(found.logEndOffset == Offset(12))
     }
 
-    /// The gap of a compacted log may lie just where the follower begins a segment.
+    /// A gap in a compacted log may fall exactly where the follower starts a new segment.
     @Test(
         arguments: [1, LogSegment.maxOffsetSpan - 1, LogSegment.maxOffsetSpan + 1], [1, 2])
     func aGapThatTheLeaderSentIsNoHole(_ gap: Int64, batchesAtOnce: Int) throws {
@@ -146,7 +146,7 @@ import Testing
         var end = Offset.zero
         var sent: [UInt8] = []
         for index in 0..<8 {
-            // With two at once the gap lies between them.
+            // When two batches are sent at once, the gap lies between them.
             let base = end + (index == 5 ? gap : 0)
             var batch = try testBatch([TestRecord("k", String(repeating: "v", count: 400))])
             var span = batch.mutableSpan

@@ -3,7 +3,8 @@ import Testing
 
 @testable import LogStorage
 
-/// A file of the data directory as Kafka on Windows, a copy in text mode or an editor leaves it.
+/// The ways in which Kafka on Windows, a text-mode copy or an editor may reformat a file in the
+/// data directory.
 enum SavedForm: String, CaseIterable {
     case asWritten, windowsLines, oldMacLines, blanksAtLineEnds, emptyLinesAtTheEnd, noLastLineEnd
     case byteOrderMark, utf16
@@ -55,7 +56,7 @@ enum SavedForm: String, CaseIterable {
         #expect(try marker.read() == .init(brokerEpoch: 12))
     }
 
-    /// The log keeps its topic and its epochs, through a stop and a start too.
+    /// The log keeps its topic id and leader epochs, also across a restart.
     @Test(arguments: SavedForm.allCases) func filesOfAPartition(form: SavedForm) throws {
         let files = try TestLog.fileSystem()
         let log = try TestLog.open(files)

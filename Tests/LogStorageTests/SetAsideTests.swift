@@ -3,7 +3,7 @@ import Testing
 
 @testable import LogStorage
 
-/// What recovery does not find a place for is kept.
+/// Tests that recovery preserves data that it must remove from the log.
 @Suite struct SetAsideTests {
     private func filledLog(_ files: MemoryFileSystem) throws -> PartitionLog {
         let log = try TestLog.open(files)
@@ -35,7 +35,7 @@ import Testing
         let kept = try left.open("\(aside.directory)/\(name)", .read)
         #expect(try kept.readBytes(at: 0, count: kept.size) == bytes)
 
-        // It is there after a power cut, is no part of the log, and is told of once.
+        // The data survives a power failure, is not part of the log, and is reported only once.
         try found.flush()
         let again = left.afterPowerCut()
         let second = try TestLog.open(again)
@@ -53,7 +53,7 @@ import Testing
         #expect(found.setAside?.directory == "\(TestLog.directory)/set-aside-\(hole)-2")
     }
 
-    /// Damage in the middle of a segment is no interrupted write.
+    /// Corruption in the middle of a segment is not an interrupted write.
     @Test func whatFollowsADamagedBatchIsKept() throws {
         let files = try TestLog.fileSystem()
         let log = try filledLog(files)
@@ -71,7 +71,7 @@ import Testing
         #expect(try left.status("\(aside.directory)/\(name)")?.size == rest)
     }
 
-    /// A part of a batch, of its header, or pages that were never written.
+    /// Covers a partial batch, a partial header, and pages that were never written.
     @Test(arguments: [10, 100, 0]) func anInterruptedWriteLeavesNothingToKeep(missing: Int) throws {
         let files = try TestLog.fileSystem()
         let log = try filledLog(files)
@@ -85,7 +85,7 @@ import Testing
         #expect(recovered.setAside == nil)
     }
 
-    /// A length that cannot be is no sign of an interrupted write.
+    /// An impossible length does not indicate an interrupted write.
     @Test func aDamagedLengthHidesNothing() throws {
         let files = try TestLog.fileSystem()
         let log = try filledLog(files)

@@ -5,17 +5,17 @@ import Testing
 @testable import LogStorage
 @testable import PosixFiles
 
-/// Systems that tell of the page cache in other ways than Linux does now.
+/// Tests systems that report page cache misses differently from current Linux.
 @Suite struct ShortCachedReadTests {
-    /// What `preadv2` with RWF_NOWAIT gives for bytes that are not in the cache.
+    /// The behavior of `preadv2` with RWF_NOWAIT for bytes that are not cached.
     enum System: CaseIterable {
-        /// Linux 5.9 and 5.10: 0, as at the end of a file.
+        /// Returns 0, as at the end of a file (Linux 5.9 and 5.10).
         case saysNothing
-        /// A part of what was asked for.
+        /// Returns only part of the requested bytes.
         case givesPart
-        /// EAGAIN, as it should be.
+        /// Fails with EAGAIN, which is the correct behavior.
         case refuses
-        /// EOPNOTSUPP or ENOSYS: there is no such call, and reads wait for the disk.
+        /// Fails with EOPNOTSUPP or ENOSYS. The call is unavailable, so reads block on the disk.
         case isOld, isForbidden
 
         func read(

@@ -4,14 +4,14 @@ import Testing
 
 @testable import LogStorage
 
-/// Ends the writing of small files at each call to the file system: after any power cut there is
-/// what was written last, or what was about to be, and never anything else.
+/// Crashes the writing of small files at each file system call. After any power failure, a file
+/// holds either its last written contents or the pending ones.
 @Suite struct SmallFileCrashTests {
-    /// A file that is written again and again, by the number of its contents.
+    /// A file that is rewritten repeatedly, with numbered versions of its contents.
     struct Script: CustomTestStringConvertible, Sendable {
         let testDescription: String
         let write: @Sendable (MemoryFileSystem, Int) throws -> Void
-        /// The number of the contents that are there, 0 for none.
+        /// Returns the number of the stored version, or 0 if there is none.
         let read: @Sendable (MemoryFileSystem) throws -> Int
     }
 

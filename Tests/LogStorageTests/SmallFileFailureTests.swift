@@ -3,7 +3,7 @@ import Testing
 
 @testable import LogStorage
 
-/// What callers are told when the small files of a log directory cannot be read or written.
+/// Tests the errors thrown when a log directory's small files cannot be read or written.
 @Suite struct SmallFileFailureTests {
     private let files = MemoryFileSystem()
     private let partition = TopicPartition(topic: "t", partition: 0)
@@ -40,8 +40,8 @@ import Testing
         #expect(try files.text(checkpoint.path) == "9\n")
     }
 
-    /// A start that could not take the marker away must not go on: the next crash would pass for an
-    /// orderly stop.
+    /// Startup must fail if the marker cannot be removed; otherwise the next crash would look like
+    /// a clean shutdown.
     @Test(arguments: ["remove", "syncDirectory"])
     func aMarkerThatCannotBeRemovedIsAnError(operation: String) throws {
         let marker = CleanShutdownFile(in: "/d", fileSystem: files)

@@ -4,7 +4,8 @@ import Testing
 
 @testable import LogStorage
 
-/// Records found by time: the first at or after a timestamp, and the latest of all.
+/// Tests lookups of the first record at or after a timestamp, and of the record with the maximum
+/// timestamp.
 @Suite struct TimestampLookupTests {
     private func log() throws -> PartitionLog {
         let files = try TestLog.fileSystem()
@@ -48,7 +49,7 @@ import Testing
         #expect(try found(log, 0) == [50, 0])
         #expect(try found(log, 51) == [70, 2])
         #expect(try found(log, 71) == nil)
-        // Of equal ones the first.
+        // Of records with equal timestamps, the first is returned.
         #expect(try log.maxTimestampOffset()?.offset == Offset(2))
     }
 
@@ -72,7 +73,7 @@ import Testing
         #expect(try found(log, 105, upTo: 5) == nil)
     }
 
-    /// As with Apache Kafka: the end of a transaction may be the latest that has happened.
+    /// As in Apache Kafka, a transaction marker may have the maximum timestamp.
     @Test func markersAreFoundLikeRecords() throws {
         let log = try log()
         let producer = TestProducer(id: 1, isTransactional: true)

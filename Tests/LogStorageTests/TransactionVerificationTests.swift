@@ -5,7 +5,8 @@ import Testing
 
 @testable import LogStorage
 
-/// What transactional records have to show before they begin a transaction in a log (KIP-890).
+/// Tests the verification that transactional records need before they start a transaction in a log
+/// (KIP-890).
 @Suite struct TransactionVerificationTests {
     let log: PartitionLog
     let producer = ProducerID(7)
@@ -82,7 +83,8 @@ import Testing
         let early = try #require(try verify(raisesEpochs: false))
         #expect(mark(epoch: 0, version: 0) == KafkaError.none)
         #expect(append(.needs(early)) == .invalidTxnState)
-        // The next verification has another guard: the first one's answer may come late (ABA).
+        // The next verification gets a new guard, because the response to the first may arrive late
+        // (ABA).
         let next = try #require(try verify(raisesEpochs: false))
         #expect(next != early)
         #expect(append(.needs(early)) == .invalidTxnState)
@@ -92,14 +94,15 @@ import Testing
     @Test func theMarkerOfTheTransactionBeforeLeavesTheGuardOfTheNext() throws {
         let first = try #require(try verify())
         #expect(append(.needs(first)) == KafkaError.none)
-        // The producer has its new epoch before the marker of the old transaction has come here.
+        // The producer gets its new epoch before the previous transaction's marker reaches this
+        // log.
         let next = try #require(try verify(epoch: 1))
         #expect(mark(epoch: 1) == KafkaError.none)
         #expect(append(epoch: 1, .needs(next)) == KafkaError.none)
         #expect(log.lastStableOffset(highWatermark: log.logEndOffset) == Offset(2))
     }
 
-    /// Who coordinated before may still send what it had decided.
+    /// A former coordinator may still send markers for its earlier decisions.
     @Test func aMarkerOfAnEarlierCoordinatorIsRefused() {
         #expect(append(.none) == .none)
         #expect(mark(epoch: 1, coordinatorEpoch: 2) == .none)
