@@ -50,7 +50,7 @@ import Testing
         link.update(flow)
         #expect(link.hasRoom)
         #expect(link.begin(Array(repeating: 7, count: 600)) == 0)
-        // Three frames, of which the server takes two.
+        // The message needs three frames, but the server's window allows only two.
         #expect(link.frames().map(\.payload.count) == [256, 256])
         #expect(!link.hasRoom && link.frames().isEmpty)
         flow = Performative.Flow(nextIncoming: 1, incomingWindow: 2, nextOutgoing: 0)

@@ -25,7 +25,7 @@ import Testing
         #expect(try read(value.encoded) == value)
     }
 
-    /// Short forms, which others write and this does not.
+    /// Covers the compact encodings, which other implementations write but this encoder does not.
     @Test(
         arguments: [
             ([0x41], AMQPValue.boolean(true)), ([0x43], .uint(0)), ([0x52, 200], .uint(200)),
@@ -64,7 +64,7 @@ import Testing
         func many(_ count: Int) -> [UInt8] {
             AMQPValue.list(Array(repeating: .null, count: count)).encoded
         }
-        // The list is one itself.
+        // The list itself counts as one value.
         #expect(throws: Never.self) { try read(many(ValueReader.countLimit - 1)) }
         #expect(throws: AMQPError.self) { try read(many(ValueReader.countLimit)) }
     }

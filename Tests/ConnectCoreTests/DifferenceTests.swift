@@ -1,7 +1,8 @@
 import ConnectCore
 import Testing
 
-/// Where Connect loses data in Java, and what docs/CONNECT-TRANSFORMS.md says of it here.
+/// Tests the cases in which Java Connect loses data, against the behavior documented in
+/// docs/CONNECT-TRANSFORMS.md.
 @Suite struct DifferenceTests {
     private func read(_ text: String, _ config: [String: String] = [:]) throws -> SchemaAndValue {
         var converter = try GoldenFile.plugin(ConnectPlugins.converters["Json"]).make(config)

@@ -2,9 +2,10 @@ import ConnectCore
 import Foundation
 import Testing
 
-/// Inputs with what Connect's Java classes made of them; Golden/README.md says how.
+/// Inputs and the outputs that Connect's Java classes produced for them. Golden/README.md describes
+/// how they were generated.
 enum GoldenFile {
-    /// The lines of a file as columns, named texts filled in.
+    /// Returns a file's lines split into columns, with `$` variables substituted.
     static func lines(_ name: String, inputs: Int) throws -> [[String]] {
         let folder = URL(filePath: #filePath).deletingLastPathComponent().appending(path: "Golden")
         let text = try String(contentsOf: folder.appending(path: name), encoding: .utf8)
@@ -31,21 +32,21 @@ enum GoldenFile {
         try #require(plugin)
     }
 
-    /// Reads an input: `-` is nothing, an envelope has a schema, all else has none.
+    /// Parses an input. `-` is null, an envelope has a schema, and anything else is schemaless.
     static func read(_ text: String) throws -> SchemaAndValue {
         if text == "-" { return .null }
         var converter = try jsonConverter(text.hasPrefix("{\"schema\":"))
         return try converter.toConnect(topic: "t", Array(text.utf8))
     }
 
-    /// Writes an output in the same way.
+    /// Formats an output in the notation that `read` parses.
     static func write(_ data: SchemaAndValue) throws -> String {
         var converter = try jsonConverter(data.schema != nil)
         let bytes = try converter.fromConnect(topic: "t", data)
         return bytes.map { String(decoding: $0, as: UTF8.self) } ?? "-"
     }
 
-    /// A config as a flat JSON object.
+    /// Parses a config from a flat JSON object.
     static func config(_ text: String) throws -> [String: String] {
         let data = try read(text)
         let entries = data.value.map?.entries ?? []

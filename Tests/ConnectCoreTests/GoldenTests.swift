@@ -1,7 +1,7 @@
 import ConnectCore
 import Testing
 
-/// The same bytes as Connect's own classes give.
+/// Tests that the output matches that of Connect's Java classes byte for byte.
 @Suite struct GoldenTests {
     /// The outputs of a case, or `!` for an error.
     private func outputs(_ body: () throws -> [String]) -> [String] {
@@ -35,7 +35,7 @@ import Testing
         }
     }
 
-    /// What a registry would answer that gives each schema the id 1.
+    /// Runs `body`, resolving a schema lookup like a registry that assigns id 1 to every schema.
     private func convert<Value>(
         _ converter: inout any Converter, _ text: inout String,
         _ body: (inout any Converter) throws -> Value

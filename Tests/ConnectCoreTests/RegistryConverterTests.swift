@@ -1,12 +1,12 @@
 import ConnectCore
 import Testing
 
-/// Converters with a schema registry, against what Confluent's own make of the same input.
+/// Compares the schema registry converters with Confluent's converters on the same input.
 @Suite struct RegistryConverterTests {
-    /// A converter with a registry that gives each schema the id and version 1.
+    /// A converter with a registry that assigns id 1 and version 1 to every schema.
     private struct Registered {
         var converter: any Converter
-        /// Of the schema that was registered last.
+        /// The source of the most recently registered schema.
         var text = ""
 
         init(_ kind: String, _ config: String) throws {

@@ -3,7 +3,7 @@ import Testing
 
 @testable import ConnectWorker
 
-/// The bytes that workers share are those of Kafka Connect.
+/// Tests that the bytes that workers exchange match those of Kafka Connect.
 @Suite struct ClusterGoldenTests {
     private static let lines: [String: String] = {
         let file = URL(filePath: #filePath).deletingLastPathComponent()
@@ -111,7 +111,7 @@ import Testing
         #expect(ConfigRecord(key: "commit-c", value: Array("{\"tasks\":-1}".utf8)) == nil)
         #expect(ConfigRecord(key: "other", value: nil) == nil)
         #expect(StatusRecord(key: "status-task-c-0", value: Array("{}".utf8)) == nil)
-        // Written before there were stopped connectors.
+        // This record format predates the stopped state.
         let old = ConfigRecord(key: "target-state-c", value: Array("{\"state\":\"PAUSED\"}".utf8))
         #expect(old == .target("c", .paused))
     }

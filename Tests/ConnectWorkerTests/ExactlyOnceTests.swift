@@ -5,7 +5,7 @@ import Testing
 @testable import ConnectWorker
 
 @Suite struct FencingTests {
-    /// A worker that has read these records, and runs all that they have.
+    /// A worker that has read the given config records and runs all their connectors and tasks.
     private struct Reader {
         var cluster = ClusterCore(workerID: "a:1")
         var core = WorkerCore(share: WorkerShare())
@@ -23,7 +23,7 @@ import Testing
             read(.commit("c", tasks: count))
         }
 
-        /// What the leader fences, and what it records then.
+        /// The number of tasks that the leader fences, and the task count that it then records.
         var round: [Int]? { cluster.fencing(of: "c").map { [$0.fenced, $0.recorded] } }
     }
 

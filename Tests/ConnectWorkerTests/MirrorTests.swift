@@ -51,12 +51,13 @@ import Testing
         #expect(note(5, 0) == [5])
         #expect((6...15).flatMap { note($0, $0 - 5) } == [])
         #expect(note(16, 11) == [16])
-        // A gap, such as the end of a transaction; the last one, for those who have read all.
+        // A gap, such as a transaction marker, emits a sync. So does the last record, for groups
+        // that have caught up.
         #expect(note(18, 12) == [18] && note(19, 13) == [])
         #expect(writer.take(all: true).map(\.upstream) == [19])
     }
 
-    /// Groups never skip a record, and go back at most about as far as they are behind.
+    /// A translated offset never skips a record, and rewinds a group by roughly its lag at most.
     @Test(arguments: 0..<50)
     func translationsSkipNothing(_ seed: Int) {
         var random = SplitMix64(seed: UInt64(seed))
@@ -75,7 +76,7 @@ import Testing
         let newest = upstream
         for _ in 0..<100 {
             let index = Int.random(in: 0..<records.count, using: &random)
-            // The group has read all before this record.
+            // The group has consumed every record before this one.
             let committed = records[index].upstream
             guard let found = translation.downstream(committed, of: Self.place) else { continue }
             #expect(found <= records[index].downstream)

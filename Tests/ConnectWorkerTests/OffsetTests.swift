@@ -24,7 +24,7 @@ import Testing
         #expect(records.unacknowledged == 0)
     }
 
-    /// Against a plain list, with acknowledgements in any order.
+    /// Compares with a plain list as the model, acknowledging in random order.
     @Test func anyOrderOfAcknowledgementsGivesThePrefix() {
         var random = SplitMix(seed: 7)
         for _ in 0..<200 {
@@ -51,7 +51,7 @@ import Testing
     }
 }
 
-/// Random numbers by a seed.
+/// A seeded random number generator.
 struct SplitMix: RandomNumberGenerator {
     var state: UInt64
     init(seed: UInt64) { state = seed }
@@ -65,7 +65,7 @@ struct SplitMix: RandomNumberGenerator {
 }
 
 @Suite struct OffsetsFileTests {
-    /// What Java writes for two entries, the second with null as its value.
+    /// The bytes that Java writes for two entries, the second with a null value.
     private static let golden = bytes(
         "aced0005737200116a6176612e7574696c2e486173684d61700507dac1c31660d103000246000a6c6f6164"
             + "466163746f724900097468726573686f6c6478703f4000000000000c7708000000100000000275720002"

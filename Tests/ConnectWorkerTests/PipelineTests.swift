@@ -5,7 +5,7 @@ import Testing
 
 @testable import ConnectWorker
 
-/// Texts as they are; `bad` cannot be converted.
+/// A string converter that fails on the value `bad`.
 private struct TextConverter: Converter, HeaderConverter {
     let mark: String
 
@@ -28,7 +28,7 @@ private struct TextConverter: Converter, HeaderConverter {
     ) throws(DataError) -> SchemaAndValue { try toConnect(topic: topic, bytes) }
 }
 
-/// Puts a count into the topic's name, and drops records of the topic `drop`.
+/// Appends a counter to the topic name, and drops records of the topic `drop`.
 private struct Counter: Transformation {
     var count = 0
     mutating func apply(_ record: inout ConnectRecord) -> TransformOutcome {

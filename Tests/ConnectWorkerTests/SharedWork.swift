@@ -3,20 +3,20 @@ import Testing
 
 @testable import ConnectWorker
 
-/// A group of workers on one thread in virtual time: their config topic, the group's coordinator,
-/// and workers that start and stop things when the test says so.
+/// Simulates a group of workers, with their config topic and group coordinator, on one thread in
+/// virtual time. The test controls when starts and stops complete.
 struct SharedWork {
     struct Worker {
         var isAlive = true
         var group: WorkerGroup
         var cluster: ClusterCore
         var core = WorkerCore(share: WorkerShare())
-        /// Records of the config topic that it has read.
+        /// The number of config topic records that the worker has read.
         var position = 0
         var releasing: UInt64?
         var lastNumber: UInt64 = 0
         var runs: [UInt64: TaskID] = [:]
-        /// Runs that were told to stop, and have not ended.
+        /// Runs whose stop was requested but has not completed.
         var stopping: [UInt64] = []
         var stopCount = 0
         var wantsJoin = true
@@ -27,11 +27,11 @@ struct SharedWork {
     var log: [ConfigRecord] = []
     var now = ClientInstant(nanoseconds: 0)
     var generation: Int32 = 0
-    /// Members that the coordinator knows; a dead one until its session ends.
+    /// The members known to the coordinator. A dead member remains until its session expires.
     var members: [String] = []
     private var sessions: [String: ClientInstant] = [:]
     private var count = 0
-    /// Somebody has left since the last generation began.
+    /// Whether a member has left since the last generation began.
     private var hasLeavers = false
     let delay: Duration
 
@@ -57,7 +57,7 @@ struct SharedWork {
         sessions[id] = now + .seconds(10)
     }
 
-    /// The worker stops all that it runs, and leaves.
+    /// Stops all of the worker's tasks and leaves the group.
     mutating func leave(_ id: String) {
         kill(id)
         members.removeAll { $0 == id }
@@ -66,14 +66,14 @@ struct SharedWork {
 
     var alive: [String] { members.filter { workers[$0]?.isAlive == true } }
 
-    /// How many workers run each task at this moment.
+    /// The number of workers currently running each task.
     var runs: [TaskID: Int] {
         workers.values.flatMap(\.runs.values).reduce(into: [:]) { $0[$1, default: 0] += 1 }
     }
 
     // MARK: Time
 
-    /// Everything that can happen by now happens, but for runs that take their time to end.
+    /// Processes all events that are due, except that stopping runs do not complete.
     mutating func settle() {
         var quiet = 0
         while quiet < 3 {
@@ -109,7 +109,7 @@ struct SharedWork {
     private mutating func read(_ id: String) {
         guard var worker = workers[id] else { return }
         while worker.position < log.count {
-            // As the topic has it.
+            // Round-trips the record through its encoding in the topic.
             let record = log[worker.position]
             let again = ConfigRecord(key: record.key, value: record.value)
             #expect(again == record)
@@ -174,7 +174,7 @@ struct SharedWork {
             guard let worker = workers[id], worker.releasing == nil else { return false }
             return worker.wantsJoin || worker.group.isOutdated
         }
-        // Everybody has to join: a dead member holds the others up until its session ends.
+        // All members must rejoin, so a dead member blocks the rebalance until its session expires.
         let isReady =
             members.allSatisfy { workers[$0]?.isAlive == true }
             && alive.allSatisfy { workers[$0]?.releasing == nil }

@@ -57,7 +57,7 @@ import Testing
         var work = Self.running()
         work.start()
         work.settle()
-        // What others give up has not ended yet.
+        // The tasks revoked from other workers have not stopped yet.
         #expect(work.workers["w4"]?.runs.isEmpty == true && work.runs.count == 18)
         work.pass(.zero)
         #expect(Self.loads(work).sorted() == [4, 4, 5, 5] && work.runs.count == 18)
@@ -89,7 +89,7 @@ import Testing
         #expect(work.log.count == 7)
     }
 
-    /// Whatever happens to workers: nothing ever runs twice, and in the end all of it runs.
+    /// Despite random worker failures, no task ever runs twice and all tasks eventually run.
     @Test(arguments: 0..<100)
     func nothingRunsTwiceAndAllRunsInTheEnd(_ seed: Int) {
         var random = SplitMix64(seed: UInt64(seed))

@@ -1,17 +1,17 @@
 import ConnectWorker
 import Testing
 
-/// Tells the core what a shell would, and keeps what it asked for.
+/// Drives the core as a shell would, and records its effects.
 private struct Driver {
     var core = WorkerCore()
     /// Runs that were started and have not ended, by task.
     var runs: [TaskID: UInt64] = [:]
     var settled: [UInt64: String?] = [:]
     var isPaused: [UInt64: Bool] = [:]
-    /// Tasks that a connector asks for.
+    /// The task configs that a connector returns.
     var tasks: [[String: String]] = [["n": "0"], ["n": "1"]]
     var startFailure: String?
-    /// Stops are not carried out while it is set.
+    /// While true, stops are deferred.
     var holdsStops = false
     var heldStops: [UInt64] = []
     var startCount = 0
@@ -185,7 +185,7 @@ private struct Driver {
         #expect(driver.states("c").count == 3 && driver.core.topics(of: "c").isEmpty)
     }
 
-    /// Whatever is asked for in whatever order, the last word counts, and no task runs twice.
+    /// For any order of requests, the last one determines the state and no task runs twice.
     @Test func anyOrderEndsAsWanted() {
         for seed in 0..<300 as Range<UInt64> {
             var random = SplitMix(seed: seed)

@@ -58,7 +58,7 @@ import Testing
         storage.close()
     }
 
-    /// A page without space on the disk would end the process when it is written.
+    /// Writing to a mapped page that has no disk space allocated would crash the process.
     @Test func theFileHasItsSpaceAndKeepsItsSize() throws {
         defer { try? FileManager.default.removeItem(atPath: folder) }
         var sizes: Set<Int> = []
@@ -102,7 +102,7 @@ import Testing
         storage.close()
     }
 
-    /// A task with a table that knows a second of earlier values.
+    /// A task with a versioned table that keeps one second of history.
     private final class Prices {
         private let input = Topic("prices", key: .utf8, value: .utf8)
         private let partition = TopicPartition(topic: "prices", partition: 1)
@@ -137,7 +137,7 @@ import Testing
                 of: key, in: Store("prices", key: .utf8, value: .utf8), asOf: time)
         }
 
-        /// Entries in the storage, those of its own left out.
+        /// Returns the number of stored entries, excluding internal ones.
         func entries() throws -> Int {
             var count = 0
             try storage.scan(from: [0, 1]) { _, _ in
@@ -164,7 +164,8 @@ import Testing
             latest[$0] = $1
         }
         #expect(latest == ["egg": "3"])
-        // The history goes on where it was: what is older than that of the latest is refused.
+        // The history's time survives the restart, so a record older than the retention period is
+        // rejected.
         try prices.set([("salt", "5", 1300)])
         try prices.set([("egg", "0", 299)])
         #expect(prices.task.skipped == [.late: 1])
@@ -177,7 +178,7 @@ import Testing
         for time in 0..<50 {
             try prices.set((0..<10).map { ("\($0)", "\(time)", Int64(time * 100 + $0)) })
         }
-        // Each key has two entries for each value within the second.
+        // Each key has two entries for each value within the one-second history.
         #expect(try (200...250).contains(prices.entries()))
         try prices.set((0..<10).map { ("\($0)", nil, 10_000) })
         try prices.set([("last", "1", 20_000)])
@@ -187,7 +188,7 @@ import Testing
         prices.task.close()
     }
 
-    /// A copy of a state sees no records, only its changelog.
+    /// A standby receives only the changelog, not the input records.
     @Test(arguments: [true, false]) func copiesForgetOldWindows(isOnDisk: Bool) throws {
         defer { try? FileManager.default.removeItem(atPath: folder) }
         let topology = try Topology("app") { flow in

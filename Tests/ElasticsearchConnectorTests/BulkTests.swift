@@ -215,7 +215,7 @@ private func lines(
         #expect(found.first == outcomes[expected])
     }
 
-    /// Updates have no version that would keep an older one from coming last.
+    /// Updates carry no version that would stop an older one from being applied last.
     @Test func laterUpdatesOfADocumentWaitForEarlierOnes() throws {
         let items = try items(["write.method": "upsert"], ["a", "b", "a"])
         let found = try outcomes(items, [429, 200, 200])

@@ -45,7 +45,7 @@ private func settings(_ more: [String: String] = [:]) throws -> WebhookSettings 
         async let first = requests.deliver(record, size: 8)
         let records = try await requests.next()
         #expect(records.map(\.record) == [record])
-        // There is room for one of this size only.
+        // The limit allows only one request of this size.
         #expect(await requests.deliver(record, size: 8) == .busy)
         requests.end(records[0])
         #expect(await first == .stored)

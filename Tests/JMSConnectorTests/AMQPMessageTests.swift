@@ -102,7 +102,7 @@ import Testing
                 == JMSDestination(.topic, "news"))
     }
 
-    /// One message answers for another with the same id only when Kafka has both.
+    /// Messages that share an id are acknowledged only when Kafka has both.
     @Test func messagesWithOneIDAreAcknowledgedTogether() async {
         let unacknowledged = Unacknowledged()
         await confirmation(expectedCount: 2) { confirmed in

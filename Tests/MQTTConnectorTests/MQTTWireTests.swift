@@ -31,7 +31,7 @@ import Testing
     }
 
     @Test func whatIsNoMQTTIsRefused() {
-        // A text of HTTP, a length without an end, a topic that is longer than its packet.
+        // An HTTP status line, an unterminated length, and a topic that is longer than its packet.
         for bytes in [Array("HTTP/1.1".utf8), [0x30, 255, 255, 255, 255], [0x30, 2, 0, 9]] {
             #expect(throws: MQTTError.self) { try packets(bytes, pieces: 100) }
         }

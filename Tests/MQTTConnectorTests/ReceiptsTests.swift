@@ -23,7 +23,7 @@ import Testing
         #expect(receipts.receive(message(5, qos: 2)) == .deliver)
         #expect(receipts.receive(message(5, qos: 2)) == .ignore)
         #expect(receipts.store(5) == [0x50, 2, 0, 5])
-        // The answer was lost with the connection.
+        // The acknowledgement was lost with the connection.
         receipts.begin(hasSession: true)
         #expect(receipts.receive(message(5, qos: 2)) == .send([0x50, 2, 0, 5]))
         #expect(receipts.release(5) == [0x70, 2, 0, 5])

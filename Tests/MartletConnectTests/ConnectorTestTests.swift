@@ -4,7 +4,7 @@ import Testing
 
 @testable import MartletConnect
 
-/// Counts in batches of five; its `flaw` is one that sources tend to have.
+/// A source that counts in batches of five. `flaw` selects a common source connector bug.
 private struct Numbers: SourceConnector {
     static let className = "org.example.NumbersConnector"
     struct Settings: ConnectorSettings {
@@ -44,7 +44,7 @@ private struct Numbers: SourceConnector {
     }
 }
 
-/// Has what it is given in a buffer; a flawed one empties that only when it is stopped.
+/// A sink that buffers records. The flawed variant empties its buffer only when it is stopped.
 private actor Buffering: SinkConnector {
     static let className = "org.example.BufferingConnector"
     static let systems = Mutex<[String: [ConnectValue]]>([:])
@@ -71,7 +71,7 @@ private actor Buffering: SinkConnector {
     }
 }
 
-/// The kit passes sound connectors, and finds what is wrong with others.
+/// Tests that the test kit passes correct connectors and detects faulty ones.
 @Suite struct ConnectorTestTests {
     private let numbers = (0..<100).map { ConnectValue.int64($0) }
 

@@ -24,7 +24,7 @@ import Testing
         #expect(found.length == 10 && found.rest == "e")
     }
 
-    /// However a text is cut into pieces, its lines are the same.
+    /// The lines are the same regardless of how the input is split into chunks.
     @Test func piecesMakeNoDifference() {
         let text = "ä\r\n\r\rb\n\nc\r\nd"
         let whole = Self.lines([text])

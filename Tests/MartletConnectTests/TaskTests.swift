@@ -8,11 +8,11 @@ import Testing
 
 @testable import MartletConnect
 
-/// What a sink of the tests has been given, and what it is to answer.
+/// The writes that a test sink has received, and its scripted results.
 private final class Target: Sendable {
     struct State {
         var writes: [[String]] = []
-        /// Errors of the next writes, nil for those that go well.
+        /// The errors of the next writes, with `nil` for a success.
         var answers: [(any Error)?] = []
         var flushFailures = 0
     }
@@ -26,7 +26,7 @@ private final class Target: Sendable {
         if let answer { throw answer }
     }
 
-    /// By the names that configs give them.
+    /// All targets, by the name used in configs.
     static let all = Mutex<[String: Target]>([:])
 }
 
@@ -55,7 +55,7 @@ private struct TestSink: SinkConnector {
     }
 }
 
-/// Counts from the stored offset; every fifth batch is a failure that passes.
+/// Counts from the stored offset. Every fifth batch is a transient failure.
 private struct TestSource: SourceConnector {
     static let className = "org.example.TestSourceConnector"
     struct Settings: ConnectorSettings {

@@ -6,7 +6,7 @@ import MartletTesting
 import MetricsTestKit
 import Testing
 
-/// What those who run an application can do with it, and see of it.
+/// Tests how operators control and observe a running application.
 @Suite(.martlet) struct OperatingTests {
     private let words = Topic("words", key: .utf8, value: .utf8)
     private let counts = Store("counts", key: .utf8, value: .int64)
@@ -58,7 +58,7 @@ import Testing
         application.pause()
         try await eventually { application.status.map(\.role) == [.paused, .paused] }
         try await write(["a", "c"])
-        // The worker has gone round for a second when it reports again.
+        // The next report shows that the worker has looped for a second.
         let name = [("application-id", "app")]
         let gauge = try metrics.expectGauge("kafka.stream.active.tasks", name)
         let reports = gauge.values.count
@@ -194,7 +194,7 @@ import Testing
         try await work.value
     }
 
-    /// Each of them could keep a thread while it waits for its offsets.
+    /// Each worker could block a thread while it waits for its offsets.
     @Test func moreWorkersThanCoresBeginTasksWithoutStates() async throws {
         let workers = 2 * ProcessInfo.processInfo.activeProcessorCount
         try await create("words", partitions: Int32(workers))
@@ -211,7 +211,7 @@ import Testing
         try await work.value
     }
 
-    /// - Parameter isOfTopic: whether the limit is the topic's, or the producer's.
+    /// - Parameter isOfTopic: Whether the size limit is the topic's rather than the producer's.
     @Test(arguments: [false, true], [StreamsSettings.Guarantee.atLeastOnce, .exactlyOnce])
     func aRecordWhoseResultIsTooLargeGoesWhereFaultsSay(
         isOfTopic: Bool, guarantee: StreamsSettings.Guarantee

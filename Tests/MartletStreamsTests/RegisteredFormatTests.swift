@@ -149,7 +149,8 @@ import Testing
                 try new.value(bytes) == New(fullName: "Ann", age: 41, city: "Bern", email: nil))
             let latest = try await Format<New>.registered(subject: "people-value", in: registry)
             #expect(try latest.bytes(new.value(bytes))[4] == 2)
-            // The old format has not seen the new schema: it asks while the record waits.
+            // The format has not seen this schema, so it queries the registry while the record
+            // waits.
             struct Age: Codable { var age: Double }
             let ages = try await Format<Age>.registered(
                 subject: "ages-value",
@@ -167,7 +168,7 @@ import Testing
         }
     }
 
-    /// Records whose schema is new to a running application wait until it knows it.
+    /// A record with an unknown schema waits until the running application has fetched that schema.
     @Test(.martlet) func applicationsLearnSchemas() async throws {
         try await withRegistry { registry, martlet in
             let admin = try Admin(bootstrap: martlet.bootstrap)

@@ -5,7 +5,7 @@ import Testing
 
 @testable import MartletStreams
 
-/// Questions that go to the instance that has the key.
+/// Tests queries that are routed to the instance that owns the key.
 @Suite struct RemoteQueryTests {
     private let words = Topic("words", key: .utf8, value: .utf8)
     private let counts = Store("counts", key: .utf8, value: .int64)
@@ -25,7 +25,7 @@ import Testing
         }
     }
 
-    /// What a query gives once the group has come to rest.
+    /// Returns the result of a query once the group has stabilized.
     private func settled<Value>(_ query: () async throws -> Value) async throws -> Value? {
         var found: Value?
         try await eventually {
@@ -78,7 +78,7 @@ import Testing
                 _ = try await application.value(of: "k1", in: other, from: .owner)
             }
         }
-        // Copies answer, too, once they have what was committed.
+        // Standbys also serve queries once they have caught up with the committed state.
         try await eventually {
             second.registry.all.allSatisfy { $0.isFresh(enough: .seconds(10)) }
                 && second.registry.all.count == 4
@@ -132,6 +132,6 @@ import Testing
 }
 
 extension StreamsApplication {
-    /// The tasks that process records here.
+    /// The active tasks of this instance.
     fileprivate var owned: [TaskID] { status.filter { $0.role == .running }.map(\.id) }
 }

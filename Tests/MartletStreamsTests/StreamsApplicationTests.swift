@@ -47,8 +47,8 @@ import Testing
         try await producer.close()
     }
 
-    /// Reads `counts` until `isComplete`, and says what each word had last, and how many records
-    /// there were.
+    /// Reads `counts` until `isComplete`. Returns the latest count of each word and the number of
+    /// records.
     private func read(
         _ martlet: Martlet, _ isComplete: ([String: Int64]) -> Bool
     ) async throws -> (latest: [String: Int64], records: Int) {
@@ -115,7 +115,8 @@ import Testing
         try await martlet.stop()
     }
 
-    /// With a standby, whoever follows has the state already; states on disk are found again.
+    /// With a standby, the next owner already has the state. State on disk is reused after a
+    /// restart.
     @Test func statesAreKeptElsewhereAndOnDisk() async throws {
         let martlet = try await broker()
         let folder = FileManager.default.temporaryDirectory.appendingPathComponent(
@@ -134,7 +135,7 @@ import Testing
         _ = try await read(martlet) { $0 == ["a": 2, "b": 1, "c": 1, "d": 1] }
         let moreWork = Task { try await second.run() }
         let words = Store("words", key: .utf8, value: .int64)
-        // Each of the two has every task, as its own or as a copy.
+        // Both instances have every task, as active or as standby.
         try await eventually {
             try ["a", "b", "c", "d"].allSatisfy {
                 try second.value(of: $0, in: words) == first.value(of: $0, in: words)

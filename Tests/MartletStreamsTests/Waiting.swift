@@ -14,7 +14,7 @@ func eventually(
     }
 }
 
-/// What an application has logged.
+/// The lines that an application has logged.
 final class LogLines: Sendable {
     private let lines = Mutex<[String]>([])
 

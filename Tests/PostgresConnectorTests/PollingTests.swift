@@ -5,7 +5,7 @@ import Testing
 
 @testable import PostgresConnector
 
-/// The sources that ask for new rows: what they ask, and what they make of the answers.
+/// Tests the queries of the polling sources and how they process the results.
 @Suite struct PollingTests {
     private let types = PostgresTypes(
         Dictionary(
@@ -102,7 +102,7 @@ import Testing
 
     // MARK: Offsets
 
-    /// A time counts as read once all rows that share it were given.
+    /// A timestamp counts as read only after all rows that share it have been emitted.
     @Test func rowsOfOneTimeShareAnOffset() throws {
         var poll = try poll(
             ["mode": "timestamp", "timestamp.column.name": "at"],
@@ -228,7 +228,7 @@ import Testing
     @Test func zonesChangeTheirDistance() throws {
         let zone = try #require(DatabaseZone("Europe/Berlin"))
         let hour: Int64 = 3_600_000_000
-        // 2020-07-01 12:00, and the hour that the spring of 2020 leaves out.
+        // Uses 2020-07-01 12:00, and the hour that daylight saving time skips in spring 2020.
         let summer: Int64 = 1_593_604_800_000_000
         #expect(zone.moment(local: summer) == summer - 2 * hour)
         #expect(zone.local(summer - 2 * hour).time == summer)

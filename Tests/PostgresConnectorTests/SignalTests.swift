@@ -4,7 +4,7 @@ import Testing
 
 @testable import PostgresConnector
 
-/// Incremental snapshots and transaction metadata, apart from the database.
+/// Tests incremental snapshots and transaction metadata without a database.
 @Suite struct SignalTests {
     // MARK: Signals
 
@@ -43,7 +43,7 @@ import Testing
 
     // MARK: Progress
 
-    /// What Java wrote for `new Object[] {1, 10L, "x", 1, 2L, null, "x"}`.
+    /// The bytes that Java serialized for `new Object[] {1, 10L, "x", 1, 2L, null, "x"}`.
     private let java = """
         aced0005757200135b4c6a6176612e6c616e672e4f626a6563743b90ce589f1073296c02000078700000000773\
         7200116a6176612e6c616e672e496e746567657212e2a0a4f781873802000149000576616c7565787200106a61\
@@ -59,7 +59,7 @@ import Testing
         ]
         #expect(try JavaArray.values(bytes) == values)
         #expect(try JavaArray.values(JavaArray.bytes(values)) == values)
-        // All that comes before the first value that Java refers to in place of writing it again.
+        // Compares the bytes up to the first value that Java writes as a back-reference.
         let first = JavaArray.bytes(Array(values[..<3]))
         #expect(first.count == 176 && Array(first[44...]) == Array(bytes[44..<176]))
         #expect(try JavaArray.values(JavaArray.bytes(nil)) == nil)

@@ -4,7 +4,7 @@ import Testing
 
 @testable import PostgresConnector
 
-/// What real servers and Debezium's records do not show in the tests of clients.
+/// Covers cases that real servers and Debezium's records do not exercise in the client tests.
 @Suite struct TextTests {
     private func bytes(_ text: String) -> ArraySlice<UInt8> { Array(text.utf8)[...] }
 
@@ -26,7 +26,8 @@ import Testing
         #expect(ColumnText.elements(bytes("{}")).isEmpty)
     }
 
-    /// What tables showed must not come again, nor may anything be left out.
+    /// Changes that the table snapshot included must not be emitted again, and no others may be
+    /// skipped.
     @Test func visibleTransactionsAreKnownAgain() throws {
         let end = LSN(500)
         let high: UInt64 = 3 << 32
@@ -35,7 +36,7 @@ import Testing
                 snapshot: "\(high + 10):\(high + 20):\(high + 10),\(high + 14)", end: end))
         #expect([9, 11, 19].allSatisfy { visible.contains($0) })
         #expect([10, 14, 20, 21].allSatisfy { !visible.contains($0) })
-        // Numbers that were given before the lower half began anew.
+        // Covers transaction ids assigned before the low 32 bits wrapped around.
         #expect(visible.contains(.max - 5))
         #expect(VisibleTransactions(visible.description) == visible)
     }

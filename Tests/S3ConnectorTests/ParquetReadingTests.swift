@@ -26,7 +26,7 @@ import Testing
 
     private func file(_ count: Int64, _ codec: ParquetCodec = .none) throws -> [UInt8] {
         let layout = try ParquetLayout(Self.bird)
-        // Small groups: a file has several.
+        // Uses small row groups, so that a file has several.
         var writer = ParquetWriter(layout, codec, avroSchema: nil, groupSize: 4000)
         var bytes = ParquetWriter.mark
         for number in 0..<count {
@@ -52,7 +52,8 @@ import Testing
         #expect(found == (0..<500).map(value))
     }
 
-    /// Each byte in turn is another one, and each length too short: values or errors, no crash.
+    /// Corrupts each byte in turn and truncates at each length. The result is values or an error,
+    /// never a crash.
     @Test func damagedFilesEndNothing() async throws {
         let bytes = try file(8, .snappy)
         var refused = 0
@@ -85,14 +86,15 @@ import Testing
             var cursor = ByteCursor(SmallNumbers.encode(numbers, width: width), origin: 0)
             #expect(try SmallNumbers.decode(&cursor, width: width, count: numbers.count) == numbers)
         }
-        // 7, 5, 3, 1, 2, 3, 4, 5: blocks of 8 in one part, differences from -2 on in two bits.
+        // Encodes 7, 5, 3, 1, 2, 3, 4, 5 in blocks of 8 with one miniblock, a minimum delta of -2
+        // and two bits per delta.
         var cursor = ByteCursor([8, 1, 8, 14, 3, 2, 0b1100_0000, 0b0011_1111], origin: 0)
         #expect(try SmallNumbers.deltas(&cursor, 8) == [7, 5, 3, 1, 2, 3, 4, 5])
         cursor = ByteCursor([8, 1, 8, 14, 3, 2, 0, 0], origin: 0)
         #expect(throws: DataError.self) { try SmallNumbers.deltas(&cursor, 7) }
     }
 
-    /// "abcabcabc" and its end.
+    /// The block encodes "abcabcabc" and a final literal.
     @Test func lz4Blocks() throws {
         let block: [UInt8] = [0x32, 97, 98, 99, 3, 0, 0x10, 33]
         #expect(try PageUnpacking.lz4Block(block[...], size: 10) == Array("abcabcabc!".utf8))

@@ -8,7 +8,7 @@ import Testing
     @Test func smallNumbers() {
         #expect(SmallNumbers.encode(Array(0..<8), width: 3) == [0x03, 0x88, 0xc6, 0xfa])
         #expect(SmallNumbers.encode(Array(repeating: 4, count: 100), width: 3) == [0xc8, 0x01, 4])
-        // The run gives the group before it what it lacks.
+        // Values from the run fill up the preceding bit-packed group.
         #expect(
             SmallNumbers.encode([1, 0] + Array(repeating: 1, count: 20), width: 1)
                 == [0x03, 0b1111_1101, 28, 1])
@@ -111,7 +111,7 @@ import Testing
         #expect(length <= end.count - 8 && length > 100)
     }
 
-    /// Texts that come again are written once, others as they are.
+    /// Repeated strings are dictionary-encoded; distinct ones are written plain.
     @Test func dictionariesWhereTheyPay() throws {
         func size(_ text: (Int) -> String) throws -> Int {
             let schema = ConnectSchema.struct(["text": .string])

@@ -107,7 +107,8 @@ private let leapNight: Int64 = 1_709_249_400_000
         #expect(rotation.first == nil && !rotation.isFull)
     }
 
-    /// Late records open files of their own, and nothing more: else there are thousands.
+    /// Late records open their own files but cause no rotation, which would create thousands of
+    /// files.
     @Test func timesOfRecords() throws {
         var rotation = try rotation([
             "rotate.interval.ms": "100", "timestamp.extractor": "Record",
@@ -128,7 +129,7 @@ private let leapNight: Int64 = 1_709_249_400_000
         var rotation = try rotation([
             "rotate.schedule.interval.ms": "\(5 * hours)", "timezone": "+01:00",
         ])
-        // 21:00 in the zone: after 20:00 the next time is midnight, not 1:00.
+        // It is 21:00 in the zone. After 20:00, the next rotation is at midnight, not at 1:00.
         let now = Int64(20 * hours)
         rotation.add(entry(0), now: now)
         #expect(!rotation.isDue(now + Int64(3 * hours) - 1))
@@ -136,7 +137,7 @@ private let leapNight: Int64 = 1_709_249_400_000
     }
 }
 
-/// Each record is ready at once.
+/// A file body that emits each record immediately.
 private struct Lines: FileBody {
     var pendingSize: Int { 0 }
     mutating func append(_ record: RecordContent) -> [UInt8] { record.bytes ?? [] }
@@ -183,7 +184,7 @@ extension RecordContent {
         #expect(try other.ready(file) == [2, 0, 2, 1, 2, 2])
         one.drop(file)
         #expect(one.size == 0)
-        // A file ends once, however often that has to be tried.
+        // A file's trailer is written only once, even if `finish` is retried.
         try one.finish()
         try one.finish()
         #expect(try one.ready(file) == [3])

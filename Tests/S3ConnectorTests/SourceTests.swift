@@ -61,7 +61,7 @@ private func object(_ key: String) -> StoredObject { StoredObject(key: key, size
 }
 
 @Suite struct FileParserTests {
-    /// The records of a file that comes in parts of any size.
+    /// Parses a file in chunks of `partSize` bytes and returns its records.
     private func read(
         _ bytes: [UInt8], _ parser: any FileParser, partSize: Int
     ) throws -> [SchemaAndValue] {
@@ -91,7 +91,7 @@ private func object(_ key: String) -> StoredObject { StoredObject(key: key, size
             "price": .decimal(scale: 2),
         ])
 
-    /// What the sink writes is read back with its schema.
+    /// The sink's output is read back with its schema.
     @Test(arguments: ["null", "deflate"]) func avro(_ codec: String) throws {
         let sink = try S3Settings(config: [
             "s3.bucket.name": "b", "flush.size": "3", "format.class": "AvroFormat",

@@ -4,7 +4,7 @@ import Testing
 
 @testable import StreamsCore
 
-/// What has been committed, while the storage does not have it.
+/// Tests committed changes that have not been written to the storage yet.
 @Suite struct BacklogTests {
     private final class WatchedStorage: StateStorage {
         private let entries = MemoryStorage()

@@ -3,7 +3,7 @@ import KafkaWire
 import StreamsCore
 import Testing
 
-/// Copies of a storage whose task goes on meanwhile.
+/// Tests copying a storage while its task keeps running.
 @Suite struct CheckpointTests {
     private let store = Store("n", key: .utf8, value: .int64)
     private let changelog = TopicPartition(topic: "app-n-changelog", partition: 0)
@@ -13,7 +13,7 @@ import Testing
         return StreamTask(topology, topology.parts[0], partition: 0, storage: storage, memory: 0)
     }
 
-    /// Counts each key once more, and commits; what goes to the changelog.
+    /// Increments each key's count and commits. Returns the changelog records.
     private func count(_ keys: Range<Int>, _ task: StreamTask) throws -> [ProducerRecord] {
         let records = keys.map {
             ProducerRecord(topic: "in", key: Array("k\($0)".utf8), value: [], timestamp: 1)
@@ -31,7 +31,7 @@ import Testing
         return contents
     }
 
-    /// - Parameter pages: after so many the copy breaks off.
+    /// - Parameter pages: The number of pages after which the copy is aborted.
     @Test(arguments: [0, 1, 3, Int.max]) func theChangelogCompletesACopy(pages: Int) throws {
         let source = try task(MemoryStorage())
         var log = try count(0..<100, source)

@@ -1,7 +1,7 @@
 import StreamsCore
 import Testing
 
-/// What Kafka Streams 4.3 answers to small inputs, by its own test driver.
+/// Expects the results that Kafka Streams 4.3 produces for small inputs with its own test driver.
 @Suite struct KafkaAnswersTests {
     private func counting(
         _ windows: Windows, emit: Emission = .everyUpdate,

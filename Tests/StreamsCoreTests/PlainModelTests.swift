@@ -1,7 +1,7 @@
 import StreamsCore
 import Testing
 
-/// Random records through topologies, beside a computation that looks at all of them at once.
+/// Compares topologies on random records with a batch computation over all the records.
 @Suite struct PlainModelTests {
     private struct Given {
         var key: String
@@ -122,7 +122,7 @@ import Testing
             try test.send(
                 record.value, key: record.key, at: record.time, to: index % 2 == 0 ? input : other)
         }
-        // Whoever has no partner comes out once none can come.
+        // An unmatched record is emitted once no match can arrive.
         try test.send("end", key: "end", at: 100_000, to: input)
         let (left, right) = (
             given.enumerated().filter { $0.offset % 2 == 0 }.map(\.element),
@@ -144,14 +144,14 @@ import Testing
         (Int(record.value) ?? 0) % 5 == 3 ? nil : record.value
     }
 
-    /// What a key had at a time, by looking at all that it was given.
+    /// Returns a key's value at a time, computed from all input records.
     private func value(
         of key: String, asOf time: Int64?, _ given: [Given], history: Int64
     ) -> String? {
         let firstKept = (given.map(\.time).max() ?? 0) - history
         let own = given.filter { $0.key == key }
         let latest = own.map(\.time).max()
-        // Of several with one time, the last counts.
+        // Of several records with the same timestamp, the last wins.
         let found = own.filter { $0.time <= time ?? .max }.reduce(nil as Given?) { best, next in
             best.map { next.time >= $0.time } ?? true ? next : best
         }
@@ -197,7 +197,7 @@ import Testing
         }
     }
 
-    /// Commits and restarts change nothing but how often a result comes.
+    /// Commits and restarts affect only how often a result is emitted.
     @Test(arguments: 0..<40) func restartsChangeNothing(seed: UInt64) throws {
         var random = Seeded(seed)
         let given = records(&random, lateness: 20)

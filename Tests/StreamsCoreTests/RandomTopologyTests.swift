@@ -1,7 +1,7 @@
 import StreamsCore
 import Testing
 
-/// Chains of steps that a seed draws, beside the same as functions of plain lists.
+/// Compares seeded random operator chains with equivalent functions on plain lists.
 @Suite struct RandomTopologyTests {
     private struct Row: Equatable {
         var key: String

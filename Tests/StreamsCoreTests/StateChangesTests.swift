@@ -3,7 +3,7 @@ import StreamsCore
 import Testing
 
 @Suite struct StateChangesTests {
-    /// Few different bytes, zeros among them, so that keys repeat and begin with each other.
+    /// Uses few distinct bytes, including zero, so that keys repeat and are prefixes of each other.
     @Test(arguments: 1...20) func theLastChangeOfEachKeyComesInOrder(_ seed: UInt64) throws {
         var random = SplitMix64(seed: seed)
         var changes = StateChanges()

@@ -4,7 +4,7 @@ import Testing
 
 @testable import StreamsCore
 
-/// What states hold in memory, and what they find again once they have let it go.
+/// Tests the memory use of state stores, and reading entries after their eviction.
 @Suite struct StateMemoryTests {
     private func task(
         _ storage: (any StateStorage)?, memory: Int = 64 << 20, _ build: (Flow) -> Void
@@ -119,7 +119,7 @@ import Testing
         }
         var task = try task(storage, memory: 200_000, build)
         for round in 0..<3 {
-            // A storage that has keys already has no filter.
+            // A storage that already has keys gets no filter.
             if round == 2 { task = try self.task(storage, memory: 200_000, build) }
             for first in stride(from: 0, to: 1500, by: 300) {
                 try process((first..<first + 300).map { ("k\($0)", "v", Int64($0 * 300)) }, task)

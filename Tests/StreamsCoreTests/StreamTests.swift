@@ -145,7 +145,7 @@ import Testing
         #expect(try test.seen(topic) == ["a[0,100]=1@5"])
     }
 
-    /// The record keeps its place until the format knows how to read it.
+    /// The record keeps its position until the format can decode it.
     @Test func aRecordWaitsForItsFormat() throws {
         let isKnown = Mutex(false)
         let slow = Topic(

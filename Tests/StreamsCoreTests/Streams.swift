@@ -1,6 +1,6 @@
 import StreamsCore
 
-/// Topics of text, and what tests write about what comes out: `key=value@time`.
+/// String topics for tests, which write expected output as `key=value@time`.
 let input = Topic("in", key: .utf8, value: .utf8)
 let other = Topic("other", key: .utf8, value: .utf8)
 let texts = Topic("out", key: .utf8, value: .utf8)
@@ -12,7 +12,7 @@ func windowed(_ size: Int64) -> Topic<Windowed<String>, Int64> {
 let sessions = Topic("out", key: .session(.utf8), value: .int64)
 
 extension TopologyTest {
-    /// What has come out since the last look.
+    /// Returns the output since the last call.
     func seen<Key, Value>(_ topic: Topic<Key, Value>) throws -> [String] {
         try read(topic).map { output in
             let key = output.key.map { ($0 as? Windowed<String>)?.text ?? "\($0)" } ?? "-"
@@ -25,7 +25,7 @@ extension Windowed where Key == String {
     var text: String { "\(key)[\(window.start),\(window.end)]" }
 }
 
-/// Numbers that depend on a seed alone.
+/// A seeded random number generator.
 struct Seeded: RandomNumberGenerator {
     private var state: UInt64
     init(_ seed: UInt64) { state = seed &* 0x9E37_79B9_7F4A_7C15 &+ 1 }

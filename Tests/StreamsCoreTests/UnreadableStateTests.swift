@@ -3,7 +3,7 @@ import KafkaWire
 import StreamsCore
 import Testing
 
-/// A storage that was written with other formats than the topology has now.
+/// Tests a storage that was written with formats other than the topology's current ones.
 @Suite struct UnreadableStateTests {
     enum Kind: CaseIterable { case keyed, windowed, versioned }
 

@@ -1,7 +1,7 @@
 import StreamsCore
 import Testing
 
-/// Tables that know earlier values (KIP-889), and joins with them (KIP-914).
+/// Tests versioned tables (KIP-889) and joins with them (KIP-914).
 @Suite struct VersionedTableTests {
     private func joining(history: Duration) throws -> Topology {
         try Topology("app") { flow in
@@ -36,11 +36,11 @@ import Testing
         for (key, time) in [("k", 49), ("k", 50), ("old", 61)] {
             try test.send("t", key: key, at: Int64(time), to: input)
         }
-        // The latest value of a key stays.
+        // A key's latest value is always retained.
         #expect(try test.seen(texts) == ["k=t -@49", "k=t 50@50", "old=t 60@61"])
     }
 
-    /// A late change is part of the history, and none of the table as it is.
+    /// A late update changes the history but not the table's current value.
     @Test func lateChangesDoNotReachJoinsAndAggregates() throws {
         let test = TopologyTest(
             try Topology("app") { flow in
@@ -63,8 +63,8 @@ import Testing
         #expect(try test.seen(changes) == ["k=l2@20", "k=l1@10"], "a stream has all of them")
     }
 
-    /// Plain keys and values with the time in the record, in a topic that keeps what a restart
-    /// needs.
+    /// The changelog has plain keys and values with the time in the record timestamp, and its topic
+    /// retains the data that a restart needs.
     @Test func theChangelogIsThatOfKafkaStreams() throws {
         let topology = try joining(history: .seconds(3600))
         let changelog = try #require(topology.parts.first?.changelogs.first)
@@ -76,7 +76,7 @@ import Testing
         }
         try test.send(nil, key: "k", at: 30, to: other)
         let records = Topic(changelog.name, key: .utf8, value: .utf8)
-        // The latest one comes again after a late one, so that compaction keeps it.
+        // The latest value is written again after a late one, so that compaction keeps it.
         #expect(try test.seen(records) == ["k=b@20", "k=a@10", "k=b@20", "k=-@30"])
     }
 
