@@ -1,7 +1,7 @@
 import Foundation
 import Testing
 
-/// What the documents say of the tree is there.
+/// Checks that the documentation refers only to things that exist in the source tree.
 @Suite struct DocumentTests {
     private static let documents: [String] =
         ["README.md", "CHANGELOG.md", "CONTRIBUTING.md", "SECURITY.md"]
@@ -33,7 +33,8 @@ import Testing
         }
     }
 
-    /// The page is searched by what was printed, so each of its messages must still be one.
+    /// Operators search the page for printed messages, so each message on it must still exist in
+    /// the sources.
     @Test func theMessagesOfTheManualArePrinted() throws {
         let printed = NSString(string: Self.literals)
         let errors = try SourceTree.text("Schemas/errors.schema")
@@ -52,7 +53,7 @@ import Testing
         }
     }
 
-    /// The sources, in which literals that go on in the next line are one text.
+    /// The sources, with string literals that are concatenated across lines joined.
     private static var literals: String {
         let text = SourceTree.sources.filter { !$0.isGenerated }.map(\.text).joined()
         var joined = ""

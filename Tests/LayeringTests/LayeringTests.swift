@@ -1,7 +1,7 @@
 import Foundation
 import Testing
 
-/// Who may import what, and what a core may not touch.
+/// Checks which modules each target imports, and which APIs a core must not use.
 @Suite struct LayeringTests {
     @Test func everyTargetHasARule() {
         let targets = Set(SourceTree.sources.map(\.target))
@@ -37,7 +37,7 @@ import Testing
             /\.(?:random\(in: [^,)]*\)|randomElement\(\)|shuffled\(\)|shuffle\(\))/, in: cores)
     }
 
-    /// The file system in memory stands in for a shell, in tests of whatever thread.
+    /// The in-memory file system stands in for a shell, and tests may use it from any thread.
     private func isStandIn(_ file: SourceFile) -> Bool { file.name == "MemoryFileSystem.swift" }
 
     private var cores: [SourceFile] {

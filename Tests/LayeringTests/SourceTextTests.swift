@@ -1,6 +1,6 @@
 import Testing
 
-/// The checks themselves can fail: each is shown text that breaks the rule.
+/// Verifies that the checks can fail, by running each on source that breaks its rule.
 @Suite struct SourceTextTests {
     @Test func commentsAndStringsAreNotCode() {
         let text = """

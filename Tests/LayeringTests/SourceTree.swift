@@ -59,7 +59,7 @@ enum SourceTree {
 
     static let sources: [SourceFile] = read("Sources")
     static let tests: [SourceFile] = read("Tests")
-    /// What people write and read: everything but the generated files.
+    /// The hand-written files, that is, all except the generated ones.
     static let written: [SourceFile] = (sources + tests).filter { !$0.isGenerated }
 
     static func text(_ path: String) throws -> String {

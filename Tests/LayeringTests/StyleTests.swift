@@ -1,7 +1,7 @@
 import Foundation
 import Testing
 
-/// Sizes and words that CONTRIBUTING.md sets.
+/// Enforces the size limits and naming rules of CONTRIBUTING.md.
 @Suite struct StyleTests {
     @Test func filesStaySmall() {
         for file in SourceTree.written {

@@ -8,7 +8,7 @@ struct TargetRule {
         TargetRule(isCore: true, mayImport: modules)
     }
 
-    /// Shells touch the world; Foundation, Dispatch and the C library are theirs to use.
+    /// A shell performs I/O, so it may use Foundation, Dispatch and the C library.
     static func shell(_ modules: Set<String>) -> TargetRule {
         let system: Set<String> = [
             "Foundation", "Dispatch", "Glibc", "Musl", "Darwin", "Synchronization",

@@ -10,7 +10,7 @@ import Testing
 
 @testable import MartletConsole
 
-/// A console over a node of the test's, and requests as its page sends them.
+/// A console on the test's node, with a client that sends requests as the console's page does.
 final class ConsolePage: Sendable {
     struct Answer {
         let status: Int
@@ -27,7 +27,7 @@ final class ConsolePage: Sendable {
     let origin: String
     let token: String
 
-    /// Opens the page of a console, runs the test, and ends both.
+    /// Starts a console, opens its page, runs `body` and shuts down.
     static func with(_ body: (ConsolePage) async throws -> Void) async throws {
         let martlet = try #require(Martlet.current)
         let page = try await ConsolePage(martlet.bootstrap)
@@ -56,7 +56,8 @@ final class ConsolePage: Sendable {
         do { try listener.close() } catch { Issue.record("the listener did not end: \(error)") }
     }
 
-    /// - Parameter headers: beside those that the page itself sends; `nil` leaves one out.
+    /// - Parameter headers: Headers in addition to those that the page sends. A `nil` value omits
+    ///   one.
     func send(
         _ method: String, _ path: String, _ body: ConnectMap? = nil,
         headers: [String: String?] = [:]
@@ -76,7 +77,7 @@ final class ConsolePage: Sendable {
         try await send("GET", "/console/api/\(path)")
     }
 
-    /// Sends a change that has to succeed.
+    /// Sends a POST request and expects success.
     @discardableResult
     func post(_ path: String, _ body: ConnectMap) async throws -> ConnectMap {
         let answer = try await send("POST", "/console/api/\(path)", body)

@@ -28,7 +28,7 @@ import Testing
             #expect(group["id"]?.string == "watchers/1")
             #expect(group["lag"]?.integer == 6)
             var offsets = try await page.get("groups/watchers%2F1/offsets?sort=lag&order=desc")
-            // The page shows ages that are found within a few seconds.
+            // Ages are looked up in the background and appear within a few seconds.
             while offsets.rows.first?["age"]?.integer == nil {
                 offsets = try await page.get("groups/watchers%2F1/offsets?sort=lag&order=desc")
             }

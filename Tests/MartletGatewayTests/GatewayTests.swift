@@ -7,13 +7,13 @@ import Testing
 
 @testable import MartletGateway
 
-/// The REST API on a node of the test's own, without a socket for HTTP.
+/// Tests the REST API on the test's own node, without an HTTP socket.
 @Suite(.martlet) struct GatewayTests {
     struct Reply {
         let status: Int
         let text: String
         let contentType: String?
-        /// Null for what is no JSON.
+        /// The parsed body, or null if it is not valid JSON.
         var json: ConnectValue { PlainJSON.value(Array(text.utf8)) ?? .null }
         subscript(name: String) -> ConnectValue? { json.map?[name] }
     }
@@ -111,7 +111,7 @@ import Testing
                 {"topic":"seeds","key":null,"value":[1.50],"partition":0,"offset":1}]
                 """)
         #expect(records.contentType == "application/vnd.kafka.json.v2+json")
-        // With an offset of the last record that was handled.
+        // The request carries the offset of the last processed record.
         let offset = #"{"offsets":[{"topic":"seeds","partition":0,"offset":0}]}"#
         #expect(try await ask(.post, "\(path)/offsets", offset).status == 200)
         let committed = try await ask(.get, "\(path)/offsets")
@@ -193,7 +193,7 @@ import Testing
             closed.continuation.yield($0)
         }
         var iterator = closed.stream.makeAsyncIterator()
-        // Until it is entered it is unused, and its time may be over.
+        // The entry is idle until it is entered, so it may already have timed out.
         while table.add("a", 1), table.enter("a") == nil {
             let early = await iterator.next()
             try #require(early == 1)
@@ -202,7 +202,7 @@ import Testing
         #expect(table.enter("a") == 1 && table.enter("b") == nil)
         table.leave("a")
         #expect(table.add("b", 3))
-        // The one that is in use stays.
+        // The entry that is in use does not expire.
         #expect(await iterator.next() == 3)
         #expect(table.count == 1)
         table.leave("a")

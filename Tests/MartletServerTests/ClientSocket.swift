@@ -3,7 +3,7 @@ import KafkaProtocol
 import KafkaWire
 import Testing
 
-/// A blocking client of one connection, as bare as can be.
+/// A minimal blocking client with one connection.
 final class ClientSocket {
     private var descriptor: Int32
 
@@ -35,7 +35,7 @@ final class ClientSocket {
         descriptor = -1
     }
 
-    /// Sends no more; still reads.
+    /// Shuts down the write side. Reading still works.
     func shutdownWriting() { shutdown(descriptor, Int32(SHUT_WR)) }
 
     func write(_ bytes: some Collection<UInt8>) throws {
@@ -50,7 +50,7 @@ final class ClientSocket {
         }
     }
 
-    /// Waits until bytes have come, and leaves them there; how many are there, of four.
+    /// Waits for data without consuming it. Returns the number of available bytes, up to four.
     func peek() throws -> Int {
         var bytes = [UInt8](repeating: 0, count: 4)
         return recv(descriptor, &bytes, 4, Int32(MSG_PEEK))
@@ -77,7 +77,7 @@ final class ClientSocket {
         return bytes
     }
 
-    /// A request's frame with its length.
+    /// Returns a request's frame with its length prefix.
     static func frame<Request: KafkaRequest>(
         _ request: Request, version: Int16, correlation: Int32
     ) throws -> [UInt8] {

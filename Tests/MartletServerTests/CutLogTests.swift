@@ -9,13 +9,13 @@ import Testing
 
 @testable import MartletServer
 
-/// Logs that are cut off while their records are on the way to a client.
+/// Tests logs that are truncated while their records are being sent to a client.
 @Suite struct CutLogTests {
-    /// What becomes of a log's file while an answer is being sent from it.
+    /// A change to a log file while a response is being sent from it.
     enum Event: CaseIterable {
         case cut, emptied, removed, replaced
 
-        /// Whether the answer is complete all the same: the file itself is as it was.
+        /// Whether the response is still complete because the open file is unchanged.
         var leavesRecords: Bool { self == .removed || self == .replaced }
 
         func happen(to path: String) throws {
@@ -68,7 +68,7 @@ import Testing
         let other = try running.connect()
         try fill(other)
         let client = try running.connect()
-        // More than sockets hold: the rest waits for the client to read.
+        // The response exceeds the socket buffers, so the rest waits until the client reads.
         try client.write(ClientSocket.frame(Self.fetch, version: 12, correlation: 1))
         #expect(try client.peek() > 0, "the answer has begun")
         try event.happen(
@@ -86,7 +86,7 @@ import Testing
         try running.stop()
     }
 
-    /// Without `sendfile` the bytes are read: fewer than were promised are no answer.
+    /// Without `sendfile` the bytes are copied, and a short read must not be sent as a response.
     @Test func aSliceIsReadWholeOrNotAtAll() throws {
         let files = MemoryFileSystem()
         let file = try files.open("/log", .create)

@@ -59,7 +59,7 @@ import Testing
         let pace = CleanerPace { 1_000_000 }
         let begin = clock.now.monotonicNs
         for _ in 0..<10 { pace.use(20_000) }
-        // 200 kB at 1 MB/s, less what a thread cannot be woken for.
+        // 200 kB at 1 MB/s, minus a remainder that is too short to sleep for.
         #expect(clock.now.monotonicNs - begin >= 195_000_000)
     }
 

@@ -3,7 +3,7 @@ import Testing
 
 @testable import MartletServer
 
-/// Frames are the same however their bytes come.
+/// Tests that frames are the same regardless of how their bytes are chunked.
 @Suite struct FrameBufferTests {
     private func framed(_ frame: [UInt8]) -> [UInt8] {
         withUnsafeBytes(of: Int32(frame.count).bigEndian, Array.init) + frame

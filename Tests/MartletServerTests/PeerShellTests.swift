@@ -78,9 +78,9 @@ import Testing
     }
 }
 
-/// Outcomes, from the event loop to the test.
+/// Passes outcomes from the event loop to the test.
 private final class OutcomeBox: @unchecked Sendable {
-    // Sendable: `outcomes` is reached only with `condition` held.
+    // `@unchecked Sendable` is sound because `outcomes` is accessed only with `condition` held.
     private let condition = NSCondition()
     private var outcomes: [UInt64: PeerOutcome] = [:]
 

@@ -4,7 +4,7 @@ import X509
 
 @testable import MartletServer
 
-/// Who the clients are whose certificates say it.
+/// Tests deriving principals from client certificates.
 @Suite struct PrincipalTests {
     /// Subjects as they are encoded, and as Java's `X500Principal.getName()` writes them.
     @Test(arguments: [
@@ -68,7 +68,7 @@ import X509
     @Test func whomNoRuleFitsIsNobody() throws {
         let rules = try PrincipalRules("RULE:^CN=(.*)$/$1/", key: "k")
         #expect(rules.name(of: "CN=a") == "a")
-        // A rule is for the whole subject.
+        // A rule must match the whole subject.
         #expect(rules.name(of: "O=x,CN=a") == nil)
     }
 

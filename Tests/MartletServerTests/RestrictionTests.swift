@@ -20,7 +20,7 @@ import Testing
             BrokerConfig(file: PropertiesFile.parse(text + lines)), workingDirectory: "/")
     }
 
-    /// What is there to forbid something must not be passed over.
+    /// A setting that restricts users must never be silently ignored.
     @Test(arguments: [
         "authorizer.class.name", "create.topic.policy.class.name",
         "alter.config.policy.class.name", "client.quota.callback.class",
@@ -36,7 +36,8 @@ import Testing
         _ = try start("\(key)= ")
     }
 
-    /// As users write them: blanks, an empty end, names of certificates with commas in them.
+    /// Covers values as users write them: with whitespace, a trailing separator, and certificate
+    /// subjects that contain commas.
     @Test func accessRulesAreAskedForByKafkasKeys() throws {
         let authorizer = "authorizer.class.name=\(Authorizer.Settings.className)\n"
         #expect(try start("").authorization == nil)

@@ -9,7 +9,7 @@ import Testing
 
 @testable import MartletServer
 
-/// A server of this process on a free port, over a directory of its own.
+/// An in-process server on a free port, with its own directory.
 final class RunningServer {
     let directory: URL
     let server: Server
@@ -55,9 +55,9 @@ final class RunningServer {
     func connect() throws -> ClientSocket { try ClientSocket(port: server.listeners[0].port) }
 }
 
-/// Lines that a server wrote, from any thread.
+/// The lines that a server logged, from any thread.
 final class RecordedLog: @unchecked Sendable {
-    // Sendable: `texts` is guarded by `lock`.
+    // `@unchecked Sendable` is sound because `texts` is guarded by `lock`.
     private let lock = NSLock()
     private var texts: [String] = []
     var lines: [String] { lock.withLock { texts } }
@@ -106,7 +106,7 @@ func eventually(
         #expect(response.topics.map(\.errorCode) == [0])
         try running.stop()
         #expect(try client.read() == nil)
-        // The directory is free again and has it all.
+        // The directory is unlocked again and contains all the data.
         let next = try RunningServer(directory: running.directory)
         #expect(next.server.clusterID == running.server.clusterID)
         #expect(try topics(next.connect()) == ["kept"])
@@ -197,7 +197,7 @@ func eventually(
         let running = try RunningServer(frameBytes: 1000)
         let client = try running.connect()
         let frame = try ClientSocket.frame(MetadataRequest(topics: []), version: 12, correlation: 1)
-        // Bytes behind a request are let pass, so any frame can be made as long as is wanted.
+        // Trailing bytes after a request are ignored, so a frame can be padded to any length.
         let padding = [UInt8](repeating: 0, count: 1000 - (frame.count - 4))
         try client.write(withUnsafeBytes(of: Int32(1000).bigEndian) { Array($0) })
         try client.write(frame.dropFirst(4) + padding)

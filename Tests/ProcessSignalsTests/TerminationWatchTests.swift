@@ -2,7 +2,7 @@ import Foundation
 import ProcessSignals
 import Testing
 
-/// Each in a process of its own: signals belong to all of it.
+/// Each test runs in its own process, because signal handling is process-wide.
 @Suite struct TerminationWatchTests {
     @Test func aSignalThatComesAtOnceIsHeard() async {
         await #expect(processExitsWith: .success) {

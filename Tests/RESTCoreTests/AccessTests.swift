@@ -38,7 +38,8 @@ import Testing
         ("POST", "localhost:8082", "null", false),
         ("GET", "localhost:8082", "http://evil.example", true),
         ("DELETE", "127.0.0.1:8082", "https://console.example", true),
-        // A name that leads to this machine, and a page of the same name.
+        // DNS rebinding: a foreign host name resolves to this machine and is also the page's
+        // origin.
         ("POST", "evil.example:8082", "http://evil.example:8082", false),
         ("GET", "evil.example:8082", nil, false), ("GET", "127.evil.example", nil, false),
         ("GET", "[::1]:8082", nil, true), ("GET", "console.example", nil, true),

@@ -16,7 +16,7 @@ private func text(_ bytes: [UInt8]?) -> String? {
         try ProduceBody(Array(body.utf8), format, to: "t", partition: partition).records
     }
 
-    /// Digits and order stay as they were written; only blanks go.
+    /// Digits and member order are preserved; only whitespace is removed.
     @Test func jsonStaysAsItIs() throws {
         let body = """
             {"records": [

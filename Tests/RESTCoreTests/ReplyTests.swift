@@ -5,7 +5,8 @@ import Testing
 
 @testable import RESTCore
 
-/// Replies have the members that the public description of the usual proxy names.
+/// Tests that responses have the members listed in the public documentation of Confluent's REST
+/// Proxy.
 @Suite struct ReplyTests {
     private static let own = ["kind", "metadata", "cluster_id"]
     private static let config = [

@@ -4,7 +4,7 @@ import Testing
 @testable import RESTCore
 
 @Suite struct RouteTests {
-    /// A path with names in the place of its parameters.
+    /// Returns the route's path with sample values for its parameters.
     private static func path(of route: Route) -> [String] {
         route.path.split(separator: "/").map { part in
             guard part.first == "{" else { return String(part) }
@@ -13,7 +13,7 @@ import Testing
         }
     }
 
-    /// The documented example of each route is a request that it takes.
+    /// Each route accepts its documented example.
     @Test(arguments: Route.all.indices)
     func examplesAreTaken(_ index: Int) throws {
         let route = Route.all[index]

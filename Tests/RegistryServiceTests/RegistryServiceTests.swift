@@ -7,7 +7,7 @@ import MartletTesting
 import RegistryService
 import Testing
 
-/// A registry behind a port.
+/// A registry that listens on a port.
 private final class RunningRegistry: Sendable {
     private let responder: RegistryResponder
     private let listener: HTTPListener
@@ -19,7 +19,7 @@ private final class RunningRegistry: Sendable {
         listener = try HTTPListener(host: "127.0.0.1", port: 0, responder, logger: log) { _, _ in }
     }
 
-    /// Status and body of an answer.
+    /// Sends a request and returns the response's status and body.
     func call(_ line: String, _ body: String? = nil) async throws -> (status: Int, body: String) {
         let words = line.split(separator: " ")
         let url = try #require(URL(string: "http://127.0.0.1:\(listener.port)\(words[1])"))
@@ -39,7 +39,8 @@ private final class RunningRegistry: Sendable {
         return try #require(id)
     }
 
-    /// Returns once it knows so many subjects: it learns of others' changes a little later.
+    /// Waits until the registry has `count` subjects. It sees the changes of other registries with
+    /// a delay.
     func waitForSubjects(_ count: Int) async throws {
         let end = ContinuousClock.now + .seconds(30)
         while true {
@@ -81,7 +82,7 @@ private final class RunningRegistry: Sendable {
         await admin.close()
     }
 
-    /// Each id has one schema, whoever gave it.
+    /// Each id maps to one schema, regardless of which registry assigned it.
     @Test(.martlet) func severalRegistriesNeverGiveOneIDTwice() async throws {
         let martlet = try #require(Martlet.current)
         let registries = [

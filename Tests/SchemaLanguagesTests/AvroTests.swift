@@ -96,7 +96,7 @@ import Testing
                 + String(repeating: "}", count: 101), "nested deeper than 100"),
     ]) func badSchemas(_ bad: BadSchema) { bad.check(.avro) }
 
-    /// Texts that the library of Avro writes.
+    /// The expected strings are the output of the Avro library.
     @Test(arguments: [
         (#" { "type" : "string" } "#, #""string""#),
         ("int", #""int""#),

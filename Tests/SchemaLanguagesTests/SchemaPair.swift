@@ -2,14 +2,14 @@ import KafkaText
 import SchemaLanguages
 import Testing
 
-/// Two versions of a schema, and what is to be said of the second.
+/// Two versions of a schema and the expected result of the compatibility check.
 struct SchemaPair: CustomTestStringConvertible, Sendable {
     let name: String
     let old: String
     let new: String
-    /// Rules that the new schema breaks as a reader of old data; empty where it reads them.
+    /// The rules that the new schema violates as a reader of old data. Empty if it is compatible.
     let broken: [String]
-    /// Words that one of the messages must have: the field.
+    /// A substring that one of the messages must contain, such as the field's name.
     let mentions: String
 
     init(_ name: String, _ old: String, _ new: String, _ broken: String..., mentions: String = "") {
@@ -29,14 +29,14 @@ struct SchemaPair: CustomTestStringConvertible, Sendable {
         #expect(found.map(\.rule) == broken)
         let messages = found.map(\.description).joined()
         #expect(mentions.isEmpty || messages.contains(mentions), "\(messages)")
-        // The other way round it is the other way round.
+        // Forward compatibility with the schemas swapped gives the same result.
         let forward = try CompatibilityLevel.forward.differences(of: old, after: new)
         #expect(forward.map(\.rule) == broken)
         #expect(try CompatibilityLevel.full.differences(of: old, after: old).isEmpty)
     }
 }
 
-/// A text that is no schema, and words of the message that says why.
+/// An invalid schema and a substring of the expected error message.
 struct BadSchema: CustomTestStringConvertible, Sendable {
     let text: String
     let reason: String

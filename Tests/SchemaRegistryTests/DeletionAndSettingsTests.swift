@@ -41,7 +41,7 @@ import Testing
         try registry.expect("DELETE /subjects/s", "…40404", status: 404)
         try registry.expect("GET /subjects", "[]")
         try registry.expect("GET /subjects?deleted=true", #"["s"]"#)
-        // It comes back as a new version with its old id.
+        // Registering the schema again creates a new version with its old id.
         try registry.expect(
             "POST /subjects/s/versions",
             schemaBody(#"{"type":"enum","name":"E","symbols":["A"],"v":0}"#),

@@ -54,7 +54,7 @@ import Testing
     }
 
     @Test(arguments: [
-        // Of versions that are not neighbours, only transitive levels see that they do not fit.
+        // Only transitive levels detect an incompatibility between non-adjacent versions.
         ("BACKWARD", true), ("BACKWARD_TRANSITIVE", false), ("FORWARD", true),
         ("FORWARD_TRANSITIVE", false), ("FULL", true), ("FULL_TRANSITIVE", false), ("NONE", true),
     ]) func levels(_ level: String, _ isAllowed: Bool) throws {
@@ -110,14 +110,14 @@ import Testing
         try registry.expect("DELETE /subjects/wing", "…delete bird version 1 first", status: 422)
         try registry.expect(
             "DELETE /subjects/wing/versions/1", #"…"error_code":42206"#, status: 422)
-        // A writer that has all in one finds it too.
+        // The same schema with its references inlined also matches.
         let whole = schemaBody(
             #"{"type":"array","items":{"type":"enum","name":"W","symbols":["L"]}}"#)
         try registry.expect("POST /subjects/bird", whole, #"…"id":2"#)
         try registry.expect("POST /subjects/bird/versions", whole, #"…"id":2"#)
         try registry.call("DELETE /subjects/bird")
         try registry.expect("DELETE /subjects/wing", "[1]")
-        // The one that was deleted could come back.
+        // The soft-deleted schema that references it could be restored.
         try registry.expect("DELETE /subjects/wing?permanent=true", #"…42206"#, status: 422)
     }
 

@@ -14,7 +14,7 @@ struct TestRegistry {
         try state.replay(record)
     }
 
-    /// `METHOD /path?query` with a body; gives status and body.
+    /// Sends `METHOD /path?query` with a body. Returns the response's status and body.
     @discardableResult mutating func call(
         _ line: String, _ body: String = ""
     ) throws -> (status: Int, body: String) {
@@ -39,7 +39,8 @@ struct TestRegistry {
         return (decision.status, String(decoding: decision.body ?? [], as: UTF8.self))
     }
 
-    /// What the request must come to: the body as it is, or words of it after `…`.
+    /// Sends a request and expects the exact body, or a substring of it if `expected` starts with
+    /// `…`.
     mutating func expect(
         _ line: String, _ body: String, _ expected: String, status: Int = 200,
         at place: SourceLocation = #_sourceLocation
@@ -60,12 +61,12 @@ struct TestRegistry {
         at place: SourceLocation = #_sourceLocation
     ) throws { try expect(line, "", expected, status: status, at: place) }
 
-    /// What another registry would know after it has read the topic, compacted or not.
+    /// Returns a new registry that has replayed the topic, optionally after compaction.
     func reread(isCompacted: Bool) throws -> TestRegistry {
         var other = TestRegistry()
         for (index, record) in topic.enumerated() {
             let isLast = !topic[(index + 1)...].contains { $0.key == record.key }
-            // A compacted topic loses what has been deleted, too.
+            // Compaction also removes tombstones.
             if isCompacted, !isLast || record.value == nil { continue }
             try other.state.replay(record)
             other.topic.append(record)

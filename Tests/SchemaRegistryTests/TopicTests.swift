@@ -2,7 +2,7 @@ import KafkaText
 import SchemaRegistry
 import Testing
 
-/// The topic is the one that the usual registry has, byte for byte.
+/// Tests that the topic's records match those of Confluent's Schema Registry byte for byte.
 @Suite struct TopicTests {
     /// Records as they are in public examples of that topic.
     private static let examples: [(key: String, value: String?)] = [

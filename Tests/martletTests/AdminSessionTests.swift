@@ -7,7 +7,7 @@ import Testing
 
 @testable import martlet
 
-/// What users are told when a cluster does not answer, or answers what it should not.
+/// Tests the errors shown when a cluster does not respond or sends invalid responses.
 @Suite struct AdminSessionTests {
     private func topics(_ address: String, timeout: Int = 20_000) throws -> [String] {
         let cluster = try AdminSession(servers: address, [:], id: "test", timeout: timeout)
@@ -65,7 +65,7 @@ import Testing
     }
 
     @Test func nobodyListens() throws {
-        // A port that was just given back.
+        // Uses a port that was just released.
         let gone = try FakeBroker { _ in nil }
         gone.stop()
         let refused = failure(gone.address)

@@ -29,7 +29,7 @@ import Testing
         #expect(throws: Failure.self) { try headers("") }
     }
 
-    /// As with Kafka, only `headers.separator` is one.
+    /// As in Kafka, only `headers.separator` is a regular expression.
     @Test func theOthersAreText() throws {
         let line = "h1.*v1\\t"
         let parser = try LineParser([
@@ -111,7 +111,7 @@ import Testing
         return try DateFormat(pattern).text(time, milliseconds: 7)
     }
 
-    /// The expected texts are those of Java 17.
+    /// The expected strings are the output of Java 17.
     @Test(arguments: [
         ("yyyy-MM-dd'T'HH:mm:ss.SSSXXX", "2024-07-03T07:16:40.007-02:30"),
         ("EEE, d MMM yyyy h:mm a Z", "Wed, 3 Jul 2024 7:16 AM -0230"),
@@ -159,7 +159,8 @@ import Testing
             "key.deserializer=\(package).StringDeserializer", "--formatter-property",
             "value.deserializer=\(package).LongDeserializer", "--max-messages", "2")
         #expect(read == (0, "all\t1\nlead\t258\n", "Processed a total of 2 messages\n"))
-        // A record that is no Long ends the tool, or is passed over.
+        // A record that is not a valid Long stops the tool, or is skipped with
+        // `--skip-message-on-error`.
         _ = try node.run("console-producer", "--topic", topic, input: Array("text\n".utf8))
         let arguments = [
             "martlet", "console-consumer", "--topic", topic, "--from-beginning",

@@ -7,9 +7,10 @@ import Testing
 
 @testable import martlet
 
-/// How the client finds coordinators, and when it asks again.
+/// Tests how the client finds coordinators and when it retries.
 @Suite struct CoordinatorSearchTests {
-    /// Answers to DeleteGroups in turn, the last one for good; counts FindCoordinator requests.
+    /// The DeleteGroups results in order, of which the last repeats, and the number of
+    /// FindCoordinator requests.
     private final class Script: Sendable {
         let answers: Mutex<[KafkaError?]>
         let searches = Mutex(0)
@@ -38,7 +39,7 @@ import Testing
             case .deleteGroups:
                 script.tries.withLock { $0 += 1 }
                 let error = script.answers.withLock { $0.count > 1 ? $0.removeFirst() : $0[0] }
-                // No error at all: hang up.
+                // A `nil` entry closes the connection.
                 guard let error else { return nil }
                 let asked = try request.decoded(DeleteGroupsRequest.self)
                 return try request.answer(
@@ -71,7 +72,7 @@ import Testing
         defer { broker.stop() }
         #expect(error(try delete(broker, ["g"])["g"]) == nil)
         #expect(script.tries.withLock { $0 } == 3)
-        // Loading keeps the coordinator, moving does not.
+        // A loading coordinator is retried, but a moved one is looked up again.
         #expect(script.searches.withLock { $0 } == 2)
     }
 
@@ -97,7 +98,7 @@ import Testing
         let script = Script([.coordinatorLoadInProgress])
         let broker = try broker(script)
         defer { broker.stop() }
-        // The time is also that for connecting and for the search.
+        // The timeout also covers connecting and the coordinator lookup.
         let admin = try Admin(bootstrap: broker.address) { $0.apiTimeout = .seconds(6) }
         let results = await admin.deleteGroups(["g"])
         await admin.close()

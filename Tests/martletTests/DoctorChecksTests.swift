@@ -3,7 +3,7 @@ import Testing
 
 @testable import martlet
 
-/// Each check finds what it is for in a picture that is healthy but for that; no other one does.
+/// Tests that each check, and no other, detects its problem in an otherwise healthy cluster.
 @Suite struct DoctorChecksTests {
     typealias Picture = ClusterPicture
 
@@ -160,7 +160,7 @@ import Testing
 
     private static let limits = [
         Plant("out-of-sync") {
-            // It catches up.
+            // The replica is catching up.
             $0.before?.partitions[orders]?.inSync = [1, 2]
             $0.before?.partitions[orders]?.missing = [3: 100]
             $0.now.partitions[orders]?.inSync = [1, 2]
@@ -173,13 +173,14 @@ import Testing
         Plant("cleaner") { $0.brokers[0].measures?.cleanerAge = 3_600_000 },
         Plant("certificate") { $0.certificates = [.init(address: "a:1", end: now + 30 * day)] },
         Plant("losing-records") {
-            // A thousand records a second, and one to go.
+            // The group reads a thousand records per second and has only one record left that is
+            // close to expiring.
             $0.before?.groups[0].committed[orders] = 0
             $0.now.groups[0].committed[orders] = 4000
             $0.ages[orders] = .init(lastMinute: 4001, safe: 4001)
         },
         Plant("lag-grows") {
-            // Behind for less than a minute.
+            // The group has lagged for less than a minute.
             $0.before?.groups[0].committed[orders] = 4000
             $0.now.groups[0].committed[orders] = 4000
             $0.now.partitions[orders]?.end = 5001

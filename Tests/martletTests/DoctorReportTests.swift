@@ -3,7 +3,7 @@ import Testing
 
 @testable import martlet
 
-/// What `doctor` prints, and what it reads of a node's metrics.
+/// Tests the output of `doctor` and its parsing of a node's metrics.
 @Suite struct DoctorReportTests {
     private static let finding = Finding(
         subject: "topic t", cause: "so it is", effect: "bad", remedy: "do this",

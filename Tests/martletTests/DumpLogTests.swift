@@ -5,7 +5,7 @@ import Testing
 
 @testable import martlet
 
-/// A directory that goes away with the test.
+/// A temporary directory that is removed on deinit.
 final class TemporaryDirectory {
     let path = NSTemporaryDirectory() + "martlet-" + UUID().uuidString
     init() throws {
@@ -119,7 +119,7 @@ final class TemporaryDirectory {
     }
 }
 
-/// How `RecordSchemas.swift` is made.
+/// Generates `RecordSchemas.swift`.
 enum RecordSchemasFile {
     private static let folders = [
         "consumer", "control", "group-coordinator", "metadata", "share-coordinator", "storage",

@@ -3,15 +3,15 @@ import KafkaProtocol
 import KafkaWire
 import Synchronization
 
-/// A broker of a few lines: answers requests on a free port of this machine, one connection a
-/// thread.
+/// A minimal broker that serves requests on a free local port, with one thread per connection.
 final class FakeBroker: @unchecked Sendable {
-    /// What a test does with a request: the answer's bytes with its header, or `nil` to hang up.
+    /// A request passed to the test's handler, which returns the response bytes with their header,
+    /// or `nil` to close the connection.
     struct Request {
         var key: APIKey
         var version: Int16
         var correlationID: Int32
-        /// Where the broker listens.
+        /// The port on which the broker listens.
         var port: UInt16
         /// The request's fields.
         var body: [UInt8]
@@ -36,7 +36,7 @@ final class FakeBroker: @unchecked Sendable {
     private let handler: Handler
     var address: String { "127.0.0.1:\(port)" }
 
-    /// Begins to listen.
+    /// Starts listening.
     init(_ handler: @escaping Handler) throws {
         self.handler = handler
         listener = socket(AF_INET, Int32(SOCK_STREAM.rawValue), 0)
@@ -56,8 +56,8 @@ final class FakeBroker: @unchecked Sendable {
         Thread.detachNewThread { [self] in acceptConnections() }
     }
 
-    /// Accepts until `stop`, and closes the listener only then: no number of a descriptor is used
-    /// that may belong to another test by now.
+    /// Accepts connections until `stop` and closes the listener only then, so that it never uses a
+    /// descriptor number that another test may have reused.
     private func acceptConnections() {
         while true {
             let client = accept(listener, nil, nil)
@@ -126,7 +126,7 @@ final class FakeBroker: @unchecked Sendable {
 }
 
 extension FakeBroker {
-    /// An answer to ApiVersions that offers all that this code speaks.
+    /// Returns an ApiVersions response with all versions that Martlet supports.
     static func versions(_ keys: [APIKey] = APIKey.allCases) -> ApiVersionsResponse {
         ApiVersionsResponse(
             apiKeys: keys.map {
@@ -136,7 +136,8 @@ extension FakeBroker {
             })
     }
 
-    /// An answer to Metadata: this broker, under several ids, of which 1 leads all partitions.
+    /// Returns a Metadata response that lists this broker under each id in `brokers`. Broker 1
+    /// leads all partitions.
     static func metadata(
         _ port: UInt16, _ topics: [(String, Int32)], brokers: [Int32] = [1]
     ) -> MetadataResponse {
@@ -155,8 +156,8 @@ extension FakeBroker {
             })
     }
 
-    /// Answers ApiVersions and Metadata by itself, DescribeCluster where `more` does not, and all
-    /// else by `more`.
+    /// Returns a broker that handles ApiVersions and Metadata itself, and DescribeCluster unless
+    /// `more` does. All other requests go to `more`.
     static func cluster(
         _ topics: [(String, Int32)], versions: ApiVersionsResponse = FakeBroker.versions(),
         brokers: [Int32] = [1],
@@ -186,7 +187,7 @@ extension FakeBroker {
         }
     }
 
-    /// An answer to FindCoordinator: this broker coordinates every key.
+    /// Returns a FindCoordinator response in which this broker coordinates every key.
     static func coordinators(_ request: Request, _ error: KafkaError = .none) throws -> [UInt8] {
         let asked = try request.decoded(FindCoordinatorRequest.self)
         if request.version < 4 {
@@ -204,8 +205,8 @@ extension FakeBroker {
                 }))
     }
 
-    /// An answer to ListOffsets: partition p begins at p and ends at 100 + p; nothing is later than
-    /// time 1000, and what is earlier is at 50 + p.
+    /// Returns a ListOffsets response. Partition p starts at offset p and ends at 100 + p.
+    /// Timestamps below 1000 map to 50 + p, and later ones to no offset.
     static func offsets(_ request: Request) throws -> [UInt8] {
         let asked = try request.decoded(ListOffsetsRequest.self)
         return try request.answer(

@@ -7,7 +7,7 @@ import Synchronization
 /// A broker with groups: `mixed` (consumer protocol, two members), `old` (classic, one member),
 /// `idle` (offsets only). Topics `t` with 3 partitions and `u` with 1.
 ///
-/// Committed everywhere: 40 in t-0, 120 in t-1, nothing in t-2, 7 in gone-0, which is no more.
+/// Every group has committed 40 in t-0, 120 in t-1, nothing in t-2, and 7 in the deleted gone-0.
 final class FakeGroups: Sendable {
     let broker: FakeBroker
     private let record: Record
@@ -35,7 +35,7 @@ final class FakeGroups: Sendable {
         return (code, console.output, console.capturedErrors)
     }
 
-    /// What the broker was told.
+    /// The requests that the broker has received.
     private final class Record: Sendable {
         let commits = Mutex<[String: [String: Int64]]>([:])
         let lists = Mutex<[ListGroupsRequest]>([])

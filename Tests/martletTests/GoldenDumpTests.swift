@@ -3,7 +3,7 @@ import Testing
 
 @testable import martlet
 
-/// Where the directories are that real Kafka wrote; `nil` when this machine has none.
+/// The location of the directories that real Kafka wrote, or `nil` if this machine has none.
 private let golden: String? = {
     let environment = ProcessInfo.processInfo.environment["MARTLET_GOLDEN"]
     let package = URL(fileURLWithPath: #filePath).deletingLastPathComponent()
@@ -64,7 +64,8 @@ struct GoldenDumpTests {
             }[...]
             var wanted = Array(expected.unicodeScalars)[...]
             if path.hasPrefix("__transaction_state") {
-                // Kafka 4.4 names the status, the Kafka 4.3 of the capture has its number.
+                // Kafka 4.4 prints the status name, but the capture is from Kafka 4.3, which prints
+                // its number.
                 found =
                     Array(statusNumbers(String(String.UnicodeScalarView(found))).unicodeScalars)[
                         ...]

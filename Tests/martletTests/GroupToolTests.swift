@@ -5,7 +5,7 @@ import Testing
 
 @testable import martlet
 
-/// `consumer-groups` and `groups`: what is printed, column by column.
+/// Tests the output of `consumer-groups` and `groups`, column by column.
 @Suite struct GroupToolTests {
     @Test func listsGroupsOfConsumers() throws {
         let groups = try FakeGroups()
@@ -167,7 +167,7 @@ import Testing
                 (GROUP_ID_NOT_FOUND)
 
                 """)
-        // A broker of old answers with a dead group and no error.
+        // An old broker responds with a dead group and no error.
         var versions = FakeBroker.versions()
         versions.apiKeys.removeAll { $0.apiKey == APIKey.consumerGroupDescribe.rawValue }
         for index in versions.apiKeys.indices
@@ -239,7 +239,8 @@ import Testing
     @Test func optionsThatDoNotGoTogether() {
         func refused(_ arguments: String...) -> Bool {
             let console = Console(captures: true)
-            // Nobody listens there: whoever connects fails with another message.
+            // Nothing listens on this port, so a connection attempt would fail with a different
+            // message.
             let code = Martlet.run(
                 ["martlet", "consumer-groups", "--bootstrap-server", "127.0.0.1:1"] + arguments,
                 console)

@@ -6,7 +6,7 @@ import Testing
 
 @testable import martlet
 
-/// `metadata-quorum`, against a node of a few lines.
+/// Tests `metadata-quorum` against a fake node.
 @Suite struct MetadataQuorumTests {
     private final class Record: Sendable {
         let added = Mutex<[AddRaftVoterRequest]>([])
@@ -48,7 +48,7 @@ import Testing
             case .describeCluster:
                 return try request.answer(DescribeClusterResponse(clusterID: "theCluster"))
             case .describeQuorum:
-                // Once there is no active controller.
+                // The first request finds no active controller.
                 let isFirst = record.refusals.withLock {
                     $0 -= 1
                     return $0 >= 0

@@ -5,7 +5,7 @@ import Testing
 
 @testable import martlet
 
-/// `configs` of users, clients and ips, against brokers of a few lines.
+/// Tests `configs` for users, clients and IPs against fake brokers.
 @Suite struct QuotaToolTests {
     @Test func quotasOfUsersAndClients() throws {
         let node = try QuotaBroker()
@@ -115,7 +115,7 @@ import Testing
                 + #"{"SCRAM-SHA-256":8192,"SCRAM-SHA-512":4096}}]}"# + "\n")
     }
 
-    /// Only alice has some.
+    /// Only alice has credentials.
     private static func credentials(
         of users: [String]?
     ) -> DescribeUserScramCredentialsResponse {
@@ -184,7 +184,8 @@ import Testing
         ] as [([String], String)])
     func whatCannotBeChanged(_ arguments: [String], _ message: String) {
         let console = Console(captures: true)
-        // Nobody listens there: whoever connects fails with another message.
+        // Nothing listens on this port, so a connection attempt would fail with a different
+        // message.
         let subject =
             arguments.isEmpty
             ? ["--entity-type", "users", "--add-config", "producer_byte_rate=1"] : arguments

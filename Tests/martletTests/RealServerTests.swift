@@ -9,7 +9,7 @@ import Testing
 
 /// The tools against a node in this process.
 @Suite struct RealServerTests {
-    /// A node over a directory of its own on a free port.
+    /// A node on a free port, with its own directory.
     final class Node {
         let directory: TemporaryDirectory
         private let server: Server
@@ -40,7 +40,8 @@ import Testing
             let console = Console(captures: true, input: handle.fileDescriptor)
             var more = ["--bootstrap-server", address]
             if arguments.first == "console-producer" {
-                // Its own limits are shorter than a busy disk takes to make a topic.
+                // The tool's default timeouts are shorter than topic creation can take on a busy
+                // disk.
                 more += ["--max-block-ms", "30000", "--request-timeout-ms", "30000"]
             }
             let code = Martlet.run(["martlet"] + arguments + more, console)
@@ -164,7 +165,7 @@ import Testing
                 "console-consumer", "--topic", "auto", "--partition", "0", "--offset", "3",
                 "--max-messages", "1", "--formatter-property", "print.offset=true")
             #expect(one.out == "Offset:3\td\n")
-            // An offset that is gone leads to where auto.offset.reset says.
+            // A deleted offset is reset according to `auto.offset.reset`.
             let gone = try node.run(
                 "console-consumer", "--topic", "auto", "--partition", "0", "--offset", "0",
                 "--max-messages", "2", "--command-property", "auto.offset.reset=earliest")

@@ -13,7 +13,7 @@ import Testing
         let ongoing = Mutex<[(Int32, OngoingReassignment)]>([])
         let changes = Mutex<[String]>([])
         let altered = Mutex<[AlterPartitionReassignmentsRequest]>([])
-        /// Answers to AlterReplicaLogDirs in turn, the last one for good.
+        /// The AlterReplicaLogDirs results in order. The last one repeats.
         let moves = Mutex<[KafkaError]>([.none])
         let future = Mutex<String?>(nil)
     }

@@ -4,7 +4,7 @@ import Testing
 @testable import Rebalancing
 @testable import martlet
 
-/// What `rebalance` reads of a plan's progress, and how it puts things.
+/// Tests how `rebalance` determines and reports a plan's progress.
 @Suite struct RebalanceExecutionTests {
     private func partition(_ number: Int32) -> TopicPartition {
         TopicPartition(topic: "t", partition: number)

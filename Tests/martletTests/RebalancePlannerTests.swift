@@ -3,7 +3,7 @@ import Testing
 
 @testable import Rebalancing
 
-/// The planner of `rebalance`, on layouts by hand and on many drawn by seed.
+/// Tests the planner of `rebalance` on hand-written and on seeded random layouts.
 @Suite struct RebalancePlannerTests {
     private func partition(
         _ number: Int32, _ replicas: [Int32], size: Int64 = 0, topic: String = "t"
@@ -81,7 +81,7 @@ import Testing
     }
 
     @Test func theFewestBytesMoveThatAreEnough() {
-        // Broker 1 is over by the small one alone.
+        // Moving one small partition is enough to balance broker 1.
         let layout = ClusterLayout(
             brokers: brokers(1, 2),
             partitions: [
@@ -125,7 +125,7 @@ import Testing
     }
 
     @Test func leadersGoByWayOfOthers() {
-        // 1 leads all and shares nothing with 3.
+        // Broker 1 leads all its partitions and shares none with broker 3.
         let layout = ClusterLayout(
             brokers: brokers(1, 2, 3),
             partitions: (0..<4).map { partition($0, [1, 2]) }
@@ -216,7 +216,7 @@ import Testing
         let layout = ClusterLayout(
             brokers: (0..<60).map { LayoutBroker(id: $0, rack: "r\($0 % 3)") },
             partitions: (0..<20_000).map { index in
-                // All on the first fifty, spread over racks.
+                // All replicas are on the first 48 brokers, spread over racks.
                 let base = Int32(Int.random(in: 0...15, using: &generator)) * 3
                 return partition(
                     Int32(index), [base, base + 1, base + 2],

@@ -5,7 +5,7 @@ import Testing
 
 @testable import martlet
 
-/// A text as an editor, Windows or a spreadsheet saves it.
+/// The encodings in which an editor, Windows or a spreadsheet may save a file.
 enum SavedForm: String, CaseIterable {
     case asWritten, windowsLines, oldMacLines, byteOrderMark, utf16, utf16BigEndian, latin1
 
@@ -23,7 +23,8 @@ enum SavedForm: String, CaseIterable {
     }
 }
 
-/// Files that users hand to the tools and to the server say the same however they were saved.
+/// Tests that files passed to the tools and the server are read identically however they were
+/// saved.
 @Suite struct SavedFileToolTests {
     private let directory: TemporaryDirectory
 
@@ -62,7 +63,7 @@ enum SavedForm: String, CaseIterable {
             ])
     }
 
-    /// As spreadsheets and people write the same plan.
+    /// Covers the same plan as spreadsheets and users format it.
     @Test(arguments: [
         "g;t;0;5\ng;t;1;7\n", "g\tt\t0\t5\r\ng\tt\t1\t7\r\n", "g, t, 0, 5\ng, t, 1, 7",
         "\"g\",\"t\",\"0\",\"5\"\n\ng,t,1,7,,\n,,,\n", "\ng,t,0,5\n  \ng,t,1,7\n",
@@ -99,7 +100,7 @@ enum SavedForm: String, CaseIterable {
         return Set((0..<200).map { String(decoding: payloads.next($0), as: UTF8.self) })
     }
 
-    /// What Java's `Scanner` makes of it for Kafka's tool: the CR is a part of the line.
+    /// Matches Java's `Scanner` in Kafka's tool, which treats CR as part of the line.
     @Test func linesOfPayloads() throws {
         #expect(try payloads("a\nb\n", .asWritten, nil) == ["a", "b"])
         #expect(try payloads("a\nb\n", .windowsLines, nil) == ["a\r", "b\r"])

@@ -30,7 +30,7 @@ import Testing
         #expect(throws: Failure.self) { try NodeProperties([:], "f") }
     }
 
-    /// Else `storage format` would prepare other directories than the node opens.
+    /// Otherwise `storage format` would format directories other than those that the node opens.
     @Test func theEnvironmentWinsOverTheFileAsForTheNode() throws {
         let directory = try TemporaryDirectory()
         let node = try NodeProperties(
@@ -115,7 +115,7 @@ import Testing
         #expect(!FileManager.default.fileExists(atPath: "\(path)/b/bootstrap.checkpoint"))
     }
 
-    /// The keys are those that other implementations make of the example of RFC 7677.
+    /// The expected keys are those that other implementations derive from the example in RFC 7677.
     @Test func usersAreWrittenThatTheClusterBeginsWith() throws {
         let directory = try TemporaryDirectory()
         let file = try config(directory)

@@ -5,7 +5,7 @@ import Testing
 
 @testable import martlet
 
-/// Tools against a broker that answers what the test wants.
+/// Tests tools against a broker with scripted responses.
 @Suite struct ToolConversationTests {
     @Test func listsTopicsSorted() throws {
         let broker = try FakeBroker.cluster([("b", 1), ("a", 2), ("__consumer_offsets", 1)])
@@ -67,7 +67,7 @@ import Testing
         let result = CommandTests.run(
             "get-offsets", "--topic", "t", "--time", "-2", "--bootstrap-server", broker.address)
         #expect(result.code == 0)
-        // Partition 0 answers -2, which stands for no offset.
+        // Partition 0 returns -2, which means no offset.
         #expect(result.out == "t:1:8\n")
         #expect(result.errors.contains("Skip getting offsets for topic-partition t-2"))
         let none = CommandTests.run(

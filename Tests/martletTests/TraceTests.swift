@@ -5,7 +5,7 @@ import Testing
 
 @testable import martlet
 
-/// What `trace` makes of what nodes still know.
+/// Tests how `trace` interprets the data that nodes still retain.
 @Suite struct TraceTests {
     private static let partition = TopicPartition(topic: "orders", partition: 3)
 
@@ -30,7 +30,7 @@ import Testing
         #expect(history.time(of: "g", beyond: 7) == .at(200))
         #expect(history.time(of: "g", beyond: 8) == .at(300))
         #expect(history.time(of: "g", beyond: 20) == nil)
-        // What was before the first one that is left is not known.
+        // The history before the first retained commit is unknown.
         #expect(history.time(of: "g", beyond: 4) == .by(100))
         #expect(history.time(of: "other", beyond: 4) == nil)
     }

@@ -6,17 +6,17 @@ import Testing
 
 @testable import martlet
 
-/// `transactions`: tables, and what reaches the broker.
+/// Tests the tables that `transactions` prints and the requests that it sends.
 @Suite struct TransactionToolTests {
-    /// What the broker was told.
+    /// The requests that the broker has received.
     private final class Record: Sendable {
         let markers = Mutex<[WriteTxnMarkersRequest.WritableTxnMarker]>([])
         let lists = Mutex<[ListTransactionsRequest]>([])
         let terminated = Mutex<[String]>([])
     }
 
-    /// Partition t-0: producer 7 with a transaction that its coordinator knows, 8 with one that
-    /// hangs, 9 with none, 10 with one that is young.
+    /// Partition t-0 has producer 7 with a transaction known to its coordinator, 8 with a hanging
+    /// one, 9 with none and 10 with a recent one.
     private func broker(_ record: Record) throws -> FakeBroker {
         try FakeBroker.cluster([("t", 2)]) { request in
             switch request.key {

@@ -2,7 +2,7 @@ import Testing
 
 @testable import protocolgen
 
-/// What the generator makes of a schema, and how it refuses one.
+/// Tests how the generator parses valid schemas and rejects invalid ones.
 @Suite struct SchemaParserTests {
     private func parse(_ lines: String...) throws(SchemaError) -> SchemaFile {
         try SchemaParser.parse(lines.joined(separator: "\n"), path: "x.schema")

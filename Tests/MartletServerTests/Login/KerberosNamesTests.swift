@@ -3,7 +3,7 @@ import Testing
 
 @testable import MartletServer
 
-/// The users that names in tickets stand for; Kafka's documentation has the rules.
+/// Tests mapping Kerberos principal names to users, by the rules in Kafka's documentation.
 @Suite struct KerberosNamesTests {
     private static let cases: [([String], String, String?)] = [
         (["DEFAULT"], "alice@BIRDS", "alice"), (["DEFAULT"], "kafka/host@BIRDS", "kafka"),
@@ -13,7 +13,7 @@ import Testing
         (["RULE:[2:$1]s/^(ka)(fka)$/$2$1/"], "kafka/host@BIRDS", "fkaka"),
         (["RULE:[2:$1]"], "alice@BIRDS", nil), (["RULE:[1:$1]/U"], "alice@BIRDS", "ALICE"),
         (["RULE:[1:$1]s/a/o/"], "ana@BIRDS", "ona"), (["RULE:[1:$1]s/a/o/g"], "ana@BIRDS", "ono"),
-        // What still has parts is the name of nobody.
+        // A result that is not a simple name is rejected.
         (["RULE:[2:$1/$2]"], "kafka/host@BIRDS", nil), (["DEFAULT"], "a/b/c@BIRDS", nil),
     ]
 

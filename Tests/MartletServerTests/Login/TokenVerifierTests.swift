@@ -8,13 +8,14 @@ import Testing
 
 @testable import MartletServer
 
-/// Which bearer tokens let in, by a provider whose keys are in a file.
+/// Tests which bearer tokens are accepted, with a provider whose keys are in a file.
 @Suite struct TokenVerifierTests {
     private struct Claims: JWTPayload {
         var sub: String? = "alice"
         var iss: String? = "https://birds"
         var aud: [String]? = ["other", "martlet"]
-        // Far off: hundreds of tests run at once, and this one may wait for minutes.
+        // Expires far in the future, because hundreds of tests run concurrently and this one may
+        // wait for minutes.
         var exp: Int? = Self.now + 86_400
         var iat: Int? = Self.now
         var nbf: Int?
@@ -34,7 +35,7 @@ import Testing
                 "x":"\(Self.forURLs(point.x))","y":"\(Self.forURLs(point.y))"}
                 """
         }
-        // Providers publish keys that sign nothing, too.
+        // Providers also publish keys that are not for signing.
         let other = #"{"kty":"RSA","use":"enc","kid":"e","n":"AQ","e":"AQAB"}"#
         try Data("{\"keys\":[\((texts + [other]).joined(separator: ","))]}".utf8).write(to: file)
     }
@@ -150,7 +151,8 @@ import Testing
         #expect(try await user(padded) == Array("alice\u{A0}".utf8))
     }
 
-    /// A token that nobody has signed, or a client itself with what everybody knows.
+    /// Covers unsigned tokens, and a token that a client signed itself with the public keys as the
+    /// secret.
     @Test func cve_2026_33557_anyTokenWouldDo() async throws {
         try publish([key])
         defer { try? FileManager.default.removeItem(at: file) }
@@ -168,7 +170,7 @@ import Testing
         }
     }
 
-    /// Without keys to check it by, no token lets in.
+    /// Without verification keys, every token is rejected.
     @Test func cve_2026_110985_noKeys() async throws {
         let token = try await sign(Claims(), key)
         for keys in [nil, "", "{}", #"{"keys":[]}"#] {

@@ -4,7 +4,7 @@ import KafkaProtocol
 
 /// The table of docs/API-SUPPORT.md, made from the schemas and from the APIs that a node declares.
 enum APITables {
-    /// All tables by the name that the page has for each.
+    /// All tables, keyed by their name in the page.
     static var all: [String: String] {
         var text = "| key | API | versions | brokers | controllers |\n|---|---|---|---|---|\n"
         for key in APIKey.allCases.sorted(by: { $0.rawValue < $1.rawValue }) {
@@ -21,7 +21,8 @@ enum APITables {
         return ["apis": text]
     }
 
-    /// `yes` where it is served, `no` where Apache Kafka's listeners serve it, else nothing.
+    /// Returns `yes` if the API is served, `no` if only Apache Kafka serves it on this listener,
+    /// and otherwise an empty string.
     private static func cell(
         _ key: APIKey, _ listener: APIListeners, _ served: [APIKey]
     ) -> String {

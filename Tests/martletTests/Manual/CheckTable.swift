@@ -1,6 +1,6 @@
 @testable import martlet
 
-/// The table of what `martlet doctor` finds, for docs/CLI.md.
+/// The table of `martlet doctor` checks in docs/CLI.md.
 enum CheckTable {
     static var text: String {
         "| check | finds | needs |\n|---|---|---|\n"

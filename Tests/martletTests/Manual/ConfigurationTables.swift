@@ -6,7 +6,7 @@ import MartletServer
 
 /// The tables of docs/CONFIGURATION.md, made from the definitions that the node reads.
 enum ConfigurationTables {
-    /// All tables by the name that the page has for each.
+    /// All tables, keyed by their name in the page.
     static var all: [String: String] {
         var tables: [String: String] = [
             "topic": table(TopicConfigs.all, serves: servesTopicKey),
@@ -61,7 +61,7 @@ enum ConfigurationTables {
         }
     }
 
-    /// Whether the key of a running broker may change, for all of them or one at a time.
+    /// Describes whether a key can change on a running broker, cluster-wide or per broker.
     private static func change(of definition: ConfigDefinition) -> String {
         switch definition.scope {
         case .readOnly: return "no"
@@ -75,7 +75,8 @@ enum ConfigurationTables {
         }
     }
 
-    /// A topic's key is served where the broker's key for its default is; some have none.
+    /// A topic key is served if the broker key for its default is. Some topic keys have no such
+    /// broker key.
     private static func servesTopicKey(_ definition: ConfigDefinition) -> Bool {
         let synonyms = TopicConfigs.synonyms(definition.name)
         guard synonyms.isEmpty else {
@@ -84,7 +85,7 @@ enum ConfigurationTables {
         return definition.name.hasSuffix(".replication.throttled.replicas")
     }
 
-    /// A group's key is served where members of its kind of group are.
+    /// A group key is served if its group type is.
     private static func servesGroupKey(_ definition: ConfigDefinition) -> Bool {
         switch definition.name.prefix(while: { $0 != "." }) {
         case "consumer": serves(.consumerGroupHeartbeat)

@@ -1,11 +1,11 @@
 import Foundation
 import Testing
 
-/// The tables of the manual are those of the code. `REWRITE=1 swift test --filter ManualTests`
-/// writes them; `make generate` does so, too.
+/// Tests that the manual's tables match the code. `REWRITE=1 swift test --filter ManualTests`
+/// regenerates them, as does `make generate`.
 ///
-/// A table lies between `<!-- table NAME -->` and `<!-- end -->`; the text around it is written by
-/// hand.
+/// A table is delimited by `<!-- table NAME -->` and `<!-- end -->`; the text around it is written
+/// by hand.
 @Suite struct ManualTests {
     @Test func everyConfigKeyIsThere() throws {
         try check("CONFIGURATION.md", ConfigurationTables.all)
@@ -34,7 +34,7 @@ import Testing
         #expect(names.sorted() == tables.keys.sorted(), "each table stands once in \(page)")
     }
 
-    /// The page with its tables replaced, and the names of those.
+    /// Returns the page with its tables replaced, and the names of those tables.
     private static func fill(_ text: String, _ tables: [String: String]) -> (String, [String]) {
         var names: [String] = []
         let made = text.replacing(/<!-- table ([a-z-]+) -->\n[\s\S]*?<!-- end -->/) { match in
