@@ -3,7 +3,7 @@ import KafkaText
 /// An error response, with the status and code that registry clients expect.
 package struct RegistryError: Error, Sendable, Equatable {
     package let status: Int
-    /// The refinement of the status, such as 40401 for an unknown subject.
+    /// The error code, which refines the HTTP status, such as 40401 for an unknown subject.
     package let code: Int
     /// A description of the problem and how to fix it.
     package let message: String

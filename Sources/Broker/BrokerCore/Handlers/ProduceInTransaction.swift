@@ -74,8 +74,8 @@ extension BrokerLoop {
     }
 }
 
-/// The results of the transaction checks for a produce request at append time, keyed by partition
-/// `place`.
+/// The results of a produce request's transaction checks at append time, keyed by the partition's
+/// index in the request.
 struct ProduceAdmission {
     /// The partitions whose batches are rejected.
     var refusals: [Int: (error: KafkaError, message: String?)] = [:]

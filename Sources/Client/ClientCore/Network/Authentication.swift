@@ -127,7 +127,8 @@ extension Network {
         refusals += 1
     }
 
-    /// Returns why the node is unusable, if `refusals` has grown beyond `count`.
+    /// Returns why the node is unusable, or `nil` if it is usable or no attempt on any node was
+    /// rejected after the first `count` rejections.
     func refusal(of key: NodeKey, after count: Int) -> ClientError? {
         refusals > count ? nodes[key]?.refusal : nil
     }

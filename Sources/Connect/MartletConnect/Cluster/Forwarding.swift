@@ -3,8 +3,8 @@ import ConnectWorker
 import Foundation
 import KafkaSecurity
 
-/// Request forwarding. The leader handles config changes, and only the worker that owns a connector
-/// or task can restart it.
+/// Forwards requests that only another worker can handle. The leader decides what runs, and only
+/// the worker that owns a connector or task can restart it.
 extension WorkerCluster {
     private enum Place {
         case here

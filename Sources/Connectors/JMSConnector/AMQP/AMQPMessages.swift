@@ -67,8 +67,8 @@ extension JMSProperty {
 }
 
 extension JMSValue {
-    /// Converts an AMQP value. Unsigned integers are widened to the next signed type that holds
-    /// their range, as in Java.
+    /// Converts an AMQP value. Unsigned integers are widened to the next signed type, as in Java. A
+    /// ulong becomes a long, or a string if it does not fit.
     fileprivate init(_ value: AMQPValue) {
         switch value {
         case .null: self = .string(nil)

@@ -134,7 +134,8 @@ struct IndexDump {
             return report.add(
                 path, "Indexed offset: \(entry.offset), found log offset: \(header.lastOffset)")
         }
-        // If the header has no maximum timestamp, the index entry is derived from the records.
+        // If the header's maximum timestamp is evidently too small, the index entry's timestamp is
+        // taken from the records.
         if header.maxTimestamp != entry.timestamp, !header.isSilentOnTime {
             report.add(
                 path, "Index timestamp: \(entry.timestamp), log timestamp: \(header.maxTimestamp)")
