@@ -1,9 +1,9 @@
 // swift-tools-version: 6.2
 import PackageDescription
 
-/// Every target is Swift 6 with strict concurrency; `make verify` turns warnings into errors.
+/// All targets use Swift 6 strict concurrency; `make verify` treats warnings as errors.
 let shell: [SwiftSetting] = [.enableUpcomingFeature("ExistentialAny")]
-/// Cores and codecs also have strict memory safety: each `unsafe` is spelled out where it stands.
+/// Cores and codecs also enable strict memory safety: every unsafe use must be marked `unsafe`.
 let core: [SwiftSetting] =
     shell + [
         .strictMemorySafety(), .enableExperimentalFeature("Lifetimes"),
@@ -151,7 +151,7 @@ let streams: [Target.Dependency] = [
 let tools: [Target.Dependency] =
     server + ["MartletServer", .product(name: "Crypto", package: "swift-crypto")]
 
-/// A target at `Sources/<folder>/<name>`.
+/// Returns a target at `Sources/<folder>/<name>`.
 func target(
     _ folder: String, _ name: String, _ dependencies: [Target.Dependency],
     _ settings: [SwiftSetting]
@@ -161,7 +161,7 @@ func target(
         swiftSettings: settings)
 }
 
-/// Tests of one target, at `Tests/<name>Tests`, with folders of data that they read by path.
+/// Returns the test target at `Tests/<name>Tests`, whose tests read their data directories by path.
 func tests(
     _ name: String, _ dependencies: [Target.Dependency], data: [String] = []
 ) -> Target {
@@ -171,7 +171,7 @@ func tests(
         swiftSettings: shell + [.enableExperimentalFeature("Lifetimes")])
 }
 
-/// A program that shows a use of a library, at `Examples/<folder>`.
+/// Returns an example program for a library, at `Examples/<folder>`.
 func example(
     _ name: String, _ folder: String, _ dependencies: [Target.Dependency] = ["MartletClient"]
 ) -> Target {
@@ -190,9 +190,9 @@ let package = Package(
         .library(name: "MartletTesting", targets: ["MartletTesting"]),
         .library(name: "MartletConnect", targets: ["MartletConnect"]),
         .library(name: "MartletStreams", targets: ["MartletStreams"]),
-        // Needs liblmdb-dev; MartletStreams alone does not.
+        // Requires liblmdb-dev; MartletStreams alone does not.
         .library(name: "DiskStates", targets: ["DiskStates"]),
-        // What `scripts/fuzz` links to libFuzzer.
+        // The library that `scripts/fuzz` links with libFuzzer.
         .library(name: "FuzzTargets", type: .static, targets: ["FuzzTargets"]),
     ],
     dependencies: [

@@ -8,15 +8,15 @@ import MartletClient
     import Darwin
 #endif
 
-/// Loads that measure the client; `bench/client.c` has the same for librdkafka.
+/// Client benchmarks; `bench/client.c` implements the same workloads for librdkafka.
 ///
 ///     client-load produce BOOTSTRAP TOPIC COUNT SIZE    acks=all, batches of 1 MB, linger 5 ms
 ///     client-load consume BOOTSTRAP TOPIC COUNT SIZE    from the beginning of all partitions
 ///     client-load records BOOTSTRAP TOPIC COUNT SIZE    the same, record by record
-///     client-load latency BOOTSTRAP TOPIC COUNT SIZE    linger 0, one record after the other
+///     client-load latency BOOTSTRAP TOPIC COUNT SIZE    linger 0, one record at a time
 ///
-/// Prints records a second and CPU nanoseconds of the process for each record; for latency the
-/// median and the 99th percentile in microseconds.
+/// Prints records per second and process CPU nanoseconds per record. `latency` prints the median
+/// and the 99th percentile in microseconds.
 @main struct ClientLoad {
     static func main() async {
         let words = Array(CommandLine.arguments.dropFirst())
@@ -45,7 +45,7 @@ import MartletClient
         return Int64(time.tv_sec) * 1_000_000_000 + Int64(time.tv_nsec)
     }
 
-    /// Wall time and CPU time since it was made.
+    /// Measures the wall time and CPU time since its creation.
     struct Meter {
         private let wall = nanoseconds(CLOCK_MONOTONIC)
         private let cpu = nanoseconds(CLOCK_PROCESS_CPUTIME_ID)

@@ -8,12 +8,12 @@ import MartletClient
     import Darwin
 #endif
 
-/// Copies a topic: each record once, whatever is killed on the way.
+/// Copies each record of a topic exactly once, even if processes are killed during the copy.
 ///
 ///     exactly-once-copy BOOTSTRAP FROM TO GROUP TRANSACTIONAL_ID
 ///
-/// What is read, what is written and how far it got are one transaction. Whoever runs it starts it
-/// again when it ends: it goes on where the last transaction was committed.
+/// The output records and the consumed offsets are committed in one transaction. Restart the
+/// program if it exits: it resumes from the last committed transaction.
 @main struct ExactlyOnceCopy {
     static func main() async {
         let arguments = CommandLine.arguments
@@ -46,7 +46,7 @@ import MartletClient
             $0.isolation = .readCommitted
             $0.offsetReset = .earliest
         }
-        // What an earlier copier left open is aborted before its offsets are read.
+        // Abort any open transaction of a previous instance before fetching the committed offsets.
         try await producer.initTransactions()
         try consumer.subscribe(to: [source])
         for try await batch in consumer.batches {

@@ -5,7 +5,7 @@ struct Payment: Codable, Sendable {
     var amount: Double
 }
 
-/// Tells of payments above the limit of their card, as it was at that moment.
+/// Reports payments that exceed their card's limit at the time of the payment.
 ///
 ///     fraud-alerts localhost:9092
 ///
@@ -27,7 +27,7 @@ struct Payment: Codable, Sendable {
         let bootstrap = CommandLine.arguments.dropFirst().first ?? "localhost:9092"
         try await StreamsApplication(topology, bootstrap: bootstrap) {
             $0.guarantee = .exactlyOnce
-            // One payment that is no JSON does not stop the others.
+            // A payment that is not valid JSON does not stop processing.
             $0.faults = FaultDecision.send(to: "payments-unreadable")
         }.runAsProgram()
     }

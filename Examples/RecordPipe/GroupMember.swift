@@ -9,8 +9,8 @@ import Synchronization
     import Darwin
 #endif
 
-/// A member of a group that commits each batch it reads before the next, and tells all it does: a
-/// line of JSON for each event, with the machine's monotonic time.
+/// A group member that commits each batch before it reads the next. It prints one line of JSON per
+/// event, with the machine's monotonic time.
 enum GroupMember {
     private static let isStopping = Atomic(false)
 
@@ -64,7 +64,7 @@ enum GroupMember {
         return ",\"partitions\":[\(numbers)]"
     }
 
-    /// Writes a whole line at once: events come from more than one task.
+    /// Writes a whole line at once, because multiple tasks emit events.
     private static func say(_ what: String, _ details: String) {
         var time = timespec()
         clock_gettime(CLOCK_MONOTONIC, &time)

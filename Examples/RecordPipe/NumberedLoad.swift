@@ -9,8 +9,8 @@ import Synchronization
     import Darwin
 #endif
 
-/// Numbered records for tests of clusters under faults: whoever reads them knows what is lost,
-/// doubled or out of order.
+/// Numbered records for fault-injection tests of clusters. The numbers let a reader detect lost,
+/// duplicated and reordered records.
 enum NumberedLoad {
     private static let given = [
         "request.timeout.ms": "5000", "delivery.timeout.ms": "300000", "linger.ms": "1",
@@ -43,8 +43,8 @@ enum NumberedLoad {
         for (offset, number) in all { print(offset, number) }
     }
 
-    /// Reads a topic from its beginning while it is written, until the input has ended and all is
-    /// read, then prints `PARTITION OFFSET NUMBER` of each record.
+    /// Consumes a topic from the beginning while it is being written, until the input has ended and
+    /// all records are consumed, then prints `PARTITION OFFSET NUMBER` for each record.
     static func follow(_ bootstrap: String, _ topic: String, _ count: Int32) async throws {
         var settings = ConsumerSettings(network: .init(bootstrap: []))
         settings.offsetReset = .none

@@ -8,7 +8,7 @@ import MartletClient
     import Darwin
 #endif
 
-/// Records to and from lines of text.
+/// Produces records from lines of text, and prints consumed records as lines of text.
 ///
 ///     record-pipe write BOOTSTRAP TOPIC [setting=value ...] < lines
 ///     record-pipe read BOOTSTRAP TOPIC COUNT [setting=value ...]
@@ -16,11 +16,11 @@ import MartletClient
 ///     record-pipe load BOOTSTRAP TOPIC PARTITION
 ///     record-pipe follow BOOTSTRAP TOPIC PARTITIONS
 ///
-/// A line has key, value and headers, separated by blanks: bytes in hexadecimal, `-` for none,
-/// headers as `name=bytes,name=bytes`. What is read has the partition and the offset before that.
-/// Settings have Kafka's names. With `group.id`, `read` is a member of the group; with
-/// `transactional.id`, lines `commit` and `abort` end the transaction of the lines before.
-/// `member` tells what it does as a member of a group, until SIGTERM makes it leave; `load` and
+/// A line contains the key, value and headers, separated by spaces: bytes in hexadecimal, `-` for
+/// none, headers as `name=bytes,name=bytes`. `read` prefixes each line with partition and offset.
+/// Settings use Kafka's names. With `group.id`, `read` joins the group; with `transactional.id`,
+/// the lines `commit` and `abort` end the transaction that contains the preceding lines.
+/// `member` prints its events as a group member and leaves the group on SIGTERM; `load` and
 /// `follow` write and read numbered records until their input ends.
 @main struct RecordPipe {
     static func main() async {

@@ -2,7 +2,7 @@ import MartletStreams
 
 struct Reading: Codable, Sendable {
     var celsius: Double
-    /// When it was taken, in ms since the epoch: sensors are offline now and then.
+    /// The measurement time, in ms since the epoch. Sensors are sometimes offline.
     var time: Int64
 }
 
@@ -11,7 +11,7 @@ struct Average: Codable, Sendable {
     var count = 0
 }
 
-/// The average temperature of each sensor and minute, from readings that may be late by an hour.
+/// Computes the average temperature per sensor and minute. Readings may be up to an hour late.
 ///
 ///     sensor-averages localhost:9092
 ///

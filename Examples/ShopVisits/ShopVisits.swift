@@ -1,7 +1,7 @@
 import MartletStreams
 
-/// What visitors of a shop look at, one after the other: a visit ends after half an hour without a
-/// click, and comes out once, as a path of pages.
+/// Tracks the pages that a shop's visitors view, in order. A visit ends after 30 minutes without a
+/// click and is emitted once, as a path of pages.
 ///
 ///     shop-visits localhost:9092
 ///
@@ -18,7 +18,7 @@ import MartletStreams
         }
         let bootstrap = CommandLine.arguments.dropFirst().first ?? "localhost:9092"
         try await StreamsApplication(topology, bootstrap: bootstrap) {
-            // The last visit of the day ends without another click.
+            // Let the last visit of the day end even if no further click arrives.
             $0.idleTime = .seconds(60)
         }.runAsProgram()
     }

@@ -1,7 +1,7 @@
 import Foundation
 import MartletStreams
 
-/// An application on a broker, from its first record until all are processed and committed.
+/// Runs an application against a broker until all records are processed and committed.
 struct EndToEnd {
     enum Job: String {
         case filter, count
@@ -11,7 +11,7 @@ struct EndToEnd {
     let bootstrap: String
     let records: Int
 
-    /// Prints the seconds that it took, and those of CPU time.
+    /// Prints the elapsed time and the CPU time, in seconds.
     func run() async throws {
         let topology = try Topology("\(job)-\(UUID())") { flow in
             let input = flow.stream(Topic("in", key: .utf8, value: .utf8))

@@ -4,25 +4,25 @@ import Foundation
 import KafkaWire
 import StreamsCore
 
-/// A topology at work on made-up records.
+/// Runs a topology on synthetic records.
 final class Load {
     enum Input {
-        /// For the topics of the first task in turn, which get the same keys in the same order.
+        /// Records alternate among the first task's topics, which get the same key sequence.
         case records
-        /// The same, but the first topic has any of the keys that the second has had.
+        /// Like `records`, but the first topic uses keys that the second has already received.
         case lookups
-        /// Ten records are the words of one.
+        /// Each record contains ten words and counts as ten records.
         case words
     }
 
     private let input: Input
     private let tasks: [StreamTask]
     private let keys: Int
-    /// How many records each task has been given.
+    /// The number of records passed to each task.
     private var given: [Int]
     private(set) var seconds = 0.0
     private(set) var results = 0
-    /// The sum of FNV-1a over key and value of each result, to compare with another library's.
+    /// The sum of FNV-1a hashes of each result's key and value, to compare with another library.
     private(set) var digest: UInt64 = 0
 
     init(_ topology: Topology, _ input: Input, keys: Int, folder: String?) throws {
@@ -65,20 +65,20 @@ final class Load {
         for task in tasks { task.close() }
     }
 
-    /// What is measured; a profiler finds it by its name.
+    /// The measured code. It is not inlined, so that a profiler can find it by name.
     @inline(never) private func work(
         _ task: StreamTask, _ batches: [ConsumerBatch], _ isCommitting: Bool
     ) throws -> [ProducerRecord] {
         for batch in batches { try task.add(batch) }
         _ = try task.process(upTo: .max)
-        // As by a producer that keeps up.
+        // Simulate a producer that keeps up with the output.
         if isCommitting { _ = try task.prepareCommit { _ in true } }
         let outputs = task.takeOutputs()
         if isCommitting { try task.committed() }
         return outputs
     }
 
-    /// A tenth comes 20 seconds late.
+    /// Returns a record's timestamp. Every tenth record is 20 seconds late.
     private func time(_ number: Int) -> Int64 {
         Int64(1_000_000 + number / 10 - (number % 10 == 0 ? 20_000 : 0))
     }
@@ -89,7 +89,7 @@ final class Load {
         return (first..<first + count).map { number in
             var key = number / topics.count
             if input == .lookups, number.isMultiple(of: 2) {
-                // Of earlier calls, so that no result depends on which topic is read first.
+                // Use a key from an earlier call, so that results do not depend on topic order.
                 key = first == 0 ? -1 : key &* 2_654_435_761 % (first / 2)
             }
             return ProducerRecord(

@@ -4,17 +4,17 @@ import Foundation
 import KafkaWire
 import StreamsCore
 
-/// How fast a count of many keys comes back from its changelog to states on disk, beside the same
-/// entries written to the storage alone, in CPU time; then how soon it is there after a restart.
+/// Measures the CPU time to restore a count of many keys from its changelog to disk, compared with
+/// writing the same entries directly to storage. Then measures the time to reopen the state.
 final class Restore {
     let keys: Int
-    /// Bytes of states in memory.
+    /// The maximum size of the in-memory state, in bytes.
     let memory: Int
     let folder: String
-    /// Keys that the storage alone gets at a time: about as many as a restore gathers.
+    /// The number of keys per direct write to storage; roughly the batch size of a restore.
     private static let bulk: Int64 = 200_000
     private let store = Store("n", key: .utf8, value: .int64)
-    /// The most MB that the process has had for itself while it restored.
+    /// The peak anonymous memory of the process during the restore, in MB.
     private var most = 0
 
     init(keys: Int, memory: Int, folder: String) {
@@ -28,7 +28,7 @@ final class Restore {
             flow.stream(Topic("in", key: .utf8, value: .utf8)).count("n")
                 .to(Topic("out", key: .utf8, value: .int64))
         }
-        // Making the records is not measured.
+        // The time to generate the records is subtracted from the results.
         let making = try timed { try forEachBatch { _ in } }
         let plain = try timed { try write() }
         print("storage alone: \(Int(Double(keys) / (plain - making))) keys a second")
@@ -80,7 +80,7 @@ final class Restore {
 
     private func name(_ number: Int) -> String { "key-\(number)" }
 
-    /// Keys in an order that is none of theirs, as changelogs have them.
+    /// Generates batches with unsorted keys, as in a real changelog.
     private func forEachBatch(_ body: (ConsumerBatch) throws -> Void) throws {
         let partition = TopicPartition(topic: "restore-n-changelog", partition: 0)
         let size = 1000
@@ -99,7 +99,7 @@ final class Restore {
         (0..<8).reversed().map { UInt8(truncatingIfNeeded: number >> ($0 * 8)) }
     }
 
-    /// The entries that a restore makes, without a task.
+    /// Writes the entries that a restore would create directly to storage, without a task.
     private func write() throws {
         let storage = try DiskStates(folder).open(TaskID(part: 0, partition: 0), of: "plain")
         var changes = StateChanges()
@@ -116,7 +116,7 @@ final class Restore {
         storage.close()
     }
 
-    /// MB that are the process' own: LMDB's pages are those of a file.
+    /// Returns the anonymous memory of the process in MB, which excludes LMDB's file-backed pages.
     private func ownMemory() throws -> Int {
         let status = try String(contentsOfFile: "/proc/self/status", encoding: .utf8)
         let line = status.split(separator: "\n").first { $0.hasPrefix("RssAnon:") }

@@ -1,27 +1,27 @@
 import Foundation
 import StreamsCore
 
-/// How many records a second of CPU time tasks process, without a broker: records go in as bytes
-/// and come out as bytes, with a commit after each 100 000. Of the word count each word is one.
+/// Measures task throughput in records per CPU second, without a broker. Input and output are
+/// bytes, with a commit every 100,000 records. In the word count, each word counts as one record.
 ///
 ///     streams-load [RECORDS] [KEYS] [FOLDER]
 ///
-/// With a folder, states are on disk, and 256 MB of them in memory. `ONLY=join` runs what has that
-/// in its name.
+/// With `FOLDER`, state is stored on disk, with 256 MB of it in memory. `ONLY=join` runs only the
+/// benchmarks whose names contain `join`.
 ///
 ///     streams-load restore KEYS MEGABYTES FOLDER
 ///
-/// restores a state of so many keys from its changelog to disk instead, and
+/// restores a state with `KEYS` keys from its changelog to disk instead, and
 ///
 ///     streams-load filter|count BOOTSTRAP RECORDS
 ///
-/// processes so many records of the topic `in` of a broker into its topic `out`.
+/// processes `RECORDS` records from a broker's topic `in` into its topic `out`.
 @main struct StreamsLoad {
     private static let input = Topic("in", key: .utf8, value: .utf8)
     private static let other = Topic("other", key: .utf8, value: .utf8)
     private static let texts = Topic("out", key: .utf8, value: .utf8)
     private static let counts = Topic("out", key: .utf8, value: .int64)
-    /// Values of ten words.
+    /// Each value contains ten words.
     private static let lines = Topic("lines", key: .utf8, value: .utf8)
     private static let perMinute = Topic(
         "out", key: .windowed(.utf8, size: .seconds(60)), value: .int64)

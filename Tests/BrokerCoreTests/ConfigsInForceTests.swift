@@ -24,7 +24,7 @@ import Testing
         try #require(node.view.topic(named: topic)?[0]).locked { $0.log.config }
     }
 
-    // MARK: The node's file
+    // MARK: Static config file
 
     @Test func blanksAndCapitalsOfTheFileCount() throws {
         let node = try TestNode {
@@ -81,7 +81,7 @@ import Testing
         }
     }
 
-    // MARK: Dynamic defaults of logs
+    // MARK: Dynamic log defaults
 
     struct LogEffect: Sendable {
         let key: String
@@ -142,7 +142,7 @@ import Testing
         }
     }
 
-    // MARK: The rest of a broker
+    // MARK: Other broker configs
 
     @Test func dynamicLimitsReachTheNode() throws {
         let node = try TestNode()

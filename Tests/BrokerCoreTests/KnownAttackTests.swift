@@ -40,7 +40,7 @@ import Testing
         try stillServes(sourceLocation: sourceLocation)
     }
 
-    // MARK: Counts that are not there
+    // MARK: Forged counts
 
     /// Sends a count of 2³¹-1 or 2³²-2 elements in every version of every request, at each position
     /// where its first array may start.
@@ -75,7 +75,7 @@ import Testing
         #expect(header.removeLast() == 0)
     }
 
-    // MARK: Odd but legal shapes
+    // MARK: Unusual but valid requests
 
     /// Sends a controller a FetchSnapshot request without topics or without partitions.
     @Test func cve_2026_83525_emptyFetchSnapshot() throws {
@@ -128,7 +128,7 @@ import Testing
         try stillServes()
     }
 
-    // MARK: Somebody else's part
+    // MARK: Impersonation
 
     /// A client that poses as a replica cannot advance the high watermark of a partition that it
     /// does not replicate.

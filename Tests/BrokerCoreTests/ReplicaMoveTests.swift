@@ -75,7 +75,7 @@ import Testing
         }
     }
 
-    // MARK: The way
+    // MARK: Move lifecycle
 
     @Test func aReplicaGoesToTheOtherDirectory() throws {
         let node = try Self.makeNode()
@@ -200,7 +200,7 @@ import Testing
         #expect(throttle.isOpen)
     }
 
-    // MARK: What happens meanwhile
+    // MARK: Events during a move
 
     @Test func aDeletedTopicTakesItsCopyAlong() throws {
         let node = try Self.makeNode()

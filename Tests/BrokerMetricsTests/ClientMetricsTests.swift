@@ -85,7 +85,7 @@ import Testing
         }
     }
 
-    // MARK: What is kept
+    // MARK: Retention
 
     private func metrics(_ count: Int) -> ClientMetrics {
         var metrics = ClientMetrics()

@@ -143,7 +143,7 @@ import Testing
         #expect(settings.network.bootstrap == [BrokerAddress(host: "c", port: 9093)])
     }
 
-    // MARK: Nobody to ask
+    // MARK: Unavailable brokers and unsupported requests
 
     @Test func brokersThatCannotBeReachedAreToldToWhoDoesNotWait() throws {
         let tool = driver { $0.endsUnreachable = true }

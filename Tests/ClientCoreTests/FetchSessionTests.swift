@@ -77,7 +77,7 @@ import Testing
         #expect(try leave(driver) < .milliseconds(50))
     }
 
-    // MARK: Where reading begins
+    // MARK: Start position
 
     /// The consumer reads records younger than the reset duration, even if they are produced later
     /// (KIP-1106).

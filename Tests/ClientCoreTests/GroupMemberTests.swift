@@ -88,7 +88,7 @@ import Testing
             cluster, GroupWorkers(kind, count: count, bootstrap: ScriptedCluster.bootstrap))
     }
 
-    // MARK: Workers of Connect
+    // MARK: Connect workers
 
     @Test func connectWorkersExchangeBytes() throws {
         cluster.refusals[.joinGroup] = [.memberIDRequired]
@@ -161,7 +161,7 @@ import Testing
         #expect(driver.core.work[0].failure?.kafkaError == .groupAuthorizationFailed)
     }
 
-    // MARK: Members of Kafka Streams
+    // MARK: Kafka Streams members
 
     @Test func aStreamsMemberIsAssignedTasks() throws {
         let driver = driver(.streams)

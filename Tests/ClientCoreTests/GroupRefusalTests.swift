@@ -69,7 +69,7 @@ private let coordination: [KafkaError] = [
         #expect(driver.core.takeError() == nil)
     }
 
-    // MARK: The classic protocol
+    // MARK: Classic protocol
 
     @Test(
         arguments: GroupRefusal.each(.findCoordinator, [.coordinatorNotAvailable])
@@ -137,7 +137,7 @@ private let coordination: [KafkaError] = [
         #expect(driver.isAway && cluster.count(.leaveGroup) == 0)
     }
 
-    // MARK: Answers that make no sense
+    // MARK: Invalid responses
 
     @Test func anAssignorThatNobodyOfferedIsTold() throws {
         cluster.on(JoinGroupRequest.self) { _, _ in
@@ -249,7 +249,7 @@ private let coordination: [KafkaError] = [
         try expectEnd(driver)
     }
 
-    // MARK: The protocol of KIP-848
+    // MARK: Consumer protocol (KIP-848)
 
     @Test(
         arguments: GroupRefusal.each(

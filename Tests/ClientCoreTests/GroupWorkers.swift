@@ -143,7 +143,7 @@ struct GroupWorkers: ClientMachine {
         }
     }
 
-    // MARK: What all machines have
+    // MARK: Common state machine interface
 
     var telemetry: ClientTelemetry {
         get { network.telemetry }

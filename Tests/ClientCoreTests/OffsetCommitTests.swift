@@ -125,7 +125,7 @@ import Testing
                 == .failure(.unsupportedRequest(.offsetFetch, broker: "broker 0")))
     }
 
-    // MARK: Questions
+    // MARK: Offset fetches
 
     @Test(arguments: [
         KafkaError.coordinatorLoadInProgress, .notCoordinator, .unstableOffsetCommit,

@@ -121,7 +121,7 @@ import Testing
         }
     }
 
-    // MARK: Brokers that do not serve
+    // MARK: Unsupported requests
 
     @Test(arguments: [APIKey.produce, .initProducerID])
     func whatBrokersDoNotServeEndsTheProducer(key: APIKey) throws {

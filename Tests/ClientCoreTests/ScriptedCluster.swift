@@ -38,7 +38,7 @@ final class ScriptedCluster {
 
     static let bootstrap = [0, 1].map { BrokerAddress(host: "b\($0)", port: 9092) }
 
-    // MARK: What is said
+    // MARK: Scripted responses
 
     /// Sets the handler for an API. If `answer` returns `nil`, no response is sent.
     func on<R: KafkaRequest>(_: R.Type, _ answer: @escaping (R, Call) throws -> R.Response?) {

@@ -12,7 +12,7 @@ import Testing
         try ConsumerSettings(properties: bootstrap.merging(properties) { $1 })
     }
 
-    // MARK: Blanks and letter case
+    // MARK: Whitespace and letter case
 
     @Test func blanksAroundValuesDoNotCount() throws {
         let settings = try producer([
@@ -86,7 +86,7 @@ import Testing
         try settings.validate()
     }
 
-    // MARK: Times that depend on each other
+    // MARK: Interdependent timeouts
 
     @Test func theTimeForDeliveryFollowsThatForRequests() throws {
         #expect(try producer([:]).deliveryTimeout == .seconds(120))
@@ -126,7 +126,7 @@ import Testing
         #expect(connecting.connectTimeoutMax == .seconds(60))
     }
 
-    // MARK: Where to begin
+    // MARK: Offset reset
 
     @Test(arguments: [
         ("PT1H", Duration.seconds(3600)), ("P7D", .seconds(604_800)),
@@ -155,7 +155,7 @@ import Testing
         #expect(settings.offsetResetAge == nil)
     }
 
-    // MARK: What has no effect
+    // MARK: Ignored settings
 
     @Test func whatChangesNothingIsSaid() throws {
         let classic = try consumer([

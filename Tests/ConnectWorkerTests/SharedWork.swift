@@ -37,7 +37,7 @@ struct SharedWork {
 
     init(delay: Duration = .seconds(300)) { self.delay = delay }
 
-    // MARK: What happens to the workers
+    // MARK: Worker events
 
     @discardableResult
     mutating func start(url: String? = nil) -> String {
@@ -164,7 +164,7 @@ struct SharedWork {
         }
     }
 
-    // MARK: The coordinator
+    // MARK: Coordinator
 
     private mutating func rebalance() {
         let gone = members.filter { sessions[$0].map { $0 <= now } ?? false }

@@ -229,7 +229,7 @@ final class GroupTranscript {
         take(shard.committed(upTo: log.highWatermark))
     }
 
-    // MARK: What came of it
+    // MARK: Results
 
     private func take(_ output: CoordinatorShard<GroupMachine>.Output) {
         for (caller, message) in output.replies {

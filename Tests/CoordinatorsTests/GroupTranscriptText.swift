@@ -143,7 +143,7 @@ enum GroupTranscriptText {
         }
     }
 
-    // MARK: Pieces
+    // MARK: Formatting helpers
 
     static func name(_ code: Int16) -> String {
         code == 0 ? "ok" : KafkaError(code: code).name

@@ -181,7 +181,7 @@ final class TransactionTranscript {
         take(shard.committed(upTo: log.highWatermark))
     }
 
-    // MARK: What came of it
+    // MARK: Results
 
     private func take(_ output: CoordinatorShard<TransactionMachine>.Output) {
         for (caller, message) in output.replies {
@@ -290,7 +290,7 @@ final class TransactionTranscript {
             })
     }
 
-    // MARK: Words
+    // MARK: Formatting helpers
 
     private func caller() -> Caller {
         defer { nextRequest += 1 }

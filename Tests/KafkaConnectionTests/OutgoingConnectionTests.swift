@@ -69,7 +69,7 @@ import Testing
         #expect(connection.version(of: .fetch, in: 0...17) == 4)
     }
 
-    // MARK: Logins
+    // MARK: Authentication
 
     @Test mutating func logsInAndRenewsTheLogin() throws {
         try negotiate()

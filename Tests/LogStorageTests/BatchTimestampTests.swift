@@ -110,7 +110,7 @@ import Testing
         #expect(try refused(early, by: try log { $0.timestampBeforeMaxMs = 5000 }) == nil)
     }
 
-    // MARK: What is taken unseen
+    // MARK: Batches accepted without inspection
 
     /// Appends a compressed batch whose largest record timestamp is one second later than its
     /// header claims. Returns the maximum timestamp in the stored header.
@@ -158,7 +158,7 @@ import Testing
         }
     }
 
-    // MARK: Logs that hold silent headers
+    // MARK: Logs with batch headers that lack timestamps
 
     /// Returns a batch as a leader of an earlier release stored it.
     private func old(

@@ -4,7 +4,7 @@ import Testing
 @testable import LogStorage
 
 @Suite struct CleanerScheduleTests {
-    // MARK: What can be cleaned
+    // MARK: Cleanable ranges
 
     private func log(lastStable: Int64 = 40) -> CleanableLog {
         CleanableLog(
@@ -73,7 +73,7 @@ import Testing
         #expect(!range(log(), checkpoint: 30, maxLag: 1).isDue(minCleanableDirtyRatio: 0))
     }
 
-    // MARK: Which is next
+    // MARK: Log selection
 
     private func candidate(_ topic: String, checkpoint: Int64) -> CleaningSchedule.Candidate {
         CleaningSchedule.Candidate(
@@ -134,7 +134,7 @@ import Testing
         expect(schedule.begin([one]) != nil)
     }
 
-    // MARK: Groups
+    // MARK: Segment groups
 
     private func segment(
         _ base: Int64, log: Int = 100, index: Int = 8, time: Int = 12

@@ -104,7 +104,7 @@ import Testing
         }
     }
 
-    // MARK: Gaps that others left
+    // MARK: Gaps left by other cleaners
 
     @Test func gapsOfOtherCleanersAreKept() throws {
         let files = try TestLog.fileSystem()

@@ -64,7 +64,7 @@ final class CrashWorkload {
             epoch: epoch, now: now)
     }
 
-    // MARK: What an owner does with a log
+    // MARK: Log operations
 
     func flush() throws {
         try log.flush()

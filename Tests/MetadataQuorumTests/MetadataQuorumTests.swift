@@ -294,7 +294,7 @@ import Testing
         try append(0..<1, to: quorum)
     }
 
-    // MARK: Disks that fail
+    // MARK: Disk failures
 
     private func isIO(_ body: () throws -> Void) -> Bool {
         do {

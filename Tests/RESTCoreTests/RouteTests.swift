@@ -88,7 +88,7 @@ import Testing
         #expect(!request.body.has("replicas_assignments"))
     }
 
-    // MARK: The page
+    // MARK: Page
 
     @Test func thePageHasAllRoutes() throws {
         let page = try #require(OpenAPI.page(base: "http://localhost:8082", version: "1").map)

@@ -261,7 +261,7 @@ import Testing
         #expect(check(at: 10_000) == nil)
     }
 
-    // MARK: Answers
+    // MARK: Responses
 
     @Test func aRefusedProposalIsForgottenOrWaitsForMetadata() throws {
         lead(isr: [1, 2])

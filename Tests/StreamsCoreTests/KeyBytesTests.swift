@@ -94,7 +94,7 @@ import Testing
         #expect(try values(test, output) == [1, 1, 1, 2])
     }
 
-    // MARK: Formats that are not deterministic
+    // MARK: Non-deterministic formats
 
     /// Returns a format that writes a different first byte each time.
     private func unstable() -> Format<String> {

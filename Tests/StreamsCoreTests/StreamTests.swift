@@ -247,7 +247,7 @@ import Testing
         #expect(try test.seen(texts) == ["other=x@10"])
     }
 
-    // MARK: What is wrong
+    // MARK: Errors
 
     @Test func problemsAreNamedAllAtOnce() throws {
         let error = #expect(throws: TopologyError.self) {

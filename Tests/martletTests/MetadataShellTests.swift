@@ -58,7 +58,7 @@ import Testing
         #expect(TimeText.utc(1_735_689_599_000) == "2024-12-31T23:59:59Z")
     }
 
-    // MARK: The tree
+    // MARK: Tree
 
     private static let topicID = KafkaUUID(high: 0x1111_2222_3333_4444, low: 0x8888_9999_AAAA_BBBB)
 

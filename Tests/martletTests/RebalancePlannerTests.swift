@@ -137,7 +137,7 @@ import Testing
         #expect(leaders.mapValues(\.count) == [1: 2, 2: 2, 3: 2])
     }
 
-    // MARK: Layouts drawn by seed
+    // MARK: Seeded random layouts
 
     private struct Draw {
         var generator: SplitMix64

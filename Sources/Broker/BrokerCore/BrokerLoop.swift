@@ -247,7 +247,7 @@ public final class BrokerLoop {
         effects.removeAll { if case .send(connection, _) = $0 { true } else { false } }
     }
 
-    // MARK: Answers
+    // MARK: Responses
 
     /// Encodes `message` and sends it after the responses to all earlier requests.
     func answer(_ message: some KafkaMessage, to context: RequestContext) {

@@ -20,7 +20,7 @@ public final class LoopMeter {
     /// Creates a meter with no measurements.
     public init() {}
 
-    // MARK: The clock
+    // MARK: Clock
 
     /// Whether to read the clock before the next request of a socket read: a request like the last
     /// one would be timed, or the work on a timed request has just ended.

@@ -93,7 +93,7 @@ final class ConnectionHandler: ChannelInboundHandler, ChannelOutboundHandler {
         close()
     }
 
-    // MARK: In
+    // MARK: Inbound
 
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
         guard !isClosing else { return }
@@ -214,7 +214,7 @@ final class ConnectionHandler: ChannelInboundHandler, ChannelOutboundHandler {
         tellMemory()
     }
 
-    // MARK: Out
+    // MARK: Outbound
 
     /// Queues a response for `flush`. Everything up to its last large record slice may be sent
     /// immediately.

@@ -57,7 +57,7 @@ final class LoopShell: @unchecked Sendable {
         eventLoop.askForScheduling(sliceNs: Self.sliceNs, log: log)
     }
 
-    // MARK: Events of connections
+    // MARK: Connection events
 
     func opened(
         _ handler: ConnectionHandler, listener: String, serves: APIListeners, clientAddress: String
@@ -121,7 +121,7 @@ final class LoopShell: @unchecked Sendable {
         drain()
     }
 
-    // MARK: Events of others
+    // MARK: External events
 
     /// Runs `event` on the loop's thread, unless the loop is shutting down. May be called from any
     /// thread.

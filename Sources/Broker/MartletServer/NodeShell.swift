@@ -164,7 +164,7 @@ final class NodeShell: @unchecked Sendable {
         done.unlock()
     }
 
-    // MARK: Effects of event loops
+    // MARK: Event loop effects
 
     /// Wakes delayed requests on their loops.
     func wake(_ tickets: [WaitTicket], except index: Int32?) {
@@ -224,7 +224,7 @@ final class NodeShell: @unchecked Sendable {
         }
     }
 
-    // MARK: Effects of the controller
+    // MARK: Controller effects
 
     /// Runs `work` on the controller's thread.
     func onController(_ work: @escaping @Sendable (NodeController) -> Void) {

@@ -67,7 +67,7 @@ final class PeerShell: @unchecked Sendable {
         eventLoop.execute { [self] in fold.take(core.quorumTraffic) }
     }
 
-    // MARK: Events of connections
+    // MARK: Connection events
 
     private func connected(_ id: PeerConnectionID, _ channel: any Channel) {
         guard connecting.remove(id) != nil else { return channel.close(promise: nil) }

@@ -94,7 +94,7 @@ package struct OutgoingConnection<Purpose> {
         return .negotiated(answer)
     }
 
-    // MARK: Logging in
+    // MARK: Authentication
 
     /// Starts authentication or re-authentication, and returns its first request.
     package mutating func logIn(
@@ -167,7 +167,7 @@ package struct OutgoingConnection<Purpose> {
         return try question(SaslAuthenticateRequest(authBytes: bytes), of: .saslAuthenticate)
     }
 
-    // MARK: Requests and answers
+    // MARK: Requests and responses
 
     /// Encodes a request frame, including its length prefix.
     ///

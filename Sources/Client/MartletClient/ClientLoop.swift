@@ -290,7 +290,7 @@ package final class ClientLoop<Machine: ClientMachine>: @unchecked Sendable {
         }
     }
 
-    // MARK: The end
+    // MARK: Shutdown
 
     /// Stops the client: pushes final metrics if the cluster has subscribed to them, applies `last`
     /// to the core, performs its effects and closes all connections.

@@ -66,7 +66,7 @@ package final class ClientMetrics {
         set("coordinator.assigned.partitions", measures.assignedPartitions)
     }
 
-    // MARK: Kinds of metrics
+    // MARK: Metric types
 
     private func count(_ name: String, _ amount: Int) {
         let counter = made(name, &counters) {

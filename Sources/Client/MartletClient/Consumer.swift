@@ -78,7 +78,7 @@ public final class Consumer: Sendable {
             })
     }
 
-    // MARK: What to read
+    // MARK: Subscription and assignment
 
     /// Replaces the assignment with these partitions. Previously assigned partitions keep their
     /// positions. New ones start at the group's committed offset, if any, or according to
@@ -171,7 +171,7 @@ public final class Consumer: Sendable {
         }.get()
     }
 
-    // MARK: Questions
+    // MARK: Queries
 
     /// Returns the partitions of a topic.
     ///

@@ -56,7 +56,7 @@ extension ConsumerEndings {
         finish?(ticket)
     }
 
-    // MARK: The end
+    // MARK: Shutdown
 
     func left() {
         let waiter = state.withLock { state in

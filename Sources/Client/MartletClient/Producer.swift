@@ -265,7 +265,7 @@ public final class Producer: Sendable {
         try await loop.clientInstanceID(timeout: timeout)
     }
 
-    // MARK: Ends
+    // MARK: Flush and close
 
     /// The fatal error that made this producer unusable, such as an authorization failure; `nil`
     /// while it is usable. A new producer may succeed.

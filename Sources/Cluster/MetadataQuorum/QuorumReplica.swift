@@ -73,7 +73,7 @@ public final class QuorumReplica {
         try load(logDirectory)
     }
 
-    // MARK: What it knows
+    // MARK: State
 
     /// The directory of the metadata log.
     public var directory: String { log.directory }
@@ -118,7 +118,7 @@ public final class QuorumReplica {
         return voters[id]?.endpoint(settings.listenerName)
     }
 
-    // MARK: What happens to it
+    // MARK: Events
 
     /// Starts the member. A sole voter is the leader when this returns.
     public func start(now: QuorumTime) throws(QuorumError) {
@@ -200,7 +200,7 @@ public final class QuorumReplica {
         tellLeadership()
     }
 
-    // MARK: What it keeps
+    // MARK: State transitions and effects
 
     func emit(_ effect: QuorumEffect) { effects.append(effect) }
 
@@ -256,7 +256,7 @@ public final class QuorumReplica {
     }
 }
 
-// MARK: - The log
+// MARK: - Log
 
 extension QuorumReplica {
     private func load(_ logDirectory: String) throws(QuorumError) {

@@ -146,7 +146,7 @@ extension PartitionReplica {
         return advanceHighWatermark(durability: durability)
     }
 
-    // MARK: Reading elsewhere (KIP-392)
+    // MARK: Reading from followers (KIP-392)
 
     /// Returns the in-sync followers that have `offset`, with their log end offsets, in the order
     /// of `replicas`.

@@ -29,7 +29,7 @@ struct ColumnType: Sendable {
         self.computedDefault = computedDefault ?? zero
     }
 
-    // MARK: By PostgreSQL's types
+    // MARK: Mapping by PostgreSQL type
 
     /// Returns nil for a type that records cannot represent; such columns are omitted.
     init?(_ oid: UInt32, _ modifier: Int32, _ types: PostgresTypes, _ forms: ValueForms) {

@@ -42,7 +42,7 @@ package struct SchemaRequests: Sendable {
         "Basic " + Base64.encode(Array(login.utf8))
     }
 
-    // MARK: What can be asked
+    // MARK: Queries
 
     /// Returns the schema with an ID.
     ///
@@ -98,7 +98,7 @@ package struct SchemaRequests: Sendable {
         return all
     }
 
-    // MARK: Answers
+    // MARK: Responses
 
     private static func id(in answer: JSONValue, _ subject: String) throws(DataError) -> Int32 {
         guard let id = answer["id"]?.integer.flatMap({ Int32(exactly: $0) }) else {

@@ -122,7 +122,7 @@ final class RegistryWriter: Sendable {
         }
     }
 
-    // MARK: The three steps
+    // MARK: Write steps
 
     private func begin() async throws(RegistryFailure) -> Producer {
         var writing = ProducerSettings(network: settings.network)

@@ -193,7 +193,7 @@ private struct MemberRun {
         return response
     }
 
-    // MARK: What must hold
+    // MARK: Invariants
 
     private mutating func look() {
         for effect in member.takeEffects() {

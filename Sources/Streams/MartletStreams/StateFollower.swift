@@ -50,7 +50,7 @@ final class StateFollower {
     /// The tasks that are restoring in order to become active.
     var beginning: Set<TaskID> { Set(wanted.keys) }
 
-    // MARK: Tasks come and go
+    // MARK: Task assignment and revocation
 
     func follow(_ task: RunningTask) throws {
         tasks[task.id] = task
@@ -109,7 +109,7 @@ final class StateFollower {
         try reader.assign(positions)
     }
 
-    // MARK: The changelogs
+    // MARK: Changelogs
 
     /// Applies new changelog records.
     ///

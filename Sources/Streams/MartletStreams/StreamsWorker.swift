@@ -83,7 +83,7 @@ final class StreamsWorker {
         admin = try Admin(AdminSettings(network: settings.network), logger: log)
     }
 
-    // MARK: The loop
+    // MARK: Main loop
 
     /// Runs until the application stops or removes this worker.
     ///

@@ -2,22 +2,23 @@ import ClusterSimulator
 import Dispatch
 import Foundation
 
-/// `simulate`: runs whole clusters under injected faults, determined by a seed.
+/// `simulate`: runs whole clusters with injected faults. A seed determines each run.
 ///
-///     simulate --minutes 3              random seeds for so long
-///     simulate --seeds 1...1000         these seeds
-///     simulate --alone --seeds 1...1000 the same with a single node in each
-///     simulate --short --jobs 2 …       with three to five nodes and little load, on two threads
-///     simulate --seed 42 --trace        one seed, with what happens
-///     simulate --seed 42 --dump log-0   the same, and what each node holds of a partition
-///     simulate --seed 42 --minimise     the least of it that fails, and how to replay that
+///     simulate --minutes 3              run random seeds for three minutes
+///     simulate --seeds 1...1000         run a range of seeds
+///     simulate --alone --seeds 1...1000 the same, with single-node clusters
+///     simulate --short --jobs 2 …       use three to five nodes and a light load, on two threads
+///     simulate --seed 42 --trace        run one seed and print its events
+///     simulate --seed 42 --dump log-0   the same, and print each node's replica of a partition
+///     simulate --seed 42 --minimise     find a minimal failing run and print how to replay it
 ///     simulate --seed 42 --without crash,group --faults 3,9
-///                                       a reduced run, as --minimise prints it
-///     simulate --operators …            with operators at work: reassignments, lost disks, …
-///     simulate --swift-clients …        with programs that have the production client
-///     simulate --streams …              with a stream-processing application alone
-///     simulate --marks --seeds 1...500  which rare paths are taken; fails when one never is
+///                                       replay a reduced run, as printed by --minimise
+///     simulate --operators …            add operator actions: reassignments, lost disks, …
+///     simulate --swift-clients …        add applications that use the production client
+///     simulate --streams …              run only a stream-processing application
+///     simulate --marks --seeds 1...500  report coverage of rare paths; fail if one is never taken
 ///     simulate --planted unsynced-ack --seeds 1...100 --times 3
+///                                       run until a planted bug is found 3 times (make planted)
 ///                                       until a planted bug is found so often (make planted)
 @main struct Simulate {
     static func main() {

@@ -48,7 +48,7 @@ public struct ProtobufWriter {
     /// Adds the fields of another message to this one.
     public mutating func append(_ other: ProtobufWriter) { bytes.append(contentsOf: other.bytes) }
 
-    // MARK: Numbers without a field, of which packed fields are made
+    // MARK: Untagged numbers for packed fields
 
     public mutating func append(fixed64 value: UInt64) {
         for shift in stride(from: 0, to: 64, by: 8) {

@@ -133,7 +133,7 @@ import Testing
     }
 }
 
-// MARK: The requests
+// MARK: Requests
 
 extension AuthorizationMatrixTests {
     fileprivate static let clients: [Case] = [

@@ -242,7 +242,7 @@ import Testing
         }
     }
 
-    // MARK: What goes wrong
+    // MARK: Failures
 
     /// Fails a few requests of each API, as a coordinator does that has just started or been
     /// replaced. The member retries.

@@ -203,7 +203,7 @@ final class TestCluster {
         return true
     }
 
-    // MARK: What to expect
+    // MARK: Expectations
 
     /// The id of the active controller, or `nil` unless exactly one is active.
     var active: Int32? {

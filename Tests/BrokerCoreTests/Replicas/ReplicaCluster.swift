@@ -77,7 +77,7 @@ final class ReplicaCluster {
     }
     func draw(_ bound: Int) -> Int { Int.random(in: 0..<bound, using: &random) }
 
-    // MARK: The controller
+    // MARK: Controller
 
     private func append(_ records: [MetadataRecord]) throws {
         guard !records.isEmpty else { return }
@@ -416,7 +416,7 @@ final class ReplicaCluster {
             TestClient.frame(request, version: version, correlation: 1), to: id, on: connection)
     }
 
-    // MARK: Looking
+    // MARK: Inspection
 
     /// Calls `body` with a broker's replica. The broker must be running.
     func withReplica<R>(

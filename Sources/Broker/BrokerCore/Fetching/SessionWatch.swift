@@ -33,7 +33,7 @@ final class SessionWatch {
         self.reader = reader
     }
 
-    // MARK: Stirring
+    // MARK: Change notifications
 
     /// Makes the next request read all partitions, because the cluster has changed.
     func viewChanged() { hasNewView = true }
@@ -74,7 +74,7 @@ final class SessionWatch {
         stirred.append(partition)
     }
 
-    // MARK: Passes
+    // MARK: Fetch passes
 
     /// Returns the partitions that a pass must read, in serving order, and marks all partitions as
     /// quiet.

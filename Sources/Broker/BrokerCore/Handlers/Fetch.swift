@@ -94,7 +94,7 @@ extension BrokerLoop {
         answer(state, found, context)
     }
 
-    // MARK: Data that is not in memory
+    // MARK: Uncached data
 
     /// Prefetches the records into memory off the event loop, which must not block on the disk.
     private func warm(
@@ -191,7 +191,7 @@ extension BrokerLoop {
         }
     }
 
-    // MARK: Answering
+    // MARK: Responses
 
     private func answer(
         _ state: PendingFetch, _ findings: FetchFindings, _ context: RequestContext

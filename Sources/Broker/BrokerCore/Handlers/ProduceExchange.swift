@@ -48,7 +48,7 @@ final class ProduceExchange {
     private var reasons: [Int: (message: String?, records: [RecordRejection])] = [:]
     private var waits: [Wait] = []
 
-    // MARK: The request
+    // MARK: Request
 
     /// Parses the request whose body starts at `start`.
     ///
@@ -98,7 +98,7 @@ final class ProduceExchange {
             && RecordBatchHeader.isTransactional(frame, at: records.lowerBound)
     }
 
-    // MARK: What becomes of it
+    // MARK: Outcome
 
     func succeed(_ place: Int, _ info: AppendInfo, logStartOffset: Offset) {
         partitions[place].baseOffset = info.baseOffset.rawValue
@@ -158,7 +158,7 @@ final class ProduceExchange {
         for wait in waits { wait.cell.locked { $0.cancelAwaitHighWatermark(ticket: ticket) } }
     }
 
-    // MARK: The answer
+    // MARK: Response
 
     /// Encodes the response body, including the current leaders of partitions that other brokers
     /// lead (KIP-951).

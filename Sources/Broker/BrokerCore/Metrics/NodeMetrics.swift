@@ -25,7 +25,7 @@ public struct NodeMetrics: Sendable {
     let traffic: Traffic
 
     /// - Parameters:
-    ///   - controller: the controller thread's recent reports, latest last; empty before the first.
+    ///   - controllers: recent controller thread reports, latest last; empty before the first.
     ///   - cleaner: `nil` before the first round of compaction.
     public init(
         view: BrokerView, loops: [LoopReport], controllers: [ControllerReport],

@@ -68,7 +68,7 @@ public final class ReplicaMoves: @unchecked Sendable {
         }
     }
 
-    // MARK: What others see
+    // MARK: Progress reporting
 
     /// Returns the progress of the copies in a log directory, ordered by partition.
     public func progress(in directory: String) -> [MoveProgress] {
@@ -95,7 +95,7 @@ public final class ReplicaMoves: @unchecked Sendable {
         locked { change(&move.state) }
     }
 
-    // MARK: Replicas to come
+    // MARK: Future replicas
 
     /// Remembers the directory in which to create a replica that does not exist yet.
     func prefer(_ directory: String, for partition: TopicPartition) {
@@ -112,7 +112,7 @@ public final class ReplicaMoves: @unchecked Sendable {
         locked { preferred.removeValue(forKey: partition) }
     }
 
-    // MARK: Ends
+    // MARK: Completion and cancellation
 
     /// Ends a move whose copy is no longer needed and renames the copy's directory for deletion.
     /// Returns the requests to wake.

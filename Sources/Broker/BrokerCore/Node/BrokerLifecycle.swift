@@ -232,7 +232,7 @@ extension NodeController {
         lifecycle.nextAttempt = now
     }
 
-    // MARK: Leaving
+    // MARK: Shutdown
 
     /// Requests a controlled shutdown, which moves this broker's leaderships, then resigns as the
     /// controller. `hasLeft` becomes `true` when that is done.

@@ -45,7 +45,7 @@ extension NodeController {
         }
     }
 
-    // MARK: What is committed
+    // MARK: Committed metadata
 
     /// Applies committed batches. Batches that this controller did not write are applied together,
     /// as one change.
@@ -157,7 +157,7 @@ extension NodeController {
         }
     }
 
-    // MARK: Who leads
+    // MARK: Leadership
 
     private func leadershipMoved(to leader: BrokerID?, _ epoch: LeaderEpoch) {
         let isSelf = leader == options.nodeID

@@ -6,7 +6,7 @@ import Replication
 
 /// Requests between this node and the other nodes of the quorum.
 extension NodeController {
-    // MARK: The active controller
+    // MARK: Active controller
 
     /// Passes a request to the active controller, or rejects it if this node is not the active
     /// controller.
@@ -59,7 +59,7 @@ extension NodeController {
         }
     }
 
-    // MARK: The quorum
+    // MARK: Quorum
 
     /// Hands a request of another node to this member of the quorum.
     func receive(_ message: QuorumMessage, version: Int16, for ticket: WaitTicket) {

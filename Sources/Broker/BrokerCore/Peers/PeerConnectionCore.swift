@@ -221,7 +221,7 @@ struct PeerConnectionCore {
         }
     }
 
-    // MARK: Sending and answers
+    // MARK: Requests and responses
 
     private mutating func sendWaiting(_ now: ClockReading) {
         guard !waiting.isEmpty, dialogue.inFlight.count < settings.maxInFlight else { return }

@@ -54,7 +54,7 @@ final class ReplicaFetcher: Resumable {
     /// The largest lag of any partition, in committed records.
     var lag: Int64 { partitions.values.reduce(0) { max($0, $1.lag) } }
 
-    // MARK: What to follow
+    // MARK: Followed partitions
 
     /// Adds the partitions that are new or have a new epoch, and drops those no longer in the plan.
     func adopt(_ plan: FetcherPlan, on loop: BrokerLoop) {
@@ -126,7 +126,7 @@ final class ReplicaFetcher: Resumable {
         changed.append(key)
     }
 
-    // MARK: Going on
+    // MARK: Resumption
 
     func resume(on loop: BrokerLoop, now: ClockReading) {
         if let restUntil, restUntil <= now.monotonicNs { self.restUntil = nil }
@@ -221,7 +221,7 @@ final class ReplicaFetcher: Resumable {
             .map(\.key)
     }
 
-    // MARK: Answers
+    // MARK: Responses
 
     private func answered(
         _ request: Int, _ outcome: PeerOutcome, of generation: Int, now: ClockReading,

@@ -28,7 +28,7 @@ final class NodeFold: @unchecked Sendable {
     /// How long consumer lag is tracked after the last metrics request, in ns.
     private static let watchNs: Int64 = 900_000_000_000
 
-    // MARK: In
+    // MARK: Input
 
     /// Stores an event loop's report. Must be called on that loop's thread.
     func take(_ report: LoopReport) {
@@ -108,7 +108,7 @@ final class NodeFold: @unchecked Sendable {
         lagLock.withLock { lags.readableSince(offset, in: partition) }
     }
 
-    // MARK: Out
+    // MARK: Output
 
     /// Returns the metrics of the node's threads, partitions and groups.
     func metrics(_ view: BrokerView, _ scheme: NamingScheme) -> [MetricFamily] {

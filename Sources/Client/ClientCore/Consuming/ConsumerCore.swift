@@ -103,7 +103,7 @@ public struct ConsumerCore: ClientMachine {
         return outputs
     }
 
-    // MARK: What to read
+    // MARK: Subscription and assignment
 
     /// Replaces the assignment. Previously assigned partitions keep their positions. New ones start
     /// at the committed offset if there is a group, and otherwise according to `auto.offset.reset`.
@@ -183,7 +183,7 @@ public struct ConsumerCore: ClientMachine {
         return nextGeneration
     }
 
-    // MARK: What the reader takes
+    // MARK: Record delivery
 
     /// Removes and returns the next chunk of a partition that is neither paused nor being revoked.
     public mutating func takeChunk() -> FetchedChunk? {
@@ -256,7 +256,7 @@ public struct ConsumerCore: ClientMachine {
         chunks.removeAll(where: isUnwanted)
     }
 
-    // MARK: Questions
+    // MARK: Queries
 
     /// Looks up offsets by timestamp in ms (-1 for the end, -2 for the beginning). The result is an
     /// `offsets` output.

@@ -125,7 +125,7 @@ extension ConsumerCore {
             now: now)
     }
 
-    // MARK: Answers
+    // MARK: Responses
 
     private mutating func takeFetch(
         _ completion: Completion<Tag>, from broker: BrokerID, _ now: ClientInstant

@@ -79,7 +79,7 @@ struct ConsumerGroup {
 }
 
 extension ConsumerCore {
-    // MARK: What the user does
+    // MARK: User operations
 
     /// Subscribes as a member of the group, replacing the previous assignment.
     ///
@@ -128,7 +128,7 @@ extension ConsumerCore {
         return group.member.hasEnded || !group.member.mayBeKnown
     }
 
-    // MARK: The clock
+    // MARK: Timers
 
     mutating func advanceGroup(_ now: ClientInstant) {
         guard let settings = group?.settings else { return }
@@ -182,7 +182,7 @@ extension ConsumerCore {
         }
     }
 
-    // MARK: Answers
+    // MARK: Responses
 
     mutating func take(_ call: GroupCall, _ completion: Completion<Tag>, _ now: ClientInstant) {
         do throws(Member.Failure) {
@@ -209,7 +209,7 @@ extension ConsumerCore {
         }
     }
 
-    // MARK: Partitions come and go
+    // MARK: Partition assignment and revocation
 
     /// Adds partitions to the assignment. They start at the group's committed offsets.
     mutating func add(_ ids: [TopicPartition], _ now: ClientInstant) {

@@ -175,7 +175,7 @@ package struct GroupMember<Tag> {
         return nil
     }
 
-    // MARK: The coordinator
+    // MARK: Coordinator
 
     /// Returns the coordinator if it is ready for a request. Otherwise starts discovering it or
     /// connecting to it.

@@ -161,7 +161,7 @@ extension GroupMember {
         }
     }
 
-    // MARK: Look-ups
+    // MARK: Lookups
 
     private mutating func sendFetch(
         _ index: Int, to node: NodeKey, _ network: inout Network<Tag>, _ now: ClientInstant

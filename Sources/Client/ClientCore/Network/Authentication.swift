@@ -109,7 +109,7 @@ extension Network {
         refuse(key, ClientError(fault, of: key), now: now)
     }
 
-    // MARK: Refusals
+    // MARK: Authentication failures
 
     /// Closes the connection after a security failure that a retry is unlikely to fix. The client
     /// still reconnects, because credentials and certificates change, but waiting callers can fail

@@ -63,7 +63,7 @@ public struct ClientTelemetry: Sendable {
         if !isEnabled { failure = .invalidState("enable.metrics.push is false") }
     }
 
-    // MARK: What the shell asks
+    // MARK: Shell interface
 
     /// Registers a wait for the client instance id. `takeAnswers` returns the result.
     public mutating func waitForInstanceID(_ id: UInt64, until deadline: ClientInstant) {
@@ -103,7 +103,7 @@ public struct ClientTelemetry: Sendable {
     /// Whether the final push is still pending.
     public private(set) var isFinishing = false
 
-    // MARK: The clock
+    // MARK: Timers
 
     /// Returns the request that is due, if any.
     func due(_ now: ClientInstant) -> Request? {
@@ -133,7 +133,7 @@ public struct ClientTelemetry: Sendable {
         return wake
     }
 
-    // MARK: Requests and answers
+    // MARK: Requests and responses
 
     enum Request: Sendable, Equatable {
         case subscription

@@ -100,7 +100,7 @@ struct MetricLedger: Sendable {
         samples = [:]
     }
 
-    // MARK: Taking in
+    // MARK: Recording
 
     private mutating func count(_ measures: ClientMeasures) {
         func add(_ name: String, _ amount: Int, _ totals: inout [String: Int]) {
@@ -177,7 +177,7 @@ struct MetricLedger: Sendable {
         samples[key, default: Samples()].add(value)
     }
 
-    // MARK: Giving out
+    // MARK: Collection
 
     private var prefix: String { "org.apache.kafka.\(kind.rawValue)." }
 

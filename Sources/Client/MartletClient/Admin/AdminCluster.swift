@@ -182,7 +182,7 @@ extension Admin {
         }
     }
 
-    // MARK: The metadata quorum
+    // MARK: Metadata quorum
 
     /// Describes the voters and observers of the metadata quorum.
     public func describeQuorum() async throws(ClientError) -> QuorumDescription {

@@ -160,7 +160,7 @@ extension Admin {
         }
     }
 
-    // MARK: Access control lists
+    // MARK: ACLs
 
     /// Returns the ACLs that match the filter.
     public func describeACLs(_ filter: AccessRule) async throws(ClientError) -> [AccessRule] {

@@ -167,7 +167,7 @@ private struct RuledResource: Hashable, Comparable {
     }
 }
 
-// MARK: On the wire and in the log
+// MARK: Wire and log formats
 
 extension ACLFilter {
     /// Creates a filter from protocol codes, where 1 means ANY.

@@ -52,7 +52,7 @@ public final class GroupMachine: CoordinatorMachine {
         offsets.end(marker.producerID, isCommit: marker.marker.isCommit)
     }
 
-    // MARK: Life
+    // MARK: Lifecycle
 
     public func loaded(_ now: Moment) {
         // Martlet 0.1.0 could delete a group but write the tombstones of its offsets under a

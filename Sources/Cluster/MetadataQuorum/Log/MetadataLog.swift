@@ -120,7 +120,7 @@ final class MetadataLog {
         return found == epoch ? min(ownEnd, end) : ownEnd
     }
 
-    // MARK: Changing
+    // MARK: Updates
 
     func append(_ bytes: [UInt8]) throws(QuorumError) {
         do throws(AppendError) {

@@ -99,7 +99,7 @@ extension QuorumReplica {
         RemoveRaftVoterResponse(errorCode: error.rawValue, errorMessage: reason)
     }
 
-    // MARK: The new voter
+    // MARK: New voter
 
     /// Sends ApiVersions to the new voter. Only version 4 and later list features whose minimum
     /// level is 0, such as `kraft.version`.
@@ -151,7 +151,7 @@ extension QuorumReplica {
         endVoterChange(role, .requestTimedOut, "The new voter does not answer.")
     }
 
-    // MARK: The end of a change
+    // MARK: Change completion
 
     func finishVoterChange(_ role: LeaderRole, _ highWatermark: Offset) {
         guard let offset = role.change?.offset, highWatermark > offset else { return }

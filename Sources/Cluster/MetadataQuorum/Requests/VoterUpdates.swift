@@ -4,7 +4,7 @@ import KafkaWire
 /// Keeps a member's own entry in the voter set current (KIP-853, KIP-1186), on both the member's
 /// and the leader's side.
 extension QuorumReplica {
-    // MARK: The member's side
+    // MARK: Member side
 
     /// Reports changed listeners or versions to the leader, or joins the voters if auto-join is
     /// enabled.
@@ -91,7 +91,7 @@ extension QuorumReplica {
         }
     }
 
-    // MARK: The leader's side
+    // MARK: Leader side
 
     func updateVoter(_ request: UpdateRaftVoterRequest) throws(QuorumError)
         -> UpdateRaftVoterResponse

@@ -115,7 +115,7 @@ extension QuorumReplica {
         return request
     }
 
-    // MARK: Answers
+    // MARK: Responses
 
     func take(_ response: FetchResponse, in body: [UInt8]) throws(QuorumError) -> Bool {
         guard response.errorCode == KafkaError.none.rawValue,

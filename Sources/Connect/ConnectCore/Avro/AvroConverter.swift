@@ -27,7 +27,7 @@ struct AvroConverter: Converter {
         texts = RecentItems(limit: RegistryLink.limit)
     }
 
-    // MARK: To Kafka
+    // MARK: Serialization
 
     mutating func fromConnect(
         topic: String, _ data: SchemaAndValue
@@ -55,7 +55,7 @@ struct AvroConverter: Converter {
         return bytes
     }
 
-    // MARK: From Kafka
+    // MARK: Deserialization
 
     mutating func toConnect(topic: String, _ bytes: [UInt8]?) throws(DataError) -> SchemaAndValue {
         guard let bytes else { return .null }
@@ -68,7 +68,7 @@ struct AvroConverter: Converter {
         return try reader.read(bytes, from: start)
     }
 
-    // MARK: The registry
+    // MARK: Schema Registry
 
     mutating func takeLookup() -> SchemaLookup? { link.takeLookup() }
 

@@ -91,7 +91,7 @@ struct AvroForm {
         if let logical { members["logicalType"] = .string(logical) }
     }
 
-    // MARK: Types with names
+    // MARK: Named types
 
     private static func relative(_ name: String, to namespace: String) -> String {
         let prefix = namespace + "."

@@ -21,7 +21,7 @@ struct JSONSchemaConverter: Converter {
         texts = RecentItems(limit: RegistryLink.limit)
     }
 
-    // MARK: To Kafka
+    // MARK: Serialization
 
     mutating func fromConnect(
         topic: String, _ data: SchemaAndValue
@@ -43,7 +43,7 @@ struct JSONSchemaConverter: Converter {
         return MessagePrefix(schemaID: target.id).bytes + writer.bytes
     }
 
-    // MARK: From Kafka
+    // MARK: Deserialization
 
     mutating func toConnect(topic: String, _ bytes: [UInt8]?) throws(DataError) -> SchemaAndValue {
         guard let bytes else { return .null }
@@ -70,7 +70,7 @@ struct JSONSchemaConverter: Converter {
             made, try JSONSchemaDataReader.read(json, made, byteCount: bytes.count))
     }
 
-    // MARK: The registry
+    // MARK: Schema Registry
 
     mutating func takeLookup() -> SchemaLookup? { link.takeLookup() }
 

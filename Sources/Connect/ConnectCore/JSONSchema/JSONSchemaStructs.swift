@@ -208,7 +208,7 @@ struct JSONSchemaStructs {
         return builder
     }
 
-    // MARK: All of several schemas
+    // MARK: Schema composition (allOf)
 
     /// Converts `allOf` to one struct with the properties of all parts. If there are none, uses the
     /// most specific part.

@@ -26,7 +26,7 @@ struct ProtobufConverter: Converter {
         forms = RecentItems(limit: RegistryLink.limit)
     }
 
-    // MARK: To Kafka
+    // MARK: Serialization
 
     mutating func fromConnect(
         topic: String, _ data: SchemaAndValue
@@ -53,7 +53,7 @@ struct ProtobufConverter: Converter {
         return MessagePrefix(schemaID: target.id, messageIndexes: indexes).bytes + message.bytes
     }
 
-    // MARK: From Kafka
+    // MARK: Deserialization
 
     mutating func toConnect(topic: String, _ bytes: [UInt8]?) throws(DataError) -> SchemaAndValue {
         guard let bytes else { return .null }
@@ -83,7 +83,7 @@ struct ProtobufConverter: Converter {
         return try reader.read(bytes, from: start)
     }
 
-    // MARK: The registry
+    // MARK: Schema Registry
 
     mutating func takeLookup() -> SchemaLookup? { link.takeLookup() }
 

@@ -230,7 +230,7 @@ private struct MessageDecoder {
         }
     }
 
-    // MARK: Types that come with Protobuf
+    // MARK: Well-known types
 
     /// Returns a message's varint fields by field number, and the bytes of field 1.
     private static func parts(

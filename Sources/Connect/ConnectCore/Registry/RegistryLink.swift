@@ -73,7 +73,7 @@ struct RegistryLink: Sendable {
 
     func subject(ofTopic topic: String) -> String { "\(topic)-\(isKey ? "key" : "value")" }
 
-    // MARK: Questions
+    // MARK: Queries
 
     /// Returns the id to write data of a schema with. Throws until the lookup has completed.
     mutating func target(of text: String, under subject: String) throws(DataError) -> Target {
@@ -103,7 +103,7 @@ struct RegistryLink: Sendable {
 
     mutating func takeLookup() -> SchemaLookup? { lookup.take() }
 
-    // MARK: Answers
+    // MARK: Responses
 
     /// Applies the result of a lookup.
     ///

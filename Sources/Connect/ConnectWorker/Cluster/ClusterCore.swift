@@ -50,7 +50,7 @@ public struct ClusterCore: Sendable {
 
     public init(workerID: String) { self.workerID = workerID }
 
-    // MARK: The config topic
+    // MARK: Config topic
 
     /// Marks the end of the initial replay of the config topic. Later records are live changes.
     public mutating func begin() { isLive = true }
@@ -133,7 +133,7 @@ public struct ClusterCore: Sendable {
         return status
     }
 
-    // MARK: The group
+    // MARK: Group
 
     /// Whether this worker is the group's leader.
     public var isLeader: Bool { assignment?.leadership != nil }
@@ -158,7 +158,7 @@ public struct ClusterCore: Sendable {
         next = GroupAssignment(number: number, share: WorkerShare(), generation: -1)
     }
 
-    // MARK: What the worker has to tell
+    // MARK: Status reporting
 
     /// Publishes the changed task configs of a connector that has started.
     public mutating func publish(_ change: ConfigChange, number: UInt64) {
@@ -175,7 +175,7 @@ public struct ClusterCore: Sendable {
         tell(.topic(topic, connector: task.connector, found: (task.number, atMs)))
     }
 
-    // MARK: What follows
+    // MARK: Reconciliation
 
     /// Returns the effects to perform, in order. Call it after every change to the worker.
     public mutating func update(_ worker: inout WorkerCore) -> [Effect] {

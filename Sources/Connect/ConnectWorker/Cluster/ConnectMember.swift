@@ -74,7 +74,7 @@ package struct ConnectMember: ClientMachine {
                 heartbeatInterval: settings.heartbeatInterval), tag: { $0 })
     }
 
-    // MARK: What the owner does
+    // MARK: Owner operations
 
     /// Updates the config topic's contents and read offset. The first call lets the member join.
     package mutating func know(_ catalog: ClusterCatalog) {
@@ -96,7 +96,7 @@ package struct ConnectMember: ClientMachine {
         nextWake = nil
     }
 
-    // MARK: The clock
+    // MARK: Timers
 
     package mutating func advance(now: ClientInstant) {
         repeat {
@@ -187,7 +187,7 @@ package struct ConnectMember: ClientMachine {
         try member.assign(shares, at: node, &network, now)
     }
 
-    // MARK: Answers
+    // MARK: Responses
 
     private mutating func take(_ completion: Completion<GroupCall>, _ now: ClientInstant) {
         do throws(Member.Failure) {
@@ -238,7 +238,7 @@ package struct ConnectMember: ClientMachine {
         outputs.append(.failed(error))
     }
 
-    // MARK: What all machines have
+    // MARK: Common state machine interface
 
     package var telemetry: ClientTelemetry {
         get { network.telemetry }

@@ -86,7 +86,7 @@ public struct WorkerCore: Sendable {
         return lastNumber
     }
 
-    // MARK: What is wanted
+    // MARK: Desired state
 
     /// Applies a change. Changes to unknown connectors are ignored.
     public mutating func apply(_ change: ConfigChange) {
@@ -206,7 +206,7 @@ public struct WorkerCore: Sendable {
         settle(name)
     }
 
-    // MARK: What has happened
+    // MARK: Events
 
     /// Reports a connector's task configs, or its failure to start.
     ///
@@ -272,7 +272,7 @@ public struct WorkerCore: Sendable {
         return tasks[id.number]
     }
 
-    // MARK: From what is to what is wanted
+    // MARK: Reconciliation
 
     private mutating func settle(_ name: String) {
         guard let connector = connectors[name] else { return }

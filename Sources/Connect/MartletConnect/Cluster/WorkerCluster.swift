@@ -121,7 +121,7 @@ final class WorkerCluster: Sendable {
         await offsets.close()
     }
 
-    // MARK: What the core wants done
+    // MARK: Core effects
 
     private func run() async {
         for await effect in worker.clusterEffects.stream {
@@ -199,7 +199,7 @@ final class WorkerCluster: Sendable {
         }
     }
 
-    // MARK: What the leader does
+    // MARK: Leader operations
 
     /// Writes changes to the config topic, and waits until this worker has applied them.
     func write(_ changes: ConnectWorker.ConfigChange...) async throws {

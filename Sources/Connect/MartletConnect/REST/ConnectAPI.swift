@@ -63,7 +63,7 @@ final class ConnectAPI: Sendable {
         }
     }
 
-    // MARK: What there is
+    // MARK: Queries
 
     private func read(_ route: APIRoute) throws(APIError) -> Answer {
         switch route {
@@ -166,7 +166,7 @@ final class ConnectAPI: Sendable {
         }
     }
 
-    // MARK: What it does
+    // MARK: Actions
 
     /// Applies a config change. In standalone mode, waits until the connector has settled.
     func make(_ change: ConnectWorker.ConfigChange, _ name: String) async throws(APIError) {

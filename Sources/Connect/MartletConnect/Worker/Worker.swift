@@ -48,7 +48,7 @@ final class Worker: Sendable {
 
     private var log: Logger { environment.log }
 
-    // MARK: The core
+    // MARK: Core
 
     /// Calls the core and enqueues the resulting effects.
     @discardableResult

@@ -54,7 +54,7 @@ struct PolledType {
         }
     }
 
-    // MARK: Numbers and texts
+    // MARK: Numbers and strings
 
     private static func string(_ text: ArraySlice<UInt8>) -> String {
         String(decoding: text, as: UTF8.self)

@@ -44,7 +44,7 @@ struct TablePoll {
     /// A description for log and error messages.
     var name: String { table.map { "the table \($0)" } ?? "the query" }
 
-    // MARK: The statement
+    // MARK: Statement
 
     /// Returns the SELECT for the new rows.
     ///

@@ -73,7 +73,7 @@ actor ChunkReader {
         return outcome
     }
 
-    // MARK: Marks
+    // MARK: Watermarks
 
     private static var time: String {
         let now = WallClock.microseconds

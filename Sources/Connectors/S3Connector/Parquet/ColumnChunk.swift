@@ -158,7 +158,7 @@ struct ColumnChunk {
         return header + body
     }
 
-    // MARK: The end
+    // MARK: Finalization
 
     /// Finishes the chunk and returns its bytes and metadata.
     mutating func end() throws(CompressionError) -> (bytes: [UInt8], summary: Summary) {

@@ -43,7 +43,7 @@ struct AvroParser: FileParser {
         return records
     }
 
-    // MARK: Parts of a file
+    // MARK: File structure
 
     private static func header(_ cursor: inout Cursor) throws -> Header {
         guard try cursor.take(4) == Array("Obj\u{1}".utf8) else {

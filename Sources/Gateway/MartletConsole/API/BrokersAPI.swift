@@ -107,7 +107,7 @@ extension ConsoleAPI {
             })
     }
 
-    // MARK: Changing
+    // MARK: Updates
 
     /// Reassigns a partition. Without `replicas`, cancels the reassignment in progress.
     private func reassign(_ body: BodyFields) async throws -> ConnectValue {

@@ -123,7 +123,7 @@ extension ConsoleAPI {
         return .map(answer)
     }
 
-    // MARK: Changing
+    // MARK: Updates
 
     private func plan(_ call: ConsoleCall) async throws -> ConnectValue {
         let plan = try OffsetPlan(call.body)

@@ -106,7 +106,7 @@ extension ConsoleAPI {
             })
     }
 
-    // MARK: Changing
+    // MARK: Updates
 
     private func createTopic(_ body: BodyFields) async throws -> ConnectValue {
         let name = try body.text("name")

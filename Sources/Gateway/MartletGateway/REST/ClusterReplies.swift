@@ -33,7 +33,7 @@ extension RESTService {
         }
     }
 
-    // MARK: Access rules
+    // MARK: ACLs
 
     func acl(_ operation: ACLOperations, _ call: Call) async throws -> Answer {
         let resources = try await resources(call)

@@ -78,7 +78,7 @@ actor ConsumerInstance {
         stopObserving = authentication.observe { _ in onRejection() }
     }
 
-    // MARK: What to read
+    // MARK: Subscription and assignment
 
     private func made() throws(ClientError) -> SharingConsumer {
         guard !isClosed else { throw .invalidState("the consumer instance was deleted") }

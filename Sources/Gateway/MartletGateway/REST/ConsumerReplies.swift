@@ -92,7 +92,7 @@ extension RESTService {
             ]))
     }
 
-    // MARK: What to read
+    // MARK: Subscription and assignment
 
     private func choose(
         _ operation: ConsumerOperation, _ instance: ConsumerInstance, _ call: Call

@@ -144,7 +144,7 @@ final class RESTService: Sendable {
         }
     }
 
-    // MARK: The cluster
+    // MARK: Cluster
 
     /// Returns the builder of v3 responses. Throws 404 if the path names a different cluster.
     func resources(_ call: Call) async throws -> Resources {

@@ -91,7 +91,7 @@ extension Route {
         .init("validate_only", .flag, "Only check whether it could be done"),
     ])
 
-    // MARK: Access rules
+    // MARK: ACLs
 
     private static let rule = Shape.object([
         .init("resource_type", .choice(ACLFields.resources), isRequired: true),

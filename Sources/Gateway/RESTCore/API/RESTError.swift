@@ -74,7 +74,7 @@ extension RESTError {
     }
 }
 
-// MARK: What Kafka says
+// MARK: Kafka errors
 
 extension RESTError {
     /// Converts a Kafka client error to its REST equivalent.

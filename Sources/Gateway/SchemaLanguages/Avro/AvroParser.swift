@@ -111,7 +111,7 @@ struct AvroParser {
         return .union(types)
     }
 
-    // MARK: Types with a name
+    // MARK: Named types
 
     private mutating func define(
         _ kind: String, _ object: JSONObject, in namespace: String, at place: String, depth: Int

@@ -168,7 +168,7 @@ package enum ProtobufNumber {
     static func json(data: [UInt8]) -> JSONValue { .string(Base64.encode(data)) }
 }
 
-// MARK: Whole numbers
+// MARK: Integers
 
 extension ProtobufNumber {
     /// Encodes an integer, truncated to the width of its type.

@@ -71,7 +71,7 @@ extension ProtobufCodec {
         }
     }
 
-    // MARK: Any: a message of any type, with the name of that
+    // MARK: `Any` messages
 
     private func any(
         _ value: JSONValue, _ budget: SchemaBudget

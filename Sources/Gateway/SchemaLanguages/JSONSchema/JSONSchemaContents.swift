@@ -57,7 +57,7 @@ extension JSONSchemaComparison {
             "\(keyword) is \(new) in the \(roles.reader) schema, \(old) in the \(roles.writer) one")
     }
 
-    // MARK: Properties that only one schema has
+    // MARK: Properties in only one schema
 
     /// Checks a property that only the old schema declares.
     private mutating func removed(
@@ -187,7 +187,7 @@ extension JSONSchemaComparison {
         return found
     }
 
-    // MARK: What is not named
+    // MARK: Additional and unevaluated properties
 
     private mutating func compareRest(
         _ old: JSONSchemaNode.Rest, _ new: JSONSchemaNode.Rest, _ keyword: String, _ rule: String,

@@ -159,7 +159,7 @@ extension RegistryState {
         return []
     }
 
-    // MARK: Look-ups by schema
+    // MARK: Lookups by schema
 
     /// Returns the version of a subject that has this content.
     private func registered(

@@ -159,7 +159,7 @@ package struct RegistryState: Sendable {
         }
     }
 
-    // MARK: Look-ups
+    // MARK: Lookups
 
     static func place(of reference: SchemaReference, in subject: SubjectName) -> SchemaPlace {
         SchemaPlace(subject: subject.reference(reference.subject), version: reference.version)

@@ -71,7 +71,7 @@ final class ClusterChecker {
         newest.image.topics[key.topic]?[key.partition]?.leader
     }
 
-    // MARK: While it runs
+    // MARK: Runtime checks
 
     /// Checks an image of the committed metadata that a node has published.
     func published(_ view: BrokerView, by node: Int32) {
@@ -184,7 +184,7 @@ final class ClusterChecker {
             partition]
     }
 
-    // MARK: In the end
+    // MARK: Final checks
 
     /// Whether the cluster has recovered: all nodes have the newest metadata, each partition has a
     /// leader and all of its replicas in sync.

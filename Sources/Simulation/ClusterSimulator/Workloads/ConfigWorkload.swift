@@ -75,7 +75,7 @@ final class ConfigWorkload {
         ConfigSet([key.name: value]).value(key.name)?.description ?? value
     }
 
-    // MARK: In the end
+    // MARK: Final checks
 
     var obstacle: String? { client.inFlight > 0 ? "a change of configs is not answered" : nil }
 

@@ -54,7 +54,7 @@ final class GroupWorkload {
                 + members.map(\.state).joined(separator: ", ")
     }
 
-    // MARK: What members tell
+    // MARK: Member events
 
     func heard(_ member: String, of node: Int32) { coordinators[member] = node }
 

@@ -42,7 +42,7 @@ final class MoveWorkload {
         }
     }
 
-    // MARK: In the end
+    // MARK: Final checks
 
     var obstacle: String? {
         for node in world.nodes {

@@ -112,7 +112,7 @@ final class ReassignmentWorkload {
         beliefs[key] = belief
     }
 
-    // MARK: In the end
+    // MARK: Final checks
 
     /// Returns whether the controller may have added replicas to a partition for which no plan is
     /// known to be in effect.

@@ -56,7 +56,7 @@ final class SwiftCopyWorkload {
         }
     }
 
-    // MARK: Life
+    // MARK: Lifecycle
 
     private func begin() {
         generation += 1

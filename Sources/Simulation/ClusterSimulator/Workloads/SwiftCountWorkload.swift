@@ -84,7 +84,7 @@ final class SwiftCountWorkload {
         }
     }
 
-    // MARK: What a world asks
+    // MARK: Simulation queries
 
     /// The instance's tasks once all their input is counted and committed; empty until then.
     var idleTasks: Set<TaskID> {
@@ -112,7 +112,7 @@ final class SwiftCountWorkload {
         Set((0..<2).flatMap { part in (0..<partitions).map { TaskID(part: part, partition: $0) } })
     }
 
-    // MARK: Life
+    // MARK: Lifecycle
 
     private func begin() {
         generation += 1
@@ -206,7 +206,7 @@ final class SwiftCountWorkload {
         }
     }
 
-    // MARK: Tasks come and go
+    // MARK: Task assignment and revocation
 
     /// The committed offsets and changelog end offsets of the tasks being initialized.
     private var found: [TopicPartition: CommittedOffset] = [:]

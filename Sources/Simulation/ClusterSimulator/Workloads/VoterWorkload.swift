@@ -136,7 +136,7 @@ final class VoterWorkload {
         pause()
     }
 
-    // MARK: In the end
+    // MARK: Final checks
 
     var obstacle: String? {
         if !isSettled { return "not every controller votes" }

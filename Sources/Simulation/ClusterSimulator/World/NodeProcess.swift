@@ -354,7 +354,7 @@ final class NodeProcess {
         }
     }
 
-    // MARK: The flush thread
+    // MARK: Flush thread
 
     private func flushDue() {
         guard !isFlushing else { return }
@@ -487,7 +487,7 @@ final class NodeProcess {
         }
     }
 
-    // MARK: The end
+    // MARK: Shutdown
 
     /// Breaks retain cycles after the process has ended.
     func letGo() {

@@ -87,7 +87,7 @@ final class SimulatedConnection {
     /// Whether the client has not closed the connection and it has not been lost or reset.
     var isOpen: Bool { hasClient && !isReset }
 
-    // MARK: The side that connects
+    // MARK: Client side
 
     func open() { put(.open, ask) }
 
@@ -103,7 +103,7 @@ final class SimulatedConnection {
         put(.close("the other side closed it"), ask)
     }
 
-    // MARK: The side that accepts
+    // MARK: Server side
 
     /// Sends a response. `nil` means that the response is unreadable, and closes the connection.
     func answered(_ bytes: [UInt8]?) {

@@ -73,7 +73,7 @@ final class SimulatedNode {
     var isOff: Bool { !hasPower }
     var name: String { "node \(id)" }
 
-    // MARK: Life
+    // MARK: Lifecycle
 
     /// Starts a process. A failure to start from the log directories is a violation.
     func start() {
@@ -220,7 +220,7 @@ final class SimulatedNode {
         world.scheduler.after(delay) { [self] in run(generation, action) }
     }
 
-    // MARK: Surroundings
+    // MARK: Environment
 
     func makeSurroundings() -> NodeSurroundings {
         let node = UncheckedReference(self)

@@ -83,7 +83,7 @@ final class SimulatedWorld {
         if violations.count < 10 { violations.append(text) }
     }
 
-    // MARK: Life
+    // MARK: Lifecycle
 
     /// Formats the machines as a cluster and starts them.
     func start() {

@@ -103,7 +103,7 @@ public struct CleaningSchedule: Sendable {
         }
     }
 
-    // MARK: Logs that cannot be cleaned
+    // MARK: Uncleanable logs
 
     /// Excludes the log from cleaning after a permanent failure.
     public mutating func markUncleanable(_ partition: TopicPartition, reason: String) {

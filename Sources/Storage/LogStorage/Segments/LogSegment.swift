@@ -149,7 +149,7 @@ final class LogSegment {
         if let aborted { body(aborted.file) }
     }
 
-    // MARK: Lookups that do not wait for the disk
+    // MARK: Non-blocking lookups
 
     /// Records a cache miss for the log data at `position`, and returns the error to throw.
     func notCached(_ file: any StorageFile, _ position: Int) -> FileError {

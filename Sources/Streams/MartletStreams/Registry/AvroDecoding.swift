@@ -18,7 +18,7 @@ struct AvroDecoding: Decoder {
     let codingPath: [any CodingKey]
     let userInfo: [CodingUserInfoKey: Any] = [:]
 
-    /// - Parameter value: the data, with union branches tagged by name.
+    /// - Parameter json: the data, with union branches tagged by name.
     static func value<Value: Decodable>(
         _ json: JSONValue, written schema: AvroSchema, read own: AvroSchema
     ) throws -> Value {

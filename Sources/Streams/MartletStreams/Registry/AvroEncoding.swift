@@ -72,7 +72,7 @@ final class AvroEncoding: Encoder {
         return .object(JSONObject([(kind.rawValue, json)]))
     }
 
-    // MARK: The result
+    // MARK: Result
 
     private func json() throws -> JSONValue {
         if let failure { throw failure }

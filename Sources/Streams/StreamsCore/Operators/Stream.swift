@@ -54,7 +54,7 @@ public struct Stream<Key: Sendable, Value: Sendable> {
         then(what, key: key, value: format ?? (value as? Format<NewValue>), body)
     }
 
-    // MARK: One record at a time
+    // MARK: Per-record operations
 
     /// Keeps the records for which `isWanted` returns true.
     @inlinable public func filter(
@@ -107,7 +107,7 @@ public struct Stream<Key: Sendable, Value: Sendable> {
             processor: processor)
     }
 
-    // MARK: Other keys
+    // MARK: Rekeying
 
     /// Assigns a new key to each record.
     ///
@@ -143,7 +143,7 @@ public struct Stream<Key: Sendable, Value: Sendable> {
         return stream
     }
 
-    // MARK: Several streams
+    // MARK: Multiple streams
 
     /// Merges two streams, in timestamp order among the records that are available.
     @inlinable public func merge(_ other: Stream) -> Stream {
@@ -166,7 +166,7 @@ public struct Stream<Key: Sendable, Value: Sendable> {
         (filter(isFirst), filter { try !isFirst($0) })
     }
 
-    // MARK: Where it goes
+    // MARK: Sinks
 
     /// Writes the records to a topic.
     @inlinable public func to(_ topic: Topic<Key, Value>) {

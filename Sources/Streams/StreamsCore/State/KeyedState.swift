@@ -99,7 +99,7 @@
         }
     }
 
-    // MARK: The changelog
+    // MARK: Changelog
 
     @inlinable var keyEncoding: KeyEncoding? { keys.keyEncoding }
 

@@ -100,7 +100,7 @@
         return members[count - 1].object
     }
 
-    // MARK: Letting go
+    // MARK: Memory release
 
     /// Removes matching objects by scanning all of them. Removing a single object is not supported.
     @inlinable mutating func removeAll(where isGone: (Object) -> Bool) {

@@ -76,7 +76,7 @@ public struct StateChanges: Sendable {
         }
     }
 
-    // MARK: By index, in the order in which they were made
+    // MARK: Indexed access in insertion order
 
     var indices: Range<Int> { places.indices }
 

@@ -191,7 +191,7 @@ import KafkaWire
         return all.map { ($0.key, $0.entry) }
     }
 
-    // MARK: The changelog
+    // MARK: Changelog
 
     @inlinable var keyEncoding: KeyEncoding? {
         guard let encoding = keys.keyEncoding else { return nil }

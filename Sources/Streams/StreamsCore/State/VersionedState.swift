@@ -144,7 +144,7 @@ import KafkaWire
         return count
     }
 
-    // MARK: The changelog
+    // MARK: Changelog
 
     @inlinable var keyEncoding: KeyEncoding? { keys.keyEncoding }
 

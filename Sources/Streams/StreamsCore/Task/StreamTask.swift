@@ -256,7 +256,7 @@ public final class StreamTask {
         }
     }
 
-    // MARK: What comes out
+    // MARK: Output
 
     /// Removes and returns the records to send, in order.
     public func takeOutputs() -> [ProducerRecord] { context.takeOutputs() }

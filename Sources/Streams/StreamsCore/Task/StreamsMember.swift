@@ -69,7 +69,7 @@ package struct StreamsMember: ClientMachine {
         member = GroupMember(.init(groupID: topology.name, kind: .coordinated), tag: { $0 })
     }
 
-    // MARK: What the owner does
+    // MARK: Owner operations
 
     /// Reports the tasks that the member currently owns.
     package mutating func own(_ tasks: TaskShare) { owned = tasks }
@@ -102,7 +102,7 @@ package struct StreamsMember: ClientMachine {
         nextWake = nil
     }
 
-    // MARK: The clock
+    // MARK: Timers
 
     package mutating func advance(now: ClientInstant) {
         repeat {
@@ -153,7 +153,7 @@ package struct StreamsMember: ClientMachine {
         return request
     }
 
-    // MARK: Answers
+    // MARK: Responses
 
     private mutating func take(_ completion: Completion<GroupCall>, _ now: ClientInstant) {
         do throws(Member.Failure) {
@@ -238,7 +238,7 @@ package struct StreamsMember: ClientMachine {
         outputs.append(.failed(error))
     }
 
-    // MARK: What all machines have
+    // MARK: Common state machine interface
 
     package var telemetry: ClientTelemetry {
         get { network.telemetry }

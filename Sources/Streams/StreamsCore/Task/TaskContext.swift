@@ -60,7 +60,7 @@ public enum SkipCause: String, Sendable, CaseIterable {
         currentQueue = nil
     }
 
-    // MARK: Where steps send
+    // MARK: Output routing
 
     /// Returns the outlet of an upstream step.
     @inlinable func outlet<Key, Value>(of node: Int, _: Key.Type, _: Value.Type) -> Outlet<

@@ -13,7 +13,7 @@ public final class Flow {
 
     @usableFromInline init(_ name: String) { self.name = name }
 
-    // MARK: What is read
+    // MARK: Sources
 
     /// Returns a stream of a topic's records. A topic that is read twice is fetched only once.
     @inlinable public func stream<Key, Value>(_ topic: Topic<Key, Value>) -> Stream<Key, Value> {
@@ -37,7 +37,7 @@ public final class Flow {
         stream(topic).table(store, history: history)
     }
 
-    // MARK: What steps add
+    // MARK: Topology construction
 
     /// - Parameter other: a step whose topics must be co-partitioned with this one.
     @inlinable func source<Key, Value>(

@@ -34,7 +34,7 @@ enum GroupDeletion {
 
     /// Deletes offsets of one group and prints each result. Returns 1 if any deletion fails.
     ///
-    /// - Parameter topics: topic names, each with or without a partition list.
+    /// - Parameter names: topic names, each with or without a partition list.
     static func deleteOffsets(
         _ options: ParsedOptions, _ names: [String], _ cluster: AdminSession, _ console: Console
     ) throws -> Int32 {

@@ -40,7 +40,7 @@ final class SecureFolder {
         return name
     }
 
-    // MARK: What is made
+    // MARK: Generated files
 
     func makeAuthority() throws {
         guard exists("ca.pem") == exists("ca.key") else {

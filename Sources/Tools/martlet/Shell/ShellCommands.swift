@@ -245,7 +245,7 @@ struct ShellCommands {
             String(repeating: " ", count: max(0, 5 - number.count)) + number + "  " + line)
     }
 
-    // MARK: Words
+    // MARK: Tokenization
 
     /// Splits a line into words. Quotes group words, and a backslash escapes whitespace or a quote.
     static func words(_ line: String) -> [String] {

@@ -47,7 +47,7 @@ struct TraceQueries {
         LogFetch(cluster: cluster, partition: partition, broker: broker)
     }
 
-    // MARK: The record
+    // MARK: Record
 
     private func look(at leader: BrokerID, _ trace: inout RecordTrace) throws {
         let start = try cluster.offsets(.earliest, of: [partition])[partition]?.rawValue ?? 0
@@ -165,7 +165,7 @@ struct TraceQueries {
         }
     }
 
-    // MARK: The timeline
+    // MARK: Timeline
 
     /// Returns when the high watermark passed the record, if a node was sampling it then. While its
     /// metrics are scraped, each node samples the partitions consumed by the groups that it

@@ -119,7 +119,7 @@ extension BrokerLoop {
         }
     }
 
-    // MARK: The coordinator
+    // MARK: Coordinator
 
     /// Adds partitions to a transaction, or verifies that they belong to it, through the local
     /// coordinator. `then` receives an error or `none` for each partition.

@@ -199,7 +199,7 @@ extension GroupMachine {
         }
     }
 
-    // MARK: Answers
+    // MARK: Responses
 
     private func refuse(_ join: JoinAttempt, _ error: KafkaError, memberID: String? = nil) {
         let memberID = memberID ?? join.request.memberID

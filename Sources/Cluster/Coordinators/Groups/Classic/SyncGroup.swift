@@ -79,7 +79,7 @@ extension GroupMachine {
         }
     }
 
-    // MARK: Answers
+    // MARK: Responses
 
     private func answerSync(_ caller: Caller, error: KafkaError) {
         answerSync(caller, SyncGroupResponse(errorCode: error.rawValue))

@@ -26,7 +26,7 @@ final class ConsumerGroup: CoordinatedGroup {
         return state.takeTurnedTopics()
     }
 
-    // MARK: Of any group
+    // MARK: Common group interface
 
     var typeName: String { "consumer" }
     var listedProtocolType: String { "consumer" }

@@ -56,7 +56,7 @@ struct ConsumerGroupState: LoggedGroup {
 
     init(_ groupID: String) { self.groupID = groupID }
 
-    // MARK: Questions
+    // MARK: Queries
 
     /// Returns the member with the given instance id.
     func staticMember(_ instanceID: String?) -> ConsumerGroupMember? {

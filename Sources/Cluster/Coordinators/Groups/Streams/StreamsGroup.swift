@@ -41,7 +41,7 @@ final class StreamsGroup: CoordinatedGroup {
         if state.members.isEmpty { shutdownRequester = nil }
     }
 
-    // MARK: Of any group
+    // MARK: Common group interface
 
     var typeName: String { "streams" }
     var listedProtocolType: String { "streams" }

@@ -33,7 +33,7 @@ struct StreamsGroupState: LoggedGroup {
 
     init(_ groupID: String) { self.groupID = groupID }
 
-    // MARK: Questions
+    // MARK: Queries
 
     /// Returns the member with the given instance id.
     func staticMember(_ instanceID: String?) -> StreamsGroupMember? {

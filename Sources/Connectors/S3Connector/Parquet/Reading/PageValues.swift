@@ -86,7 +86,7 @@ struct PageValues {
         return values
     }
 
-    // MARK: Texts
+    // MARK: Strings
 
     /// Decodes DELTA_LENGTH_BYTE_ARRAY: all lengths, then all values.
     private func texts(

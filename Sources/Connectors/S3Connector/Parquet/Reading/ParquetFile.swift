@@ -44,7 +44,7 @@ struct ParquetFile: FileContent {
         return records
     }
 
-    // MARK: The end of the file
+    // MARK: Footer
 
     private func footer(_ read: Read) async throws -> ByteCursor {
         guard size >= 12 else { throw DataError("it is no Parquet file: it has \(size) bytes") }

@@ -71,7 +71,7 @@ extension GroupMachine {
         return statuses
     }
 
-    // MARK: Topics that the application needs
+    // MARK: Required topics
 
     /// Requests creation of the topics, if the client is authorized.
     ///

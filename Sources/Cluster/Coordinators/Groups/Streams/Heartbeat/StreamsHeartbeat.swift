@@ -58,7 +58,7 @@ extension GroupMachine {
             to: request, client, before, after, replaced: replaced, topics, limits, statuses)
     }
 
-    // MARK: Group, room, topology
+    // MARK: Group, capacity and topology
 
     /// Returns a draft of the group. For a joining member, it creates the group or replaces an
     /// empty classic one if needed.
