@@ -89,12 +89,22 @@ build-tests: all-libraries
 	@test -d $(TESTS) || echo "Building the tests: about a quarter of an hour on two cores, the first time."
 	$(DEBUG_BUILD) --build-tests
 
+## test-swift: unit tests; TARGET=LogStorage builds and runs only that module's, FILTER= selects by name
+ifdef TARGET
+# SwiftPM does not notice that the variable changed the manifest, so it must plan the build again.
+test-swift: export MARTLET_TEST_TARGETS = $(TARGET)
+test-swift: all-libraries
+	$(DEBUG_BUILD) --disable-build-manifest-caching --product martletPackageTests
+	$(FEW_AT_A_TIME) swift test --skip-build $(STRICT) $(if $(FILTER),--filter '$(FILTER)'); \
+	    status=$$?; rm -f $(TESTS)/debug.yaml; exit $$status
+else
 test-swift: build-tests
 ifdef FILTER
 	swift test --skip-build $(STRICT) --filter '$(FILTER)'
 else
 	swift test --skip-build $(STRICT) --skip '$(WITH_NODES)'
 	$(FEW_AT_A_TIME) swift test --skip-build $(STRICT) --filter '$(WITH_NODES)'
+endif
 endif
 
 test-clients: programs clients
