@@ -12,8 +12,12 @@ extension RESTService {
         let admin = try call.admin()
         guard operation != .list else {
             let ids = try await admin.listGroups().filter(\.isOfConsumers).map(\.id)
-            let groups = await describe(groups: ids, admin)
-            let replies = ids.compactMap { groups[$0]?.reply(resources) }
+            let groups = await admin.describeGroups(exactIDs: ids)
+            // Omit groups that were deleted meanwhile, or that the user may not describe.
+            let replies = ids.compactMap { id -> ConnectValue? in
+                guard case .success(let group)? = groups[id] else { return nil }
+                return group.reply(resources)
+            }
             return Answer(resources.list("KafkaConsumerGroup", ["consumer-groups"], replies))
         }
         let id = call.request.name("consumer_group_id")
@@ -35,19 +39,6 @@ extension RESTService {
             return try assignments(operation, try group.member(call), call, resources)
         case .lagSummary, .lags, .lag:
             return try await lags(operation, group, call, resources, admin)
-        }
-    }
-
-    /// Describes the groups that still exist and that the user may see. Each gets a call of its
-    /// own, because the result of one call is keyed by `String`, which merges equivalent IDs.
-    private func describe(
-        groups ids: [String], _ admin: Admin
-    ) async -> UTF8Dictionary<GroupDescription> {
-        await withTaskGroup(of: (String, Result<GroupDescription, ClientError>?).self) { tasks in
-            for id in ids { tasks.addTask { (id, await admin.describeGroups([id])[id]) } }
-            var groups = UTF8Dictionary<GroupDescription>()
-            for await case (let id, .success(let group)?) in tasks { groups[id] = group }
-            return groups
         }
     }
 
