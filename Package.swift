@@ -1,184 +1,360 @@
 // swift-tools-version: 6.2
 import PackageDescription
 
-/// All targets use Swift 6 strict concurrency; `make verify` treats warnings as errors.
-let shell: [SwiftSetting] = [.enableUpcomingFeature("ExistentialAny")]
-/// Cores and codecs also enable strict memory safety: every unsafe use must be marked `unsafe`.
-let core: [SwiftSetting] =
-    shell + [
-        .strictMemorySafety(), .enableExperimentalFeature("Lifetimes"),
-    ]
+// Each target lists exactly the modules that it imports. A folder of Sources imports only the
+// folders before it (docs/ARCHITECTURE.md). LayeringTests checks both rules.
 
-let wire: [Target.Dependency] = ["KafkaWire", "KafkaRecords", "KafkaProtocol", "KafkaText"]
-let heap: [Target.Dependency] = [
-    .product(name: "HeapModule", package: "swift-collections")
+let swiftTargets: [Target] = [
+    core("Base/KafkaText", []),
+    core("Base/KafkaWire", []),
+    shell("Base/ProcessSignals", []),
+    core("Wire/KafkaConfig", ["KafkaText"]),
+    core("Wire/KafkaProtocol", ["KafkaWire"]),
+    core("Wire/KafkaRecords", ["CCompression", "KafkaWire"]),
+    core("Formats/SchemaLanguages", ["KafkaSecurity", "KafkaText", "KafkaWire"]),
+    shell(
+        "Network/HTTPServer",
+        ["Hummingbird", "HummingbirdCore", "KafkaTLS", "Logging", "NIOCore", "NIOPosix", "NIOSSL"]),
+    core("Network/KafkaConnection", ["KafkaProtocol", "KafkaSecurity", "KafkaWire"]),
+    core("Network/KafkaSecurity", ["Crypto", "CryptoExtras", "KafkaText"]),
+    shell(
+        "Network/KafkaTLS",
+        ["Crypto", "CryptoExtras", "KafkaText", "NIOCore", "NIOSSL", "SwiftASN1"]),
+    shell("Network/RegistryClient", ["KafkaSecurity", "KafkaText"]),
+    core("Storage/LogStorage", ["KafkaProtocol", "KafkaRecords", "KafkaText", "KafkaWire"]),
+    shell("Storage/PosixFiles", ["CFileCalls", "LogStorage"]),
+    core(
+        "Cluster/ClusterController",
+        ["KafkaConfig", "KafkaProtocol", "KafkaSecurity", "KafkaText", "KafkaWire"]),
+    core(
+        "Cluster/Coordinators",
+        ["HeapModule", "KafkaConfig", "KafkaProtocol", "KafkaRecords", "KafkaText", "KafkaWire"]),
+    core(
+        "Cluster/MetadataQuorum",
+        ["KafkaProtocol", "KafkaRecords", "KafkaText", "KafkaWire", "LogStorage"]),
+    core(
+        "Cluster/Replication",
+        ["KafkaProtocol", "KafkaRecords", "KafkaText", "KafkaWire", "LogStorage"]),
+    core(
+        "Broker/BrokerCore",
+        [
+            "BrokerMetrics", "ClusterController", "Coordinators", "DequeModule", "HeapModule",
+            "KafkaConfig", "KafkaConnection", "KafkaProtocol", "KafkaRecords", "KafkaSecurity",
+            "KafkaText", "KafkaWire", "LogStorage", "MetadataQuorum", "Replication",
+        ]),
+    core("Broker/BrokerMetrics", ["Histogram", "KafkaWire"]),
+    shell(
+        "Broker/MartletServer",
+        [
+            "BrokerCore", "BrokerMetrics", "CThreadCalls", "ClusterController", "HTTPServer",
+            "Hummingbird", "JWTKit", "KafkaConfig", "KafkaProtocol", "KafkaSecurity", "KafkaTLS",
+            "KafkaText", "KafkaWire", "LogStorage", "Logging", "MetadataQuorum",
+            "NIOConcurrencyHelpers", "NIOCore", "NIOHTTP1", "NIOPosix", "NIOSSL", "NIOTLS",
+            "PosixFiles", "Replication", "SwiftASN1", "X509",
+        ]),
+    shell("Broker/MartletTesting", ["BrokerCore", "KafkaWire", "Logging", "MartletServer"]),
+    core(
+        "Client/ClientCore",
+        [
+            "KafkaConnection", "KafkaProtocol", "KafkaRecords", "KafkaSecurity", "KafkaText",
+            "KafkaWire",
+        ]),
+    shell(
+        "Client/MartletClient",
+        [
+            "ClientCore", "CoreMetrics", "KafkaProtocol", "KafkaRecords", "KafkaSecurity",
+            "KafkaTLS", "KafkaText", "KafkaWire", "Logging", "NIOCore", "NIOPosix", "NIOSSL",
+            "NIOTLS", "ServiceLifecycle", "Tracing",
+        ]),
+    shell("Client/Rebalancing", ["KafkaWire", "MartletClient"]),
+    shell("Client/SharedFetching", ["KafkaWire", "Logging", "MartletClient"]),
+    shell("Streams/DiskStates", ["CLMDB", "StreamsCore"]),
+    shell(
+        "Streams/MartletStreams",
+        [
+            "AsyncHTTPClient", "ClientCore", "CoreMetrics", "HTTPServer", "Hummingbird",
+            "KafkaSecurity", "KafkaText", "KafkaWire", "Logging", "MartletClient", "NIOCore",
+            "NIOHTTP1", "NIOPosix", "ProcessSignals", "RegistryClient", "SchemaLanguages",
+            "StreamsCore",
+        ]),
+    core(
+        "Streams/StreamsCore",
+        [
+            "ClientCore", "HeapModule", "KafkaProtocol", "KafkaRecords", "KafkaSecurity",
+            "KafkaText", "KafkaWire",
+        ], features: ["BuiltinModule"]),
+    core(
+        "Connect/ConnectCore",
+        [
+            "KafkaConfig", "KafkaRecords", "KafkaSecurity", "KafkaText", "KafkaWire",
+            "SchemaLanguages",
+        ]),
+    core(
+        "Connect/ConnectWorkerCore",
+        [
+            "ClientCore", "ConnectCore", "KafkaConfig", "KafkaProtocol", "KafkaRecords",
+            "KafkaSecurity", "KafkaText", "KafkaWire",
+        ]),
+    shell(
+        "Connect/MartletConnect",
+        [
+            "AsyncHTTPClient", "ClientCore", "ConnectCore", "ConnectWorkerCore", "CoreMetrics",
+            "HTTPServer", "Hummingbird", "KafkaConfig", "KafkaSecurity", "KafkaTLS", "KafkaText",
+            "KafkaWire", "Logging", "MartletClient", "NIOCore", "NIOHTTP1", "NIOPosix", "NIOSSL",
+            "ProcessSignals", "RegistryClient",
+        ]),
+    core("Connectors/AMQPWire", []),
+    shell("Connectors/ConnectorNetwork", ["KafkaTLS", "NIOCore", "NIOPosix", "NIOSSL"]),
+    shell(
+        "Connectors/ElasticsearchConnector",
+        ["KafkaRecords", "KafkaSecurity", "KafkaText", "MartletConnect"]),
+    shell(
+        "Connectors/HTTPConnector",
+        [
+            "HTTPServer", "Hummingbird", "KafkaSecurity", "MartletClient", "MartletConnect",
+            "NIOCore",
+        ]),
+    shell(
+        "Connectors/JMSConnector",
+        ["AMQPWire", "ConnectorNetwork", "MartletClient", "MartletConnect", "NIOSSL"]),
+    shell(
+        "Connectors/MQTTConnector",
+        ["ConnectorNetwork", "MartletClient", "MartletConnect", "NIOSSL"]),
+    shell(
+        "Connectors/PostgresConnector",
+        [
+            "ConnectCore", "ConnectWorkerCore", "KafkaConfig", "KafkaSecurity", "KafkaTLS",
+            "KafkaText", "Logging", "MartletConnect", "NIOCore", "NIOPosix", "NIOSSL",
+            "PostgresWire",
+        ]),
+    core("Connectors/PostgresWire", ["Crypto", "KafkaSecurity"]),
+    shell(
+        "Connectors/S3Connector",
+        ["Crypto", "KafkaRecords", "KafkaSecurity", "KafkaText", "MartletConnect"]),
+    shell(
+        "Gateway/MartletConsole",
+        [
+            "AsyncHTTPClient", "CConsolePage", "ConnectCore", "ConnectWorkerCore", "Hummingbird",
+            "KafkaConfig", "KafkaText", "KafkaWire", "Logging", "MartletClient", "NIOCore",
+            "NIOHTTP1", "Rebalancing", "SharedFetching",
+        ]),
+    shell(
+        "Gateway/MartletGateway",
+        [
+            "ClientCore", "ConnectCore", "HTTPServer", "Hummingbird", "KafkaProtocol",
+            "KafkaSecurity", "KafkaText", "KafkaWire", "Logging", "MartletClient", "MartletConsole",
+            "NIOCore", "RESTCore", "RegistryService", "SchemaLanguages", "SchemaRegistry",
+            "SharedFetching",
+        ]),
+    core(
+        "Gateway/RESTCore",
+        [
+            "ClientCore", "ConnectCore", "KafkaProtocol", "KafkaRecords", "KafkaSecurity",
+            "KafkaText", "KafkaWire",
+        ]),
+    shell(
+        "Gateway/RegistryService",
+        [
+            "Hummingbird", "KafkaText", "Logging", "MartletClient", "NIOCore", "SchemaLanguages",
+            "SchemaRegistry",
+        ]),
+    core("Gateway/SchemaRegistry", ["Crypto", "KafkaText", "SchemaLanguages"]),
+    core(
+        "Simulation/ClusterSimulator",
+        [
+            "BrokerCore", "ClientCore", "ClusterController", "HeapModule", "KafkaConfig",
+            "KafkaProtocol", "KafkaRecords", "KafkaWire", "LogStorage", "MetadataQuorum",
+            "Replication", "StreamsCore",
+        ]),
+    core(
+        "Simulation/FuzzTargets",
+        [
+            "AMQPWire", "BrokerCore", "BrokerMetrics", "ClientCore", "ClusterController",
+            "ConnectCore", "Coordinators", "KafkaConfig", "KafkaProtocol", "KafkaRecords",
+            "KafkaSecurity", "KafkaText", "KafkaWire", "LogStorage", "MetadataQuorum", "RESTCore",
+            "Replication", "SchemaLanguages",
+        ]),
+    core("Simulation/HistoryChecker", []),
+    executable(
+        "Tools/martlet",
+        [
+            "BrokerCore", "CProcessCalls", "CThreadCalls", "ClientCore", "ClusterController",
+            "ConnectWorkerCore", "Coordinators", "Crypto", "ElasticsearchConnector",
+            "HTTPConnector", "HTTPServer", "HistoryChecker", "JMSConnector", "KafkaConfig",
+            "KafkaProtocol", "KafkaRecords", "KafkaSecurity", "KafkaTLS", "KafkaText", "KafkaWire",
+            "LogStorage", "Logging", "MQTTConnector", "MartletClient", "MartletConnect",
+            "MartletGateway", "MartletServer", "MetadataQuorum", "NIOCore", "NIOHTTP1", "NIOPosix",
+            "NIOSSL", "PosixFiles", "PostgresConnector", "ProcessSignals", "RESTCore",
+            "Rebalancing", "S3Connector", "SwiftASN1", "X509",
+        ]),
+    executable("Tools/protocolgen", []),
+    executable("Tools/simulate", ["ClusterSimulator", "KafkaWire"]),
 ]
-let deque: [Target.Dependency] = [
-    .product(name: "DequeModule", package: "swift-collections")
-]
-let histogram: [Target.Dependency] = [
-    .product(name: "Histogram", package: "hdrhistogram-swift")
-]
-let hashing: [Target.Dependency] = [
-    .product(name: "Crypto", package: "swift-crypto"),
-    .product(name: "CryptoExtras", package: "swift-crypto"),
-]
-let cluster: [Target.Dependency] =
-    wire + [
-        "LogStorage", "KafkaConfig", "MetadataQuorum", "ClusterController", "Replication",
-        "Coordinators",
-    ]
-let server: [Target.Dependency] =
-    cluster + [
-        "BrokerCore", "BrokerMetrics", "PosixFiles", "HTTPListening", "KafkaSecurity", "KafkaTLS",
-        .product(name: "NIOSSL", package: "swift-nio-ssl"),
-        .product(name: "NIOCore", package: "swift-nio"),
-        .product(name: "NIOPosix", package: "swift-nio"),
-        .product(name: "Logging", package: "swift-log"),
-        .product(name: "NIOHTTP1", package: "swift-nio"),
-        .product(name: "NIOTLS", package: "swift-nio"),
-        .product(name: "X509", package: "swift-certificates"),
-        .product(name: "SwiftASN1", package: "swift-asn1"),
-        .product(name: "JWTKit", package: "jwt-kit"),
-        .product(name: "Hummingbird", package: "hummingbird"),
-        .product(name: "HummingbirdCore", package: "hummingbird"),
-    ]
-let listening: [Target.Dependency] = [
-    "KafkaTLS",
-    .product(name: "NIOSSL", package: "swift-nio-ssl"),
-    .product(name: "NIOCore", package: "swift-nio"),
-    .product(name: "NIOPosix", package: "swift-nio"),
-    .product(name: "Logging", package: "swift-log"),
-    .product(name: "Hummingbird", package: "hummingbird"),
-    .product(name: "HummingbirdCore", package: "hummingbird"),
-]
-let client: [Target.Dependency] =
-    wire + [
-        "ClientCore", "KafkaSecurity", "KafkaTLS",
-        .product(name: "CoreMetrics", package: "swift-metrics"),
-        .product(name: "NIOCore", package: "swift-nio"),
-        .product(name: "NIOPosix", package: "swift-nio"),
-        .product(name: "NIOTLS", package: "swift-nio"),
-        .product(name: "NIOSSL", package: "swift-nio-ssl"),
-        .product(name: "Logging", package: "swift-log"),
-        .product(name: "Tracing", package: "swift-distributed-tracing"),
-        .product(name: "ServiceLifecycle", package: "swift-service-lifecycle"),
-    ]
-let connect: [Target.Dependency] =
-    wire + ["ConnectCore", "ConnectWorker", "ClientCore", "KafkaConfig", "KafkaSecurity"]
-let connectShell: [Target.Dependency] =
-    connect + [
-        "MartletClient", "HTTPListening", "KafkaTLS", "RegistryRequests", "ProcessSignals",
-        .product(name: "AsyncHTTPClient", package: "async-http-client"),
-        .product(name: "NIOSSL", package: "swift-nio-ssl"),
-        .product(name: "CoreMetrics", package: "swift-metrics"),
-        .product(name: "NIOCore", package: "swift-nio"),
-        .product(name: "NIOHTTP1", package: "swift-nio"),
-        .product(name: "NIOPosix", package: "swift-nio"),
-        .product(name: "Logging", package: "swift-log"),
-        .product(name: "Hummingbird", package: "hummingbird"),
-    ]
-let postgres: [Target.Dependency] = [
-    "PostgresWire", "ConnectCore", "ConnectWorker", "MartletConnect", "KafkaConfig",
-    "KafkaSecurity", "KafkaText", "KafkaTLS",
-    .product(name: "NIOCore", package: "swift-nio"),
-    .product(name: "NIOPosix", package: "swift-nio"),
-    .product(name: "NIOSSL", package: "swift-nio-ssl"),
-    .product(name: "Logging", package: "swift-log"),
-]
-let connectorNetwork: [Target.Dependency] = [
-    "KafkaTLS",
-    .product(name: "NIOCore", package: "swift-nio"),
-    .product(name: "NIOPosix", package: "swift-nio"),
-    .product(name: "NIOSSL", package: "swift-nio-ssl"),
-]
-let connector: [Target.Dependency] = [
-    "ConnectorNetwork", "MartletClient", "MartletConnect",
-    .product(name: "NIOSSL", package: "swift-nio-ssl"),
-]
-let sink: [Target.Dependency] = [
-    "MartletConnect", "KafkaRecords", "KafkaSecurity", "KafkaText",
-    .product(name: "Logging", package: "swift-log"),
-]
-let http: [Target.Dependency] = [
-    "MartletClient", "MartletConnect", "HTTPListening", "KafkaSecurity",
-    .product(name: "NIOCore", package: "swift-nio"),
-    .product(name: "Hummingbird", package: "hummingbird"),
-]
-let console: [Target.Dependency] = [
-    "ConnectCore", "ConnectWorker", "KafkaConfig", "MartletClient", "Rebalancing",
-    "SharedFetching", "KafkaText", "KafkaWire",
-    .product(name: "AsyncHTTPClient", package: "async-http-client"),
-    .product(name: "NIOCore", package: "swift-nio"),
-    .product(name: "NIOHTTP1", package: "swift-nio"),
-    .product(name: "Logging", package: "swift-log"),
-    .product(name: "Hummingbird", package: "hummingbird"),
-]
-let rest: [Target.Dependency] = [
-    "ClientCore", "ConnectCore", "KafkaText", "KafkaProtocol", "KafkaRecords", "KafkaSecurity",
-    "KafkaWire",
-]
-let gateway: [Target.Dependency] =
-    rest + [
-        "RESTCore", "MartletClient", "HTTPListening", "KafkaTLS", "MartletConsole",
-        "RegistryService", "SchemaRegistry", "SchemaLanguages", "SharedFetching",
-        .product(name: "NIOSSL", package: "swift-nio-ssl"),
-        .product(name: "NIOCore", package: "swift-nio"),
-        .product(name: "NIOPosix", package: "swift-nio"),
-        .product(name: "Logging", package: "swift-log"),
-        .product(name: "Hummingbird", package: "hummingbird"),
-    ]
-let sharing: [Target.Dependency] = [
-    "KafkaWire", "MartletClient", .product(name: "Logging", package: "swift-log"),
-]
-let registry: [Target.Dependency] = [
-    "SchemaRegistry", "SchemaLanguages", "KafkaText", "MartletClient",
-    .product(name: "NIOCore", package: "swift-nio"),
-    .product(name: "Logging", package: "swift-log"),
-    .product(name: "Hummingbird", package: "hummingbird"),
-]
-let streams: [Target.Dependency] = [
-    "StreamsCore", "ClientCore", "KafkaSecurity", "KafkaText", "KafkaWire", "MartletClient",
-    "HTTPListening", "RegistryRequests", "SchemaLanguages", "ProcessSignals",
-    .product(name: "AsyncHTTPClient", package: "async-http-client"),
-    .product(name: "CoreMetrics", package: "swift-metrics"),
-    .product(name: "NIOCore", package: "swift-nio"),
-    .product(name: "NIOHTTP1", package: "swift-nio"),
-    .product(name: "NIOPosix", package: "swift-nio"),
-    .product(name: "Logging", package: "swift-log"),
-    .product(name: "Hummingbird", package: "hummingbird"),
-]
-let tools: [Target.Dependency] =
-    server + ["MartletServer", .product(name: "Crypto", package: "swift-crypto")]
 
-/// Returns a target at `Sources/<folder>/<name>`.
-func target(
-    _ folder: String, _ name: String, _ dependencies: [Target.Dependency],
-    _ settings: [SwiftSetting]
-) -> Target {
+let cTargets: [Target] = [
+    .target(name: "CProcessCalls", path: "Sources/Base/CProcessCalls"),
+    .target(name: "CThreadCalls", path: "Sources/Base/CThreadCalls"),
     .target(
-        name: name, dependencies: dependencies, path: "Sources/\(folder)/\(name)",
-        swiftSettings: settings)
-}
+        name: "CCompression", path: "Sources/Wire/CCompression",
+        linkerSettings: ["z", "lz4", "zstd", "snappy"].map { .linkedLibrary($0) }),
+    .target(name: "CFileCalls", path: "Sources/Storage/CFileCalls"),
+    .systemLibrary(
+        name: "CLMDB", path: "Sources/Streams/CLMDB", providers: [.apt(["liblmdb-dev"])]),
+    .target(name: "CConsolePage", path: "Sources/Gateway/CConsolePage", exclude: ["Page"]),
+]
 
-/// Returns the test target at `Tests/<name>Tests`, whose tests read their data directories by path.
-func tests(
-    _ name: String, _ dependencies: [Target.Dependency], data: [String] = []
-) -> Target {
-    .testTarget(
-        name: "\(name)Tests", dependencies: dependencies, path: "Tests/\(name)Tests",
-        exclude: data,
-        swiftSettings: shell + [.enableExperimentalFeature("Lifetimes")])
-}
+/// Examples and benchmarks.
+let programs: [Target] = [
+    program("exactly-once-copy", "Examples/ExactlyOnceCopy", ["MartletClient"]),
+    program("fraud-alerts", "Examples/FraudAlerts", ["MartletStreams"]),
+    program("machine-load", "Examples/MachineLoad", ["MartletConnect"]),
+    program("newcomer", "Examples/Newcomer", ["MartletClient"]),
+    program("record-pipe", "Examples/RecordPipe", ["MartletClient"]),
+    program("sensor-averages", "Examples/SensorAverages", ["MartletStreams"]),
+    program("shop-visits", "Examples/ShopVisits", ["MartletStreams"]),
+    program("word-count", "Examples/WordCount", ["MartletStreams"]),
+    program("client-load", "bench/ClientLoad", ["MartletClient"]),
+    program(
+        "imagescale", "bench/ImageScale",
+        ["ClusterController", "KafkaProtocol", "KafkaWire", "MetadataQuorum"]),
+    program(
+        "streams-load", "bench/StreamsLoad",
+        ["ClientCore", "DiskStates", "KafkaWire", "MartletStreams", "StreamsCore"]),
+]
 
-/// Returns an example program for a library, at `Examples/<folder>`.
-func example(
-    _ name: String, _ folder: String, _ dependencies: [Target.Dependency] = ["MartletClient"]
-) -> Target {
-    .executableTarget(
-        name: name, dependencies: dependencies, path: "Examples/\(folder)",
-        swiftSettings: shell)
-}
+let testTargets: [Target] = [
+    support("TestSupport", []),
+    tests("Base/KafkaText", ["KafkaText"]),
+    tests("Base/KafkaWire", ["KafkaWire"]),
+    tests("Base/ProcessSignals", ["ProcessSignals"]),
+    tests("Wire/KafkaConfig", ["KafkaConfig", "KafkaText"]),
+    tests("Wire/KafkaProtocol", ["KafkaProtocol", "KafkaWire"], data: ["Golden"]),
+    tests("Wire/KafkaRecords", ["KafkaRecords", "KafkaWire", "TestSupport"]),
+    tests("Formats/SchemaLanguages", ["KafkaText", "SchemaLanguages"]),
+    tests(
+        "Network/KafkaConnection",
+        ["KafkaConnection", "KafkaProtocol", "KafkaSecurity", "KafkaWire"]),
+    tests("Network/KafkaSecurity", ["KafkaSecurity"]),
+    tests("Network/KafkaTLS", ["KafkaTLS", "NIOSSL"], data: ["Golden"]),
+    tests(
+        "Storage/LogStorage",
+        ["KafkaProtocol", "KafkaRecords", "KafkaWire", "LogStorage", "PosixFiles"]),
+    tests(
+        "Cluster/ClusterController",
+        [
+            "ClusterController", "KafkaConfig", "KafkaProtocol", "KafkaRecords", "KafkaSecurity",
+            "KafkaText", "KafkaWire", "TestSupport",
+        ]),
+    tests(
+        "Cluster/Coordinators",
+        [
+            "Coordinators", "KafkaConfig", "KafkaProtocol", "KafkaRecords", "KafkaText",
+            "KafkaWire", "TestSupport",
+        ], data: ["Golden", "Transcripts"]),
+    tests(
+        "Cluster/MetadataQuorum",
+        ["KafkaProtocol", "KafkaRecords", "KafkaWire", "LogStorage", "MetadataQuorum"]),
+    tests(
+        "Cluster/Replication",
+        ["KafkaProtocol", "KafkaRecords", "KafkaWire", "LogStorage", "Replication"]),
+    tests(
+        "Broker/BrokerCore",
+        [
+            "BrokerCore", "BrokerMetrics", "ClientCore", "ClusterController", "Coordinators",
+            "KafkaConnection", "KafkaProtocol", "KafkaRecords", "KafkaSecurity", "KafkaText",
+            "KafkaWire", "LogStorage", "MetadataQuorum", "Replication",
+        ], data: ["Cluster/Golden"]),
+    tests("Broker/BrokerMetrics", ["BrokerMetrics", "KafkaWire"]),
+    tests(
+        "Broker/MartletServer",
+        [
+            "BrokerCore", "HTTPServer", "JWTKit", "KafkaConfig", "KafkaProtocol", "KafkaRecords",
+            "KafkaSecurity", "KafkaText", "KafkaWire", "LogStorage", "Logging", "MartletServer",
+            "MetadataQuorum", "NIOConcurrencyHelpers", "NIOCore", "NIOPosix", "PosixFiles",
+            "Replication", "SwiftASN1", "TestSupport", "X509",
+        ], data: ["Golden"]),
+    tests("Broker/MartletTesting", ["MartletClient", "MartletTesting"]),
+    tests(
+        "Client/ClientCore",
+        ["ClientCore", "KafkaProtocol", "KafkaRecords", "KafkaSecurity", "KafkaText", "KafkaWire"]),
+    tests(
+        "Client/MartletClient",
+        [
+            "ClientCore", "InMemoryTracing", "KafkaProtocol", "KafkaRecords", "KafkaSecurity",
+            "KafkaWire", "Logging", "MartletClient", "MartletTesting", "MetricsTestKit", "NIOCore",
+            "NIOPosix", "NIOSSL", "ServiceLifecycle", "TestSupport", "Tracing",
+        ]),
+    tests(
+        "Client/SharedFetching",
+        ["KafkaWire", "Logging", "MartletClient", "MartletTesting", "SharedFetching"]),
+    tests("Streams/DiskStates", ["ClientCore", "DiskStates", "KafkaWire", "StreamsCore"]),
+    tests(
+        "Streams/MartletStreams",
+        [
+            "DiskStates", "HTTPServer", "KafkaWire", "Logging", "MartletClient", "MartletStreams",
+            "MartletTesting", "MetricsTestKit", "RegistryService", "StreamsCore", "TestSupport",
+        ], data: ["Golden"]),
+    tests("Streams/StreamsCore", ["ClientCore", "KafkaWire", "StreamsCore"]),
+    tests("Connect/ConnectCore", ["ConnectCore", "KafkaConfig"], data: ["Golden"]),
+    tests(
+        "Connect/ConnectWorkerCore",
+        [
+            "ClientCore", "ConnectCore", "ConnectWorkerCore", "KafkaConfig", "KafkaRecords",
+            "KafkaSecurity", "KafkaWire",
+        ], data: ["Golden"]),
+    tests(
+        "Connect/MartletConnect",
+        [
+            "ConnectCore", "ConnectWorkerCore", "MartletClient", "MartletConnect", "MartletTesting",
+            "TestSupport",
+        ]),
+    tests("Connectors/AMQPWire", ["AMQPWire"]),
+    tests("Connectors/ElasticsearchConnector", ["ElasticsearchConnector", "MartletConnect"]),
+    tests("Connectors/HTTPConnector", ["HTTPConnector", "MartletConnect"]),
+    tests("Connectors/JMSConnector", ["AMQPWire", "JMSConnector", "MartletConnect"]),
+    tests("Connectors/MQTTConnector", ["MQTTConnector", "MartletConnect"]),
+    tests(
+        "Connectors/PostgresConnector",
+        ["ConnectCore", "Logging", "PostgresConnector", "PostgresWire"]),
+    tests("Connectors/PostgresWire", ["PostgresWire"]),
+    tests("Connectors/S3Connector", ["MartletConnect", "S3Connector"]),
+    tests(
+        "Gateway/MartletConsole",
+        [
+            "ConnectCore", "ConnectWorkerCore", "HTTPServer", "Logging", "MartletClient",
+            "MartletConsole", "MartletTesting",
+        ]),
+    tests(
+        "Gateway/MartletGateway",
+        ["ConnectCore", "Hummingbird", "Logging", "MartletGateway", "MartletTesting", "RESTCore"]),
+    tests(
+        "Gateway/RESTCore",
+        [
+            "ClientCore", "ConnectCore", "KafkaProtocol", "KafkaRecords", "KafkaSecurity",
+            "KafkaWire", "RESTCore",
+        ]),
+    tests(
+        "Gateway/RegistryService",
+        ["HTTPServer", "Logging", "MartletClient", "MartletTesting", "RegistryService"]),
+    tests("Gateway/SchemaRegistry", ["KafkaText", "SchemaRegistry"]),
+    tests("Simulation/ClusterSimulator", ["ClusterSimulator", "KafkaWire"], data: ["Transcripts"]),
+    tests(
+        "Simulation/FuzzTargets",
+        [
+            "AMQPWire", "BrokerMetrics", "FuzzTargets", "KafkaProtocol", "KafkaRecords",
+            "KafkaWire", "MetadataQuorum", "TestSupport",
+        ], data: ["Corpus"]),
+    tests("Simulation/HistoryChecker", ["HistoryChecker"]),
+    tests(
+        "Tools/martlet",
+        [
+            "BrokerCore", "ClientCore", "ClusterController", "KafkaConfig", "KafkaProtocol",
+            "KafkaRecords", "KafkaText", "KafkaWire", "Logging", "MartletClient", "MartletServer",
+            "MartletStreams", "MetadataQuorum", "Rebalancing", "TestSupport", "martlet",
+        ]),
+    tests("Tools/protocolgen", ["protocolgen"]),
+    tests("Project/Layering", ["TestSupport"]),
+]
 
 let package = Package(
     name: "martlet",
@@ -214,207 +390,7 @@ let package = Package(
         .package(
             url: "https://github.com/swift-server/swift-service-lifecycle.git", from: "2.13.0"),
     ],
-    targets: [
-        .target(
-            name: "CCompression", path: "Sources/Wire/CCompression",
-            linkerSettings: [
-                .linkedLibrary("z"), .linkedLibrary("lz4"), .linkedLibrary("zstd"),
-                .linkedLibrary("snappy"),
-            ]),
-        target("Wire", "KafkaWire", [], core),
-        target("Wire", "KafkaRecords", ["KafkaWire", "CCompression"], core),
-        target("Wire", "KafkaProtocol", ["KafkaWire"], core),
-        target("Wire", "KafkaText", [], core),
-        target("Storage", "LogStorage", wire, core),
-        .target(name: "CFileCalls", path: "Sources/Storage/CFileCalls"),
-        target("Storage", "PosixFiles", ["LogStorage", "CFileCalls"], shell),
-        target("Security", "KafkaSecurity", hashing + ["KafkaText"], core),
-        target(
-            "Security", "KafkaTLS",
-            [
-                "KafkaText", .product(name: "NIOCore", package: "swift-nio"),
-                .product(name: "NIOSSL", package: "swift-nio-ssl"),
-                .product(name: "Crypto", package: "swift-crypto"),
-                .product(name: "CryptoExtras", package: "swift-crypto"),
-                .product(name: "SwiftASN1", package: "swift-asn1"),
-            ], shell),
-        target("Cluster", "KafkaConfig", ["KafkaText"], core),
-        target(
-            "Cluster", "ClusterController", wire + ["KafkaConfig", "KafkaSecurity"], core),
-        target("Cluster", "Replication", wire + ["LogStorage"], core),
-        target("Cluster", "MetadataQuorum", wire + ["LogStorage"], core),
-        target("Cluster", "Coordinators", wire + ["KafkaConfig"] + heap, core),
-        target("Broker", "BrokerMetrics", histogram + ["KafkaWire"], core),
-        target(
-            "Broker", "BrokerCore",
-            cluster + heap + deque + ["BrokerMetrics", "KafkaConnection", "KafkaSecurity"], core),
-        target("Broker", "HTTPListening", listening, shell),
-        target("Broker", "ProcessSignals", [], shell),
-        .target(name: "CThreadCalls", path: "Sources/Broker/CThreadCalls"),
-        .target(name: "CProcessCalls", path: "Sources/Broker/CProcessCalls"),
-        target("Broker", "MartletServer", server + ["CThreadCalls"], shell),
-        target(
-            "Simulation", "ClusterSimulator",
-            cluster + ["BrokerCore", "ClientCore", "StreamsCore"] + heap, core),
-        target("Simulation", "HistoryChecker", [], core),
-        target(
-            "Simulation", "FuzzTargets",
-            cluster + [
-                "BrokerCore", "BrokerMetrics", "ClientCore", "KafkaSecurity", "ConnectCore",
-                "RESTCore", "SchemaLanguages", "AMQPWire",
-            ],
-            core),
-        target("Client", "KafkaConnection", ["KafkaProtocol", "KafkaSecurity", "KafkaWire"], core),
-        target("Client", "ClientCore", wire + ["KafkaConnection", "KafkaSecurity"], core),
-        target("Client", "MartletClient", client, shell),
-        target("Client", "MartletTesting", server + ["MartletServer"], shell),
-        target(
-            "Streams", "StreamsCore", wire + ["ClientCore", "KafkaSecurity"] + heap,
-            core + [.enableExperimentalFeature("BuiltinModule")]),
-        target("Streams", "MartletStreams", streams, shell),
-        .systemLibrary(
-            name: "CLMDB", path: "Sources/Streams/CLMDB", providers: [.apt(["liblmdb-dev"])]),
-        target("Streams", "DiskStates", ["CLMDB", "StreamsCore"], shell),
-        target(
-            "Connect", "ConnectCore",
-            [
-                "KafkaRecords", "KafkaConfig", "KafkaSecurity", "KafkaText", "KafkaWire",
-                "SchemaLanguages",
-            ],
-            core),
-        target(
-            "Connect", "ConnectWorker",
-            wire + ["ConnectCore", "ClientCore", "KafkaConfig", "KafkaSecurity"], core),
-        target("Connect", "MartletConnect", connectShell, shell),
-        target("Connectors", "PostgresWire", hashing + ["KafkaSecurity"], core),
-        target("Connectors", "PostgresConnector", postgres, shell),
-        target("Connectors", "ConnectorNetwork", connectorNetwork, shell),
-        target("Connectors", "AMQPWire", [], core),
-        target("Connectors", "JMSConnector", connector + ["AMQPWire"], shell),
-        target("Connectors", "MQTTConnector", connector, shell),
-        target("Connectors", "ElasticsearchConnector", sink, shell),
-        target(
-            "Connectors", "S3Connector",
-            sink + [.product(name: "Crypto", package: "swift-crypto")], shell),
-        target("Connectors", "HTTPConnector", http, shell),
-        target("Gateway", "SchemaLanguages", ["KafkaText", "KafkaSecurity", "KafkaWire"], core),
-        target(
-            "Gateway", "SchemaRegistry", hashing + ["SchemaLanguages", "KafkaText"], core),
-        .target(name: "CConsolePage", path: "Sources/Gateway/CConsolePage", exclude: ["Page"]),
-        target("Gateway", "MartletConsole", console + ["CConsolePage"], shell),
-        target("Gateway", "SharedFetching", sharing, shell),
-        target("Gateway", "RESTCore", rest, core),
-        target("Gateway", "MartletGateway", gateway, shell),
-        target("Gateway", "RegistryService", registry, shell),
-        target("Gateway", "RegistryRequests", ["KafkaSecurity", "KafkaText"], shell),
-        target("Tools", "Rebalancing", ["KafkaWire", "MartletClient"], shell),
-        .executableTarget(
-            name: "protocolgen", path: "Sources/Tools/protocolgen", swiftSettings: shell),
-        .executableTarget(
-            name: "imagescale",
-            dependencies: ["ClusterController", "MetadataQuorum", "KafkaProtocol", "KafkaWire"],
-            path: "Sources/Tools/imagescale", swiftSettings: shell),
-        .executableTarget(
-            name: "simulate", dependencies: ["ClusterSimulator", "KafkaWire"],
-            path: "Sources/Tools/simulate",
-            swiftSettings: shell),
-        .executableTarget(
-            name: "martlet",
-            dependencies: tools + [
-                "ClientCore", "MartletClient", "HistoryChecker", "MartletConnect",
-                "MartletGateway", "RESTCore", "PostgresConnector", "JMSConnector",
-                "MQTTConnector", "ElasticsearchConnector", "S3Connector", "HTTPConnector",
-                "Rebalancing", "ProcessSignals", "ConnectWorker", "CProcessCalls", "CThreadCalls",
-            ],
-            path: "Sources/Tools/martlet",
-            swiftSettings: shell),
-        example("exactly-once-copy", "ExactlyOnceCopy"),
-        example("client-load", "ClientLoad"),
-        example("newcomer", "Newcomer"),
-        example("record-pipe", "RecordPipe"),
-        example("word-count", "WordCount", ["MartletStreams"]),
-        example("shop-visits", "ShopVisits", ["MartletStreams"]),
-        example("fraud-alerts", "FraudAlerts", ["MartletStreams"]),
-        example("sensor-averages", "SensorAverages", ["MartletStreams"]),
-        example(
-            "streams-load", "StreamsLoad",
-            ["StreamsCore", "MartletStreams", "DiskStates", "ClientCore", "KafkaWire"]),
-        example("machine-load", "MachineLoad", ["MartletConnect"]),
-        tests("KafkaWire", ["KafkaWire"]),
-        tests("KafkaRecords", ["KafkaWire", "KafkaRecords"]),
-        tests("KafkaProtocol", wire, data: ["Golden"]),
-        tests("KafkaText", ["KafkaText"]),
-        tests("LogStorage", wire + ["LogStorage", "PosixFiles"]),
-        tests("KafkaSecurity", ["KafkaSecurity"]),
-        tests("KafkaTLS", ["KafkaTLS"], data: ["Golden"]),
-        tests("KafkaConfig", ["KafkaText", "KafkaConfig"]),
-        tests(
-            "ClusterController", wire + ["KafkaConfig", "KafkaSecurity", "ClusterController"]),
-        tests("MetadataQuorum", wire + ["LogStorage", "PosixFiles", "MetadataQuorum"]),
-        tests("Replication", wire + ["LogStorage", "Replication"]),
-        tests(
-            "Coordinators", wire + ["KafkaConfig", "Coordinators"], data: ["Transcripts", "Golden"]),
-        tests("BrokerMetrics", ["BrokerMetrics", "KafkaWire"]),
-        tests(
-            "BrokerCore",
-            cluster + [
-                "BrokerCore", "BrokerMetrics", "ClientCore", "KafkaConnection", "KafkaSecurity",
-            ],
-            data: ["Cluster/Golden"]),
-        tests("ProcessSignals", ["ProcessSignals"]),
-        tests("MartletServer", server + ["MartletServer"], data: ["Golden"]),
-        tests(
-            "KafkaConnection", ["KafkaConnection", "KafkaProtocol", "KafkaSecurity", "KafkaWire"]),
-        tests("ClientCore", wire + ["ClientCore", "KafkaSecurity"]),
-        tests(
-            "MartletClient",
-            client + [
-                "MartletTesting", "MartletClient",
-                .product(name: "MetricsTestKit", package: "swift-metrics"),
-                .product(name: "InMemoryTracing", package: "swift-distributed-tracing"),
-            ]),
-        tests("MartletTesting", ["MartletTesting", "MartletClient"]),
-        tests(
-            "martlet",
-            tools + ["martlet", "ClientCore", "MartletClient", "MartletStreams", "Rebalancing"]),
-        tests("ClusterSimulator", ["ClusterSimulator", "KafkaWire"], data: ["Transcripts"]),
-        tests("HistoryChecker", ["HistoryChecker"]),
-        tests(
-            "FuzzTargets",
-            wire + ["MetadataQuorum", "BrokerMetrics", "AMQPWire", "FuzzTargets"],
-            data: ["Corpus"]),
-        tests("StreamsCore", ["StreamsCore", "ClientCore", "KafkaWire"]),
-        tests(
-            "MartletStreams",
-            [
-                "MartletStreams", "DiskStates", "HTTPListening", "MartletClient", "MartletTesting",
-                "RegistryService", .product(name: "Logging", package: "swift-log"),
-                .product(name: "MetricsTestKit", package: "swift-metrics"),
-            ], data: ["Golden"]),
-        tests("DiskStates", ["DiskStates", "StreamsCore", "ClientCore", "KafkaWire"]),
-        tests(
-            "ConnectCore", ["ConnectCore", "KafkaRecords", "KafkaConfig"], data: ["Golden"]),
-        tests("ConnectWorker", connect, data: ["Golden"]),
-        tests("PostgresWire", ["PostgresWire", "KafkaSecurity"]),
-        tests("PostgresConnector", postgres + ["PostgresConnector"]),
-        tests("MartletConnect", connectShell + ["MartletConnect", "MartletTesting"]),
-        tests("AMQPWire", ["AMQPWire"]),
-        tests("JMSConnector", connector + ["AMQPWire", "JMSConnector"]),
-        tests("MQTTConnector", connector + ["MQTTConnector"]),
-        tests("ElasticsearchConnector", sink + ["ElasticsearchConnector"]),
-        tests("S3Connector", sink + ["S3Connector"]),
-        tests("HTTPConnector", http + ["HTTPConnector"]),
-        tests("SchemaLanguages", ["SchemaLanguages", "KafkaText"]),
-        tests("SchemaRegistry", ["SchemaRegistry", "KafkaText"]),
-        tests("MartletConsole", console + ["MartletConsole", "MartletTesting", "HTTPListening"]),
-        tests("SharedFetching", sharing + ["SharedFetching", "MartletTesting"]),
-        tests("RESTCore", rest + ["RESTCore"]),
-        tests("MartletGateway", gateway + ["MartletGateway", "MartletTesting"]),
-        tests(
-            "RegistryService", registry + ["RegistryService", "HTTPListening", "MartletTesting"]),
-        tests("protocolgen", ["protocolgen"]),
-        tests("Layering", []),
-    ]
+    targets: swiftTargets + cTargets + programs + testTargets
 )
 
 // `make test-swift TARGET=LogStorage,Replication` declares only the test targets of those modules,
@@ -422,4 +398,74 @@ let package = Package(
 if let selection = Context.environment["MARTLET_TEST_TARGETS"], !selection.isEmpty {
     let selected = selection.split(separator: ",").map { "\($0)Tests" }
     package.targets.removeAll { $0.isTest && !selected.contains($0.name) }
+}
+
+/// Resolves module names to targets of this package or to products of its dependencies.
+func dependencies(_ modules: [String]) -> [Target.Dependency] {
+    let externalModules = [
+        "async-http-client": ["AsyncHTTPClient"],
+        "hdrhistogram-swift": ["Histogram"],
+        "hummingbird": ["Hummingbird", "HummingbirdCore"],
+        "jwt-kit": ["JWTKit"],
+        "swift-asn1": ["SwiftASN1"],
+        "swift-certificates": ["X509"],
+        "swift-collections": ["DequeModule", "HeapModule"],
+        "swift-crypto": ["Crypto", "CryptoExtras"],
+        "swift-distributed-tracing": ["InMemoryTracing", "Tracing"],
+        "swift-log": ["Logging"],
+        "swift-metrics": ["CoreMetrics", "MetricsTestKit"],
+        "swift-nio": [
+            "NIOConcurrencyHelpers", "NIOCore", "NIOEmbedded", "NIOHTTP1", "NIOPosix", "NIOTLS",
+        ],
+        "swift-nio-ssl": ["NIOSSL"],
+        "swift-service-lifecycle": ["ServiceLifecycle"],
+    ]
+    return modules.map { module in
+        externalModules.first { $0.value.contains(module) }
+            .map { .product(name: module, package: $0.key) } ?? .target(name: module)
+    }
+}
+
+/// Returns the settings of every Swift target, plus the given experimental features.
+func settings(_ features: [String] = []) -> [SwiftSetting] {
+    [.enableUpcomingFeature("ExistentialAny")] + features.map { .enableExperimentalFeature($0) }
+}
+
+func name(of path: String) -> String { String(path.drop { $0 != "/" }.dropFirst()) }
+
+/// Returns a target without I/O, clocks or threads, in which every unsafe use is marked `unsafe`.
+func core(_ path: String, _ imports: [String], features: [String] = []) -> Target {
+    .target(
+        name: name(of: path), dependencies: dependencies(imports), path: "Sources/\(path)",
+        swiftSettings: settings(["Lifetimes"] + features) + [.strictMemorySafety()])
+}
+
+/// Returns a target that may perform I/O.
+func shell(_ path: String, _ imports: [String]) -> Target {
+    .target(
+        name: name(of: path), dependencies: dependencies(imports), path: "Sources/\(path)",
+        swiftSettings: settings())
+}
+
+func executable(_ path: String, _ imports: [String]) -> Target {
+    program(name(of: path), "Sources/\(path)", imports)
+}
+
+func program(_ name: String, _ path: String, _ imports: [String]) -> Target {
+    .executableTarget(
+        name: name, dependencies: dependencies(imports), path: path, swiftSettings: settings())
+}
+
+/// Returns a library that only tests import.
+func support(_ name: String, _ imports: [String]) -> Target {
+    .target(
+        name: name, dependencies: dependencies(imports), path: "Tests/Support/\(name)",
+        swiftSettings: settings())
+}
+
+/// Returns the test target of a module. Tests read their `data` directories by path.
+func tests(_ path: String, _ imports: [String], data: [String] = []) -> Target {
+    .testTarget(
+        name: "\(name(of: path))Tests", dependencies: dependencies(imports),
+        path: "Tests/\(path)Tests", exclude: data, swiftSettings: settings(["Lifetimes"]))
 }

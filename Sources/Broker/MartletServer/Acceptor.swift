@@ -1,5 +1,5 @@
 import BrokerCore
-import HTTPListening
+import HTTPServer
 import KafkaProtocol
 import NIOConcurrencyHelpers
 import NIOCore

@@ -1,4 +1,4 @@
-import ConnectWorker
+import ConnectWorkerCore
 import KafkaText
 
 /// A key of the original connector or driver that changes results or protection, and that is not

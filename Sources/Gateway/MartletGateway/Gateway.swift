@@ -1,5 +1,5 @@
 import ClientCore
-import HTTPListening
+import HTTPServer
 public import Logging
 import NIOCore
 import RESTCore

@@ -1,4 +1,4 @@
-@_exported public import class HTTPListening.ListenerTLS
+@_exported public import class HTTPServer.ListenerTLS
 public import RESTCore
 
 /// The configuration of a gateway.

@@ -1,6 +1,6 @@
 import BrokerCore
 import BrokerMetrics
-import HTTPListening
+import HTTPServer
 import Hummingbird
 import KafkaConfig
 import Logging

@@ -1,5 +1,5 @@
 import ClientCore
-import ConnectWorker
+import ConnectWorkerCore
 import CoreMetrics
 import Logging
 import MartletClient

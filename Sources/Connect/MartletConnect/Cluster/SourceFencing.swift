@@ -1,4 +1,4 @@
-import ConnectWorker
+import ConnectWorkerCore
 import MartletClient
 
 /// Zombie fencing (KIP-618). Before the tasks of an exactly-once source start, the leader fences

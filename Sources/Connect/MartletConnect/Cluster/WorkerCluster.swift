@@ -1,7 +1,7 @@
 import KafkaText
 import ClientCore
 import ConnectCore
-import ConnectWorker
+import ConnectWorkerCore
 import Foundation
 import KafkaSecurity
 import Logging
@@ -202,7 +202,7 @@ final class WorkerCluster: Sendable {
     // MARK: Leader operations
 
     /// Writes changes to the config topic, and waits until this worker has applied them.
-    func write(_ changes: ConnectWorker.ConfigChange...) async throws {
+    func write(_ changes: ConnectWorkerCore.ConfigChange...) async throws {
         try await write(changes.flatMap(\.records))
     }
 

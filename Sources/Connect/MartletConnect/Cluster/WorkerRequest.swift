@@ -1,5 +1,5 @@
 import ClientCore
-import ConnectWorker
+import ConnectWorkerCore
 import KafkaSecurity
 import KafkaTLS
 import MartletClient

@@ -1,5 +1,5 @@
 public import ConnectCore
-public import ConnectWorker
+public import ConnectWorkerCore
 public import KafkaWire
 public import Logging
 public import MartletClient

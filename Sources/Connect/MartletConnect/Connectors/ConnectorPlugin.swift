@@ -1,5 +1,5 @@
 public import ConnectCore
-public import ConnectWorker
+public import ConnectWorkerCore
 import KafkaConfig
 
 /// A type-erased connector that a config can select with `connector.class`.

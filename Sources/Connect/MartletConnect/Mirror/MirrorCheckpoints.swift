@@ -1,5 +1,5 @@
 import KafkaText
-import ConnectWorker
+import ConnectWorkerCore
 import Foundation
 import KafkaWire
 import Logging

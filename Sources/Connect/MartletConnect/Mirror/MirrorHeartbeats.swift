@@ -1,4 +1,4 @@
-import ConnectWorker
+import ConnectWorkerCore
 import Foundation
 import Logging
 import MartletClient

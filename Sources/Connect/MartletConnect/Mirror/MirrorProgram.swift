@@ -1,4 +1,4 @@
-import ConnectWorker
+import ConnectWorkerCore
 import Foundation
 import KafkaConfig
 import Logging

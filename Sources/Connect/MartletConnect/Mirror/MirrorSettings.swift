@@ -1,6 +1,6 @@
 import ConnectCore
 import KafkaText
-import ConnectWorker
+import ConnectWorkerCore
 import KafkaConfig
 import Logging
 import MartletClient

@@ -1,4 +1,4 @@
-import ConnectWorker
+import ConnectWorkerCore
 import KafkaWire
 import Logging
 import MartletClient

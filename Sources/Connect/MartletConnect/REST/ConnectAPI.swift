@@ -1,5 +1,5 @@
 import ConnectCore
-import ConnectWorker
+import ConnectWorkerCore
 import KafkaConfig
 import MartletClient
 
@@ -169,7 +169,7 @@ final class ConnectAPI: Sendable {
     // MARK: Actions
 
     /// Applies a config change. In standalone mode, waits until the connector has settled.
-    func make(_ change: ConnectWorker.ConfigChange, _ name: String) async throws(APIError) {
+    func make(_ change: ConnectWorkerCore.ConfigChange, _ name: String) async throws(APIError) {
         if let cluster {
             try await refusing { try await cluster.write(change) }
         } else {

@@ -1,6 +1,6 @@
 import KafkaText
 import ConnectCore
-import ConnectWorker
+import ConnectWorkerCore
 import Foundation
 import KafkaConfig
 
@@ -81,7 +81,7 @@ extension ConnectAPI {
         for key in check.unknown where !prefixes.contains(where: key.hasPrefix) {
             worker.environment.log.warning("connector \(name): nobody reads the key \(key)")
         }
-        let change = ConnectWorker.ConfigChange.connector(
+        let change = ConnectWorkerCore.ConfigChange.connector(
             name, config: config, target: request.target)
         if let cluster {
             try await refusing { try await cluster.write(change) }

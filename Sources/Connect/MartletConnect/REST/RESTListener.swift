@@ -1,7 +1,7 @@
 import ConnectCore
-import ConnectWorker
+import ConnectWorkerCore
 import Foundation
-import HTTPListening
+import HTTPServer
 import Hummingbird
 import Logging
 import NIOCore

@@ -1,4 +1,4 @@
-import ConnectWorker
+import ConnectWorkerCore
 import MartletClient
 
 /// A record of a source that was not written to Kafka.

@@ -1,4 +1,4 @@
-import ConnectWorker
+import ConnectWorkerCore
 import MartletClient
 
 /// Enqueues a source's records in the producer, retrying on retriable errors.

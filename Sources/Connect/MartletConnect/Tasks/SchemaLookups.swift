@@ -1,7 +1,7 @@
 import ConnectCore
-import ConnectWorker
+import ConnectWorkerCore
 import KafkaText
-import RegistryRequests
+import RegistryClient
 import Synchronization
 
 /// Performs the schema registry lookups that one task's converters request.

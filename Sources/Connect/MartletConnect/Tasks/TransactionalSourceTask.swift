@@ -1,6 +1,6 @@
 import ClientCore
 import ConnectCore
-import ConnectWorker
+import ConnectWorkerCore
 import MartletClient
 import Synchronization
 

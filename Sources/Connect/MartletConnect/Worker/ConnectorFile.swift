@@ -1,5 +1,5 @@
 import ConnectCore
-import ConnectWorker
+import ConnectWorkerCore
 import Foundation
 import KafkaConfig
 import KafkaText

@@ -1,5 +1,5 @@
 import ConnectCore
-public import ConnectWorker
+public import ConnectWorkerCore
 import Foundation
 import KafkaConfig
 public import Logging

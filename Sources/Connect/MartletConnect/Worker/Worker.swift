@@ -1,6 +1,6 @@
 import KafkaText
 import ConnectCore
-import ConnectWorker
+import ConnectWorkerCore
 import Foundation
 import KafkaConfig
 import Logging

@@ -1,7 +1,7 @@
 import KafkaConfig
-import ConnectWorker
+import ConnectWorkerCore
 import Foundation
-import HTTPListening
+import HTTPServer
 import Logging
 import MartletClient
 import NIOSSL

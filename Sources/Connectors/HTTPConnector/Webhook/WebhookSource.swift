@@ -1,4 +1,4 @@
-import HTTPListening
+import HTTPServer
 public import MartletClient
 public import MartletConnect
 

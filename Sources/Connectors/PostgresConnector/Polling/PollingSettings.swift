@@ -1,4 +1,4 @@
-import ConnectWorker
+import ConnectWorkerCore
 import KafkaConfig
 import KafkaSecurity
 import KafkaText

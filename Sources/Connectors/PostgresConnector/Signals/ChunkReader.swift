@@ -1,5 +1,5 @@
 import ConnectCore
-import ConnectWorker
+import ConnectWorkerCore
 import PostgresWire
 
 /// A chunk of a table's rows, read between two watermarks in the WAL.

@@ -1,6 +1,6 @@
 import AsyncHTTPClient
 import ConnectCore
-import ConnectWorker
+import ConnectWorkerCore
 import MartletClient
 import NIOCore
 import NIOHTTP1

@@ -1,5 +1,5 @@
 import ConnectCore
-import ConnectWorker
+import ConnectWorkerCore
 import Hummingbird
 import NIOCore
 

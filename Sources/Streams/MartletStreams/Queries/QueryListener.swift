@@ -1,5 +1,5 @@
 import Foundation
-import HTTPListening
+import HTTPServer
 import Hummingbird
 import KafkaSecurity
 import KafkaText

@@ -1,6 +1,6 @@
 import KafkaText
 import Logging
-import RegistryRequests
+import RegistryClient
 import SchemaLanguages
 public import StreamsCore
 import Synchronization

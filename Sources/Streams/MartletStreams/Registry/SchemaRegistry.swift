@@ -5,7 +5,7 @@ import KafkaText
 import MartletClient
 import NIOCore
 import NIOHTTP1
-import RegistryRequests
+import RegistryClient
 
 /// The connection settings for a schema registry: Martlet's (`martlet gateway`), Confluent's, or
 /// any other with the same API.

@@ -1,7 +1,7 @@
 import CProcessCalls
 import CThreadCalls
 import Foundation
-import HTTPListening
+import HTTPServer
 import KafkaConfig
 import Logging
 import NIOCore

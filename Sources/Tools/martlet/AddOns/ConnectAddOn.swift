@@ -1,5 +1,5 @@
 import BrokerCore
-import HTTPListening
+import HTTPServer
 import KafkaConfig
 import Logging
 import MartletConnect

@@ -1,6 +1,6 @@
 import BrokerCore
 import CProcessCalls
-import HTTPListening
+import HTTPServer
 import KafkaConfig
 import Logging
 import MartletGateway

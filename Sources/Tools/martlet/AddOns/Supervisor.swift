@@ -1,6 +1,6 @@
-import ConnectWorker
+import ConnectWorkerCore
 import Foundation
-import HTTPListening
+import HTTPServer
 import Logging
 import NIOCore
 

@@ -1,0 +1,127 @@
+import ConnectWorkerCore
+import KafkaConfig
+import KafkaWire
+import Testing
+
+@Suite struct MirrorTests {
+    private static let place = TopicPartition(topic: "t", partition: 0)
+
+    @Test func namesTellWhereTopicsComeFrom() {
+        let policy = ReplicationPolicy(source: "east")
+        #expect(policy.remoteTopic("a.b", of: "east") == "east.a.b")
+        #expect(policy.source(of: "east.a") == "east" && policy.source(of: "a") == nil)
+        #expect(policy.upstreamTopic("east.west.a") == "west.a")
+        #expect(policy.originalTopic("east.west.a") == "a")
+        #expect(policy.returns("west.a", to: "west") && policy.returns("north.west.a", to: "west"))
+        #expect(!policy.returns("north.a", to: "west") && !policy.returns("a", to: "west"))
+        #expect(policy.isHeartbeats("west.heartbeats") && !policy.isHeartbeats("west.beats"))
+        #expect(policy.offsetSyncsTopic("west") == "mm2-offset-syncs.west.internal")
+        #expect(policy.checkpointsTopic("east") == "east.checkpoints.internal")
+        for name in ["__a", "a.internal", "connect-internal"] { #expect(policy.isInternal(name)) }
+    }
+
+    @Test func theIdentityPolicyKeepsNames() {
+        let policy = ReplicationPolicy(.identity, source: "east")
+        #expect(policy.remoteTopic("a", of: "east") == "a" && policy.source(of: "a") == "east")
+        #expect(policy.remoteTopic("heartbeats", of: "east") == "east.heartbeats")
+        #expect(!policy.returns("a", to: "west") && policy.originalTopic("a") == "a")
+        #expect(ReplicationPolicy.kind(className: "x.y.IdentityReplicationPolicy") == .identity)
+        #expect(ReplicationPolicy.kind(className: "MyPolicy") == nil)
+    }
+
+    @Test func recordsHaveTheBytesOfMirrorMaker() throws {
+        let sync = OffsetSync(Self.place, upstream: 258, downstream: 1)
+        #expect(try sync.key() == [0, 1, 0x74, 0, 0, 0, 0])
+        #expect(sync.value == [0, 0, 0, 0, 0, 0, 1, 2, 0, 0, 0, 0, 0, 0, 0, 1])
+        #expect(try OffsetSync(key: try sync.key(), value: sync.value) == sync)
+        let checkpoint = Checkpoint(group: "g", Self.place, upstream: 1, downstream: 2)
+        #expect(try checkpoint.key() == [0, 1, 0x67, 0, 1, 0x74, 0, 0, 0, 0])
+        #expect(try checkpoint.value().count == 20)
+        let beat = MirrorHeartbeat(source: "a", target: "b", timestamp: 3)
+        #expect(try beat.key() == [0, 1, 0x61, 0, 1, 0x62])
+        #expect(beat.value == [0, 0, 0, 0, 0, 0, 0, 0, 0, 3])
+    }
+
+    @Test func pairsAreWrittenWhenTheyAreNews() {
+        var writer = OffsetSyncWriter(longestLag: 10)
+        func note(_ upstream: Int64, _ downstream: Int64) -> [Int64] {
+            writer.note(OffsetSync(Self.place, upstream: upstream, downstream: downstream))
+            return writer.take(all: false).map(\.upstream)
+        }
+        #expect(note(5, 0) == [5])
+        #expect((6...15).flatMap { note($0, $0 - 5) } == [])
+        #expect(note(16, 11) == [16])
+        // A gap, such as a transaction marker, emits a sync. So does the last record, for groups
+        // that have caught up.
+        #expect(note(18, 12) == [18] && note(19, 13) == [])
+        #expect(writer.take(all: true).map(\.upstream) == [19])
+    }
+
+    /// A translated offset never skips a record, and rewinds a group by roughly its lag at most.
+    @Test(arguments: 0..<50)
+    func translationsSkipNothing(_ seed: Int) {
+        var random = SplitMix64(seed: UInt64(seed))
+        var translation = OffsetTranslation()
+        var records: [(upstream: Int64, downstream: Int64)] = []
+        var (upstream, downstream) = (Int64(0), Int64(0))
+        for _ in 0..<2_000 {
+            upstream += Int.random(in: 0..<10, using: &random) == 0 ? 3 : 1
+            downstream += Int.random(in: 0..<20, using: &random) == 0 ? 2 : 1
+            records.append((upstream, downstream))
+            if Int.random(in: 0..<5, using: &random) == 0 {
+                translation.read(
+                    OffsetSync(Self.place, upstream: upstream, downstream: downstream))
+            }
+        }
+        let newest = upstream
+        for _ in 0..<100 {
+            let index = Int.random(in: 0..<records.count, using: &random)
+            // The group has consumed every record before this one.
+            let committed = records[index].upstream
+            guard let found = translation.downstream(committed, of: Self.place) else { continue }
+            #expect(found <= records[index].downstream)
+            let back = records[index].downstream - found
+            #expect(back <= 4 * (newest - committed) + 40, "\(back) at \(newest - committed)")
+        }
+        #expect(
+            translation.downstream(upstream + 1, of: TopicPartition(topic: "o", partition: 0))
+                == nil)
+    }
+
+    @Test func aFileHasFlows() throws {
+        let flows = try MirrorFlows([
+            "clusters": "a, b", "a.bootstrap.servers": "a:1", "b.bootstrap.servers": "b:1",
+            "a->b.enabled": "true", "a->b.topics": "x.*", "topics.exclude": "y",
+            "b.producer.acks": "all", "a.consumer.max.poll.records": "7", "sasl.mechanism": "PLAIN",
+            "offset.storage.replication.factor": "1",
+        ]).flows
+        #expect(flows.map(\.name) == ["a->b", "b->a"])
+        let worker = flows[0].worker
+        #expect(worker["bootstrap.servers"] == "b:1" && worker["group.id"] == "a-mm2")
+        #expect(worker["config.storage.topic"] == "mm2-configs.a.internal")
+        #expect(worker["offset.storage.replication.factor"] == "1")
+        #expect(worker["producer.acks"] == "all" && worker["sasl.mechanism"] == "PLAIN")
+        let source = flows[0].connectors[0]
+        #expect(source["name"] == "MirrorSourceConnector" && source["enabled"] == "true")
+        #expect(source["topics"] == "x.*" && source["topics.exclude"] == "y")
+        #expect(source["source.cluster.bootstrap.servers"] == "a:1")
+        #expect(source["source.consumer.max.poll.records"] == "7")
+        #expect(source["target.cluster.alias"] == "b" && source["a.bootstrap.servers"] == nil)
+        #expect(flows[1].connectors[0]["enabled"] == "false")
+    }
+
+    @Test(arguments: [
+        (["clusters": "a"], "clusters"),
+        (["clusters": "a,b", "a.bootstrap.servers": "a:1"], "b.bootstrap.servers"),
+        (
+            ["clusters": "a,b", "a.bootstrap.servers": "a:1", "b.bootstrap.servers": "b:1"],
+            "a->b.enabled"
+        ),
+    ])
+    func filesWithoutFlows(_ properties: [String: String], _ key: String) {
+        do throws(ConfigError) {
+            _ = try MirrorFlows(properties)
+            Issue.record("no error")
+        } catch { #expect(error.description.contains(key)) }
+    }
+}

@@ -1,0 +1,24 @@
+import Logging
+import Synchronization
+
+/// The lines that an application has logged.
+final class LogLines: Sendable {
+    private let lines = Mutex<[String]>([])
+
+    var logger: Logger { Logger(label: "test") { _ in Handler(owner: self) } }
+
+    func contain(_ text: String) -> Bool { lines.withLock { $0.contains { $0.contains(text) } } }
+
+    private struct Handler: LogHandler {
+        let owner: LogLines
+        var metadata = Logger.Metadata()
+        var logLevel = Logger.Level.info
+
+        subscript(metadataKey key: String) -> Logger.Metadata.Value? {
+            get { metadata[key] }
+            set { metadata[key] = newValue }
+        }
+
+        func log(event: LogEvent) { owner.lines.withLock { $0.append("\(event.message)") } }
+    }
+}

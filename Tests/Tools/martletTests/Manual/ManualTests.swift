@@ -1,0 +1,47 @@
+import Foundation
+import TestSupport
+import Testing
+
+/// Tests that the manual's tables match the code. `REWRITE=1 swift test --filter ManualTests`
+/// regenerates them, as does `make generate`.
+///
+/// A table is delimited by `<!-- table NAME -->` and `<!-- end -->`; the text around it is written
+/// by hand.
+@Suite struct ManualTests {
+    @Test func everyConfigKeyIsThere() throws {
+        try check("CONFIGURATION.md", ConfigurationTables.all)
+    }
+
+    @Test func everyAPIIsThere() throws { try check("API-SUPPORT.md", APITables.all) }
+
+    @Test func everyCheckOfTheDoctorIsThere() throws {
+        try check("CLI.md", ["checks": CheckTable.text])
+    }
+
+    private func check(_ page: String, _ tables: [String: String]) throws {
+        let file = Repository.file("docs/\(page)")
+        let text = try String(contentsOf: file, encoding: .utf8)
+        let (made, names) = Self.fill(text, tables)
+        if ProcessInfo.processInfo.environment["REWRITE"] == "1" {
+            try made.write(to: file, atomically: true, encoding: .utf8)
+        } else {
+            let differs = zip(made.split(separator: "\n"), text.split(separator: "\n"))
+                .first { $0 != $1 }
+            #expect(
+                made == text,
+                "docs/\(page) is older than the code, run `make generate`: \(differs?.0 ?? "")")
+        }
+        #expect(names.sorted() == tables.keys.sorted(), "each table stands once in \(page)")
+    }
+
+    /// Returns the page with its tables replaced, and the names of those tables.
+    private static func fill(_ text: String, _ tables: [String: String]) -> (String, [String]) {
+        var names: [String] = []
+        let made = text.replacing(/<!-- table ([a-z-]+) -->\n[\s\S]*?<!-- end -->/) { match in
+            let name = String(match.output.1)
+            names.append(name)
+            return "<!-- table \(name) -->\n\n\(tables[name] ?? "")\n<!-- end -->"
+        }
+        return (made, names)
+    }
+}
