@@ -20,7 +20,7 @@ let swiftTargets: [Target] = [
     shell(
         "Network/KafkaTLS",
         ["Crypto", "CryptoExtras", "KafkaText", "NIOCore", "NIOSSL", "SwiftASN1"]),
-    shell("Network/RegistryClient", ["KafkaSecurity", "KafkaText"]),
+    shell("Network/RegistryClient", ["KafkaText"]),
     core("Storage/LogStorage", ["KafkaProtocol", "KafkaRecords", "KafkaText", "KafkaWire"]),
     shell("Storage/PosixFiles", ["CFileCalls", "LogStorage"]),
     core(
@@ -79,10 +79,8 @@ let swiftTargets: [Target] = [
         ]),
     core(
         "Streams/StreamsCore",
-        [
-            "ClientCore", "HeapModule", "KafkaProtocol", "KafkaRecords", "KafkaSecurity",
-            "KafkaText", "KafkaWire",
-        ], features: ["BuiltinModule"]),
+        ["ClientCore", "HeapModule", "KafkaProtocol", "KafkaRecords", "KafkaText", "KafkaWire"],
+        features: ["BuiltinModule"]),
     core(
         "Connect/ConnectCore",
         [
@@ -105,15 +103,10 @@ let swiftTargets: [Target] = [
         ]),
     core("Connectors/AMQPWire", []),
     shell("Connectors/ConnectorNetwork", ["KafkaTLS", "NIOCore", "NIOPosix", "NIOSSL"]),
-    shell(
-        "Connectors/ElasticsearchConnector",
-        ["KafkaRecords", "KafkaSecurity", "KafkaText", "MartletConnect"]),
+    shell("Connectors/ElasticsearchConnector", ["KafkaRecords", "KafkaText", "MartletConnect"]),
     shell(
         "Connectors/HTTPConnector",
-        [
-            "HTTPServer", "Hummingbird", "KafkaSecurity", "MartletClient", "MartletConnect",
-            "NIOCore",
-        ]),
+        ["HTTPServer", "Hummingbird", "KafkaText", "MartletClient", "MartletConnect", "NIOCore"]),
     shell(
         "Connectors/JMSConnector",
         ["AMQPWire", "ConnectorNetwork", "MartletClient", "MartletConnect", "NIOSSL"]),
@@ -128,9 +121,7 @@ let swiftTargets: [Target] = [
             "PostgresWire",
         ]),
     core("Connectors/PostgresWire", ["Crypto", "KafkaSecurity"]),
-    shell(
-        "Connectors/S3Connector",
-        ["Crypto", "KafkaRecords", "KafkaSecurity", "KafkaText", "MartletConnect"]),
+    shell("Connectors/S3Connector", ["Crypto", "KafkaRecords", "KafkaText", "MartletConnect"]),
     shell(
         "Gateway/MartletConsole",
         [
@@ -234,7 +225,7 @@ let testTargets: [Target] = [
     tests(
         "Network/KafkaConnection",
         ["KafkaConnection", "KafkaProtocol", "KafkaSecurity", "KafkaWire"]),
-    tests("Network/KafkaSecurity", ["KafkaSecurity"]),
+    tests("Network/KafkaSecurity", ["KafkaSecurity", "KafkaText"]),
     tests("Network/KafkaTLS", ["KafkaTLS", "NIOSSL"], data: ["Golden"]),
     tests(
         "Storage/LogStorage",
@@ -300,7 +291,7 @@ let testTargets: [Target] = [
         "Connect/ConnectWorkerCore",
         [
             "ClientCore", "ConnectCore", "ConnectWorkerCore", "KafkaConfig", "KafkaRecords",
-            "KafkaSecurity", "KafkaWire",
+            "KafkaSecurity", "KafkaText", "KafkaWire",
         ], data: ["Golden"]),
     tests(
         "Connect/MartletConnect",
@@ -330,8 +321,8 @@ let testTargets: [Target] = [
     tests(
         "Gateway/RESTCore",
         [
-            "ClientCore", "ConnectCore", "KafkaProtocol", "KafkaRecords", "KafkaSecurity",
-            "KafkaWire", "RESTCore",
+            "ClientCore", "ConnectCore", "KafkaProtocol", "KafkaRecords", "KafkaText", "KafkaWire",
+            "RESTCore",
         ]),
     tests(
         "Gateway/RegistryService",

@@ -1,5 +1,4 @@
 import KafkaRecords
-import KafkaSecurity
 import KafkaText
 import MartletConnect
 import Synchronization

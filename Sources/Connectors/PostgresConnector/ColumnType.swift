@@ -1,5 +1,5 @@
+import KafkaText
 import ConnectCore
-import KafkaSecurity
 
 /// Maps a column's values to Connect values, with the same types, schema names and formats as
 /// Debezium's connector.

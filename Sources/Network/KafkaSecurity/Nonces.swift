@@ -1,3 +1,5 @@
+import KafkaText
+
 /// A source of unpredictable, non-repeating nonces for SCRAM messages.
 ///
 /// They are derived from a secret that the shell generates, because cores generate no randomness

@@ -1,5 +1,4 @@
 import Foundation
-import KafkaSecurity
 import KafkaText
 
 /// A schema registry client. The owner supplies the HTTP transport.

@@ -1,3 +1,4 @@
+import KafkaText
 import ConnectWorkerCore
 import KafkaConfig
 import KafkaSecurity

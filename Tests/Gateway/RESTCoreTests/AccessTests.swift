@@ -1,4 +1,4 @@
-import KafkaSecurity
+import KafkaText
 import Testing
 
 @testable import RESTCore

@@ -1,3 +1,4 @@
+import KafkaText
 import Testing
 
 @testable import KafkaSecurity

@@ -1,3 +1,4 @@
+import KafkaText
 import KafkaWire
 import Testing
 

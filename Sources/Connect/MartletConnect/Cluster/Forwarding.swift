@@ -1,7 +1,7 @@
+import KafkaText
 import ConnectCore
 import ConnectWorkerCore
 import Foundation
-import KafkaSecurity
 
 /// Forwards requests that only another worker can handle. The leader decides what runs, and only
 /// the worker that owns a connector or task can restart it.

@@ -1,6 +1,6 @@
+import KafkaText
 import ClientCore
 import ConnectWorkerCore
-import KafkaSecurity
 import KafkaTLS
 import MartletClient
 import NIOCore

@@ -1,4 +1,4 @@
-import KafkaSecurity
+import KafkaText
 import MartletConnect
 
 /// Fetches an OAuth 2 access token with the client credentials grant and caches it until it

@@ -1,6 +1,6 @@
+import KafkaText
 import Crypto
 import Foundation
-import KafkaSecurity
 import MartletConnect
 
 /// A client for one S3 bucket.

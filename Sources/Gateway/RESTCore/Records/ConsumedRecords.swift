@@ -1,5 +1,5 @@
+import KafkaText
 import ConnectCore
-import KafkaSecurity
 
 /// Writes consumed records as a JSON array.
 public struct ConsumedRecords: Sendable {

@@ -1,6 +1,5 @@
 import ConnectCore
 import KafkaText
-import KafkaSecurity
 
 /// The encoding of a key or value in a body: `type` in v3.
 public enum DataFormat: String, Sendable, CaseIterable {

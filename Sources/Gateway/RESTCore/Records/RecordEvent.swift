@@ -1,5 +1,5 @@
+import KafkaText
 import ConnectCore
-import KafkaSecurity
 
 /// The position at which following a topic starts.
 public enum FollowStart: Sendable, Equatable {

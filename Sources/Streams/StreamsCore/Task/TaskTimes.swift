@@ -1,4 +1,4 @@
-import KafkaSecurity
+import KafkaText
 import KafkaWire
 
 /// Times that survive a restart in the metadata of committed offsets. The format is Kafka Streams':

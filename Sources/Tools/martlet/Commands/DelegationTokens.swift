@@ -1,4 +1,4 @@
-import KafkaSecurity
+import KafkaText
 import MartletClient
 
 /// `martlet delegation-tokens`, `kafka-delegation-tokens.sh` (KIP-48).

@@ -1,3 +1,4 @@
+import KafkaText
 import KafkaWire
 
 /// Decodes bytes by a `RecordSchema` to the JSON that Kafka prints for them.

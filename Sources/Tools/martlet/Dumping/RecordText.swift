@@ -1,3 +1,4 @@
+import KafkaText
 import KafkaRecords
 import KafkaWire
 
