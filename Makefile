@@ -68,7 +68,7 @@ build: libraries
 start: build
 	exec $(BINARY) server
 
-## cluster: three nodes on localhost:9092, :9192 and :9292 until Ctrl-C (docs/OPERATIONS.md)
+## cluster: three nodes on localhost:9092, :9192 and :9292 until Ctrl-C (docs/operations/running-a-cluster.md)
 cluster: build
 	exec scripts/cluster
 
@@ -147,7 +147,7 @@ check-docs: build-tests
 check-released: build build-tests
 	@! test -x ../shared/released/check || BUILD=$(TESTS) ../shared/released/check
 
-## bench: measure and print a Markdown table (docs/PERFORMANCE.md)
+## bench: measure and print a Markdown table (docs/reference/performance.md)
 bench: build all-libraries clients
 	for product in client-load streams-load; do \
 	    $(BUILD) $(RELEASE) --product $$product || exit 1; done
@@ -167,13 +167,13 @@ simulate: libraries
 	$(BUILD) $(RELEASE) --product simulate
 	.build/release/simulate --jobs $(JOBS) --minutes $(MINUTES)
 
-## planted: which planted bugs the simulator finds, and after how many seeds (docs/TESTING.md)
+## planted: which planted bugs the simulator finds, and after how many seeds (docs/internals/testing.md)
 planted: libraries
 	$(BUILD) $(RELEASE) --product simulate -Xswiftc -DPLANTED_BUGS \
 	    --scratch-path .build/planted
 	.build/planted/release/simulate --planted all --seeds 1...1000 --times 3 --minutes 5
 
-## marks: which rare paths the simulator takes; fails when one is not taken (docs/TESTING.md)
+## marks: which rare paths the simulator takes; fails when one is not taken (docs/internals/testing.md)
 marks: libraries
 	$(BUILD) $(RELEASE) --product simulate -Xswiftc -DPLANTED_BUGS \
 	    --scratch-path .build/planted
@@ -184,7 +184,7 @@ marks: libraries
 coverage: all-libraries
 	scripts/coverage
 
-## power-cuts: every power cut at every call to the file system of scripted logs (docs/TESTING.md)
+## power-cuts: every power cut at every call to the file system of scripted logs (docs/internals/testing.md)
 power-cuts: build-tests
 	POWER_CUTS=$(or $(CUTS),256) swift test --skip-build $(STRICT) --filter Crash
 
@@ -237,7 +237,7 @@ docs: libraries
 install: build
 	scripts/install-links $(BINARY) "$(DESTDIR)$(PREFIX)"
 
-## package: a tarball, a Debian package and a container image in .build/package (docs/INSTALL.md)
+## package: a tarball, a Debian package and a container image in .build/package (docs/getting-started/install.md)
 package: build
 	scripts/install-packages busybox-static
 	scripts/package

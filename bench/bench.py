@@ -1,4 +1,4 @@
-"""Measures a release server and prints a Markdown table (docs/PERFORMANCE.md).
+"""Measures a release server and prints a Markdown table (docs/reference/performance.md).
 
 Sizes by environment: GB=10 of 1 KiB messages, TOPIC_PARTITIONS=10000, ROUNDS=3 (medians of so many),
 SECONDS=10 of each round trip, RESTORED=10000000 keys of a state, ONLY="cold_start throughput" (all parts without it).

@@ -6,7 +6,8 @@
     recorder.read_all("topic", partitions, bootstrap)
     recorder.close()
 
-docs/CHECK-HISTORY.md describes the lines. Stands alone: it needs nothing but confluent-kafka.
+docs/reference/check-history.md describes the lines.
+Stands alone: it needs nothing but confluent-kafka.
 """
 
 import collections

@@ -78,12 +78,12 @@ def test_the_first_minute(shell, tmp_path):
 
 
 def test_the_secure_node(shell):
-    output = shell(commands("SECURITY-GUIDE.md"))
+    output = shell(commands("operations/security.md"))
     assert "Created topic birds." in output and output.count("swift\n") == 3
 
 
 def test_the_tutorial_of_a_cluster(shell):
-    output = shell(commands("CLUSTER-TUTORIAL.md"))
+    output = shell(commands("getting-started/cluster.md"))
     for result in [
             "Created topic orders.", "ReplicationFactor: 3", "order 7", "{} => 3", "{} => 11",
             "{} => 0", " partitions done.",

@@ -305,7 +305,7 @@ def test_the_manuals_commands_lead_from_a_table_to_an_index(server, postgres, tm
     postgres.sql("shop_index", "CREATE TABLE goods (id int PRIMARY KEY, name text); "
                  "INSERT INTO goods VALUES (1, 'bread'), (2, 'salt')")
     search = SearchServer()
-    script = commands("CONNECTORS.md")
+    script = commands("guides/connectors.md")
     for written, here in [
             ("martlet server &\n", ""), ("http://localhost:9200", search.url),
             ('"localhost"', f'"127.0.0.1", "database.port": "{postgres.port}"'),

@@ -515,7 +515,7 @@ def test_the_pages_commands_run_as_written(shell):  # noqa: F811
     output = shell(f"""
         martlet server > server.log 2>&1 &
         until grep -q "REST API" server.log; do sleep 0.1; done
-        {commands("REST.md")}
+        {commands("guides/rest.md")}
         """)
     assert '"error_code":4' not in output and '"error_code":5' not in output, output
     assert '"value":{"count":2}' in output and '"topic_name":"nests"' in output

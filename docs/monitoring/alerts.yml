@@ -1,4 +1,4 @@
-# Alert rules for Prometheus; docs/MONITORING.md says what to do about each.
+# Alert rules for Prometheus; docs/operations/monitoring.md says what to do about each.
 groups:
   - name: martlet
     rules:

@@ -1,4 +1,4 @@
-/// Checks a client history against Kafka's guarantees (docs/CHECK-HISTORY.md).
+/// Checks a client history against Kafka's guarantees (docs/reference/check-history.md).
 ///
 /// Events are added one at a time, in recorded order. Only the data needed to identify a record is
 /// retained, about 200 bytes each. `finish` runs the checks that need the whole history: loss,

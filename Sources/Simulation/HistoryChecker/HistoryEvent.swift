@@ -1,5 +1,5 @@
 /// One line of a history: an operation that a client was about to start, its result, or an
-/// observation (docs/CHECK-HISTORY.md).
+/// observation (docs/reference/check-history.md).
 public enum HistoryEvent: Equatable, Sendable {
     /// A record is about to be sent. `value` identifies it and is unique within a history.
     case produce(Write)

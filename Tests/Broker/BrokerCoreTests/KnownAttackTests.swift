@@ -6,7 +6,7 @@ import Testing
 @testable import BrokerCore
 
 /// Sends a node inputs that are known to have crashed other brokers or clients. Each test is named
-/// after its report; docs/THREAT_MODEL.md lists them.
+/// after its report; docs/internals/threat-model.md lists them.
 @Suite struct KnownAttackTests {
     private let node: TestNode
     private let other: TestClient

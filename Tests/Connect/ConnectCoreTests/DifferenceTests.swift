@@ -2,7 +2,7 @@ import ConnectCore
 import Testing
 
 /// Tests the cases in which Java Connect loses data, against the behavior documented in
-/// docs/CONNECT-TRANSFORMS.md.
+/// docs/reference/connect-transforms.md.
 @Suite struct DifferenceTests {
     private func read(_ text: String, _ config: [String: String] = [:]) throws -> SchemaAndValue {
         var converter = try GoldenFile.plugin(ConnectPlugins.converters["Json"]).make(config)

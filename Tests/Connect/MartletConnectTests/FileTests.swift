@@ -47,7 +47,7 @@ import Testing
 @Suite struct ManualTests {
     @Test func theManualHasTheExampleAsItIs() throws {
         let example = try Repository.text("Examples/MachineLoad/MachineLoad.swift")
-        #expect(try Repository.text("docs/CONNECT.md").contains("```swift\n\(example)```"))
+        #expect(try Repository.text("docs/guides/connect.md").contains("```swift\n\(example)```"))
         #expect(example.split(separator: "\n").count <= 40)
     }
 }

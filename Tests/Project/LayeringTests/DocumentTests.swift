@@ -38,7 +38,7 @@ import Testing
     @Test func theMessagesOfTheManualArePrinted() throws {
         let printed = NSString(string: Self.literals)
         let errors = try SourceTree.text("Schemas/errors.schema")
-        for line in try SourceTree.text("docs/MESSAGES.md").split(separator: "\n") {
+        for line in try SourceTree.text("docs/operations/messages.md").split(separator: "\n") {
             if let message = line.firstMatch(of: /^\| `([^`]+)` \|/)?.output.1 {
                 for part in message.split(separator: "…") {
                     let text = part.trimmingCharacters(in: .whitespaces)

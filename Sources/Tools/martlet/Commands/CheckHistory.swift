@@ -18,7 +18,7 @@ enum CheckHistoryTool: Tool {
         let options = invocation.options
         guard options.operands.count == 1 else {
             throw Failure.usage(
-                "Give one file of JSON lines (docs/CHECK-HISTORY.md), or - for the input.")
+                "Give one file of JSON lines (docs/reference/check-history.md), or - for stdin.")
         }
         let shown = try options.integer("--evidence", 0...HistoryReport.listed) ?? 5
         let file = HistoryFile(path: options.operands[0])
@@ -41,7 +41,7 @@ enum CheckHistoryTool: Tool {
                 let reason = (error as? HistoryFault)?.text ?? "\(error)"
                 throw Failure(
                     "\(file.path), line \(number): \(reason).",
-                    remedy: "docs/CHECK-HISTORY.md describes the lines.")
+                    remedy: "docs/reference/check-history.md describes the lines.")
             }
         }
         return checker.finish()

@@ -47,7 +47,7 @@ extension ClusterPicture {
                 cause: causes.compactMap(\.self).joined(separator: "; "),
                 effect: "the node runs as if they were not set",
                 remedy: "correct the names, or take the keys out of its server.properties "
-                    + "(docs/CONFIGURATION.md has those that are served)",
+                    + "(docs/reference/configuration.md has those that are served)",
                 command: nil)
         }
     }

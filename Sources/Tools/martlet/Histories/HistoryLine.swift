@@ -1,6 +1,6 @@
 import HistoryChecker
 
-/// Parses one JSON line of a history (docs/CHECK-HISTORY.md) into an event.
+/// Parses one JSON line of a history (docs/reference/check-history.md) into an event.
 struct HistoryLine {
     private let fields: JSON
     private let type: String

@@ -2,7 +2,8 @@ import KafkaProtocol
 
 @testable import BrokerCore
 
-/// The table of docs/API-SUPPORT.md, made from the schemas and from the APIs that a node declares.
+/// The table of docs/reference/api-support.md, made from the schemas and from the APIs that a node
+/// declares.
 enum APITables {
     /// All tables, keyed by their name in the page.
     static var all: [String: String] {

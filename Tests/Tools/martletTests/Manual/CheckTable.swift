@@ -1,6 +1,6 @@
 @testable import martlet
 
-/// The table of `martlet doctor` checks in docs/CLI.md.
+/// The table of `martlet doctor` checks in docs/reference/cli.md.
 enum CheckTable {
     static var text: String {
         "| check | finds | needs |\n|---|---|---|\n"

@@ -4,7 +4,7 @@ import MartletServer
 @testable import BrokerCore
 @testable import KafkaConfig
 
-/// The tables of docs/CONFIGURATION.md, made from the definitions that the node reads.
+/// The tables of docs/reference/configuration.md, made from the definitions that the node reads.
 enum ConfigurationTables {
     /// All tables, keyed by their name in the page.
     static var all: [String: String] {

@@ -9,13 +9,13 @@ import Testing
 /// by hand.
 @Suite struct ManualTests {
     @Test func everyConfigKeyIsThere() throws {
-        try check("CONFIGURATION.md", ConfigurationTables.all)
+        try check("reference/configuration.md", ConfigurationTables.all)
     }
 
-    @Test func everyAPIIsThere() throws { try check("API-SUPPORT.md", APITables.all) }
+    @Test func everyAPIIsThere() throws { try check("reference/api-support.md", APITables.all) }
 
     @Test func everyCheckOfTheDoctorIsThere() throws {
-        try check("CLI.md", ["checks": CheckTable.text])
+        try check("reference/cli.md", ["checks": CheckTable.text])
     }
 
     private func check(_ page: String, _ tables: [String: String]) throws {
