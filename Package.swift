@@ -19,8 +19,11 @@ let swiftTargets: [Target] = [
     core("Network/KafkaSecurity", ["Crypto", "CryptoExtras", "KafkaText"]),
     shell(
         "Network/KafkaTLS",
-        ["Crypto", "CryptoExtras", "KafkaText", "NIOCore", "NIOSSL", "SwiftASN1"]),
+        ["Crypto", "CryptoExtras", "KafkaText", "NIOCore", "NIOPosix", "NIOSSL", "SwiftASN1"]),
+    shell(
+        "Network/PooledHTTP", ["AsyncHTTPClient", "NIOCore", "NIOHTTP1", "NIOSSL", "SimpleHTTP"]),
     shell("Network/RegistryClient", ["KafkaText"]),
+    shell("Network/SimpleHTTP", ["KafkaTLS", "NIOCore", "NIOHTTP1", "NIOPosix", "NIOSSL"]),
     core("Storage/LogStorage", ["KafkaProtocol", "KafkaRecords", "KafkaText", "KafkaWire"]),
     shell("Storage/PosixFiles", ["CFileCalls", "LogStorage"]),
     core(
@@ -49,8 +52,8 @@ let swiftTargets: [Target] = [
             "BrokerCore", "BrokerMetrics", "CThreadCalls", "ClusterController", "HTTPServer",
             "Hummingbird", "JWTKit", "KafkaConfig", "KafkaProtocol", "KafkaSecurity", "KafkaTLS",
             "KafkaText", "KafkaWire", "LogStorage", "Logging", "MetadataQuorum",
-            "NIOConcurrencyHelpers", "NIOCore", "NIOHTTP1", "NIOPosix", "NIOSSL", "NIOTLS",
-            "PosixFiles", "Replication", "SwiftASN1", "X509",
+            "NIOConcurrencyHelpers", "NIOCore", "NIOPosix", "NIOSSL", "NIOTLS", "PosixFiles",
+            "Replication", "SimpleHTTP", "SwiftASN1", "X509",
         ]),
     shell("Broker/MartletTesting", ["BrokerCore", "KafkaWire", "Logging", "MartletServer"]),
     core(
@@ -72,10 +75,9 @@ let swiftTargets: [Target] = [
     shell(
         "Streams/MartletStreams",
         [
-            "AsyncHTTPClient", "ClientCore", "CoreMetrics", "HTTPServer", "Hummingbird",
-            "KafkaSecurity", "KafkaText", "KafkaWire", "Logging", "MartletClient", "NIOCore",
-            "NIOHTTP1", "NIOPosix", "ProcessSignals", "RegistryClient", "SchemaLanguages",
-            "StreamsCore",
+            "ClientCore", "CoreMetrics", "HTTPServer", "Hummingbird", "KafkaSecurity", "KafkaText",
+            "KafkaWire", "Logging", "MartletClient", "NIOCore", "NIOPosix", "ProcessSignals",
+            "RegistryClient", "SchemaLanguages", "SimpleHTTP", "StreamsCore",
         ]),
     core(
         "Streams/StreamsCore",
@@ -96,10 +98,10 @@ let swiftTargets: [Target] = [
     shell(
         "Connect/MartletConnect",
         [
-            "AsyncHTTPClient", "ClientCore", "ConnectCore", "ConnectWorkerCore", "CoreMetrics",
-            "HTTPServer", "Hummingbird", "KafkaConfig", "KafkaSecurity", "KafkaTLS", "KafkaText",
-            "KafkaWire", "Logging", "MartletClient", "NIOCore", "NIOHTTP1", "NIOPosix", "NIOSSL",
-            "ProcessSignals", "RegistryClient",
+            "ClientCore", "ConnectCore", "ConnectWorkerCore", "CoreMetrics", "HTTPServer",
+            "Hummingbird", "KafkaConfig", "KafkaSecurity", "KafkaTLS", "KafkaText", "KafkaWire",
+            "Logging", "MartletClient", "NIOCore", "NIOHTTP1", "NIOPosix", "NIOSSL", "PooledHTTP",
+            "ProcessSignals", "RegistryClient", "SimpleHTTP",
         ]),
     core("Connectors/AMQPWire", []),
     shell("Connectors/ConnectorNetwork", ["KafkaTLS", "NIOCore", "NIOPosix", "NIOSSL"]),

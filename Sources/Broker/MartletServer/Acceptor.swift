@@ -1,6 +1,7 @@
 import BrokerCore
 import HTTPServer
 import KafkaProtocol
+import KafkaTLS
 import NIOConcurrencyHelpers
 import NIOCore
 import NIOPosix

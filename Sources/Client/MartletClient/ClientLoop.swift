@@ -1,4 +1,5 @@
 package import ClientCore
+import KafkaTLS
 import KafkaWire
 package import Logging
 package import NIOCore
@@ -211,7 +212,7 @@ package final class ClientLoop<Machine: ClientMachine>: @unchecked Sendable {
             case .success(let channel): self.connected(id, channel)
             case .failure(let error):
                 self.connecting.remove(id)
-                self.pump([.closed(id, reason: address.whyUnreachable(error))])
+                self.pump([.closed(id, reason: "cannot connect to \(address): \(error.reason)")])
             }
         }
     }

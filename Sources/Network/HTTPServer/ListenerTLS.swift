@@ -98,19 +98,15 @@ public final class ListenerTLS: Sendable {
             let identity = try read("ssl.keystore") { () throws(StoreError) in
                 try KeyStore(store, key: key, password: password, keyPassword: keyPassword)
             }
-            var configuration = TLSConfiguration.makeServerConfiguration(
-                certificateChain: identity.chain.map { .certificate($0) },
-                privateKey: .privateKey(identity.privateKey))
-            configuration.certificateVerification = clients.verification
-            if let trusted, clients != .none {
-                let store = try read("ssl.truststore") { () throws(StoreError) in
-                    try TrustStore(trusted, password: trustedPassword)
-                }
-                configuration.trustRoots = .certificates(store.certificates)
+            let authorities = try read("ssl.truststore") { () throws(StoreError) -> TrustStore? in
+                guard let trusted, clients != .none else { return nil }
+                return try TrustStore(trusted, password: trustedPassword)
             }
+            var configuration = TLSConfiguration.server(
+                identity: identity, trusted: authorities, clients: clients)
             configuration.applicationProtocols = ["http/1.1"]
             do { return try choice.makeContext(configuration) } catch {
-                throw ListenerTLSFailure("ssl.keystore: \(TLSFailure.name(of: error))")
+                throw ListenerTLSFailure("ssl.keystore: \(error.reason)")
             }
         }
 

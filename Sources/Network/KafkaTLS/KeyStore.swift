@@ -44,6 +44,16 @@ public struct KeyStore: Sendable {
         }
     }
 
+    /// Loads a PEM certificate chain and an unencrypted DER private key from two files.
+    package init(certificateFile: String, derKeyFile: String) throws(StoreError) {
+        guard let key = try? NIOSSLPrivateKey(file: derKeyFile, format: .der) else {
+            throw StoreError(
+                "\(derKeyFile) cannot be read, or is not an unencrypted DER private key")
+        }
+        let chain = try TrustStore(.file(certificateFile), password: nil).certificates
+        self.init(chain: chain, privateKey: key)
+    }
+
     private init(chain: [NIOSSLCertificate], privateKey: NIOSSLPrivateKey) {
         self.chain = chain
         self.privateKey = privateKey

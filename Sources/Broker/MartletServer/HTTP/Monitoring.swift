@@ -3,9 +3,11 @@ import BrokerMetrics
 import HTTPServer
 import Hummingbird
 import KafkaConfig
+import KafkaTLS
 import Logging
 import NIOCore
 import NIOPosix
+import SimpleHTTP
 
 /// The OpenTelemetry collector to which a node periodically exports its metrics.
 public struct OTLPSettings: Sendable {

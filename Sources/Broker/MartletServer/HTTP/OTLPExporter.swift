@@ -1,5 +1,6 @@
 import BrokerMetrics
 import NIOCore
+import SimpleHTTP
 
 /// Periodically exports the node's metrics to an OpenTelemetry collector (`martlet.otlp.endpoint`).
 final class OTLPExporter: Sendable {
@@ -36,8 +37,9 @@ final class OTLPExporter: Sendable {
         _ bodies: ArraySlice<[UInt8]>, to endpoint: HTTPEndpoint, on eventLoop: any EventLoop
     ) -> EventLoopFuture<Void> {
         guard let first = bodies.first else { return eventLoop.makeSucceededVoidFuture() }
-        let request = HTTPCall.Request.post(first, type: "application/x-protobuf")
-        return HTTPCall.send(request, to: endpoint, on: eventLoop).flatMap { _ in
+        let call = HTTPCall(
+            "POST", endpoint, headers: [("Content-Type", "application/x-protobuf")], body: first)
+        return call.send(on: eventLoop).flatMapThrowing { try $0.successfulBody() }.flatMap { _ in
             send(bodies.dropFirst(), to: endpoint, on: eventLoop)
         }
     }

@@ -1,6 +1,7 @@
 import BrokerCore
 import KafkaConfig
 import KafkaText
+import SimpleHTTP
 
 /// A listener's rules for validating bearer tokens (`sasl.oauthbearer.*`).
 struct TokenRules: Sendable, Equatable {

@@ -3,6 +3,7 @@ import JWTKit
 import KafkaSecurity
 import KafkaText
 import NIOCore
+import SimpleHTTP
 
 /// Validates the bearer tokens of one listener: signature (with the provider's keys), validity
 /// period, issuer and audience.
@@ -22,7 +23,9 @@ struct TokenVerifier: Sendable {
                 switch rules.keys {
                 case .file(let path): try Data(contentsOf: URL(fileURLWithPath: path))
                 case .url(let endpoint):
-                    Data(try await HTTPCall.send(.get, to: endpoint, on: eventLoop).get())
+                    Data(
+                        try await HTTPCall("GET", endpoint).send(on: eventLoop).get()
+                            .successfulBody())
                 }
             }, reportFailure: reportFailure)
     }

@@ -56,7 +56,7 @@ final class ListenerCertificates: Sendable {
     /// Returns the first handler of a connection to another node.
     func clientHandler(for host: String) throws -> NIOSSLClientHandler {
         try NIOSSLClientHandler(
-            context: current.client, serverHostname: NIOSSLClientHandler.name(toAsk: host))
+            context: current.client, host: host)
     }
 
     /// Reloads files that have changed. Open connections are unaffected, and an unreadable file

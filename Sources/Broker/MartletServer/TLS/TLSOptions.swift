@@ -107,7 +107,7 @@ public struct TLSOptions: Sendable {
     struct Contents: Sendable {
         let identity: KeyStore?
         /// `nil` uses the system's trust roots.
-        let trusted: [NIOSSLCertificate]?
+        let trusted: TrustStore?
     }
 
     func contents() throws(NodeError) -> Contents {
@@ -121,11 +121,9 @@ public struct TLSOptions: Sendable {
                 "the listener \(listener) needs a certificate: set ssl.keystore.location to a PEM "
                     + "file or PKCS12 store with key and certificate")
         }
-        var configuration = TLSConfiguration.makeServerConfiguration(
-            certificateChain: identity.chain.map { .certificate($0) },
-            privateKey: .privateKey(identity.privateKey))
-        configuration.certificateVerification = clientCertificates.verification
-        return try context(&configuration, contents, choice)
+        return try context(
+            .server(identity: identity, trusted: contents.trusted, clients: clientCertificates),
+            choice)
     }
 
     /// Creates the TLS context for connections to other nodes.
@@ -134,24 +132,19 @@ public struct TLSOptions: Sendable {
     func clientContext(
         _ contents: Contents, checksHost: Bool = true
     ) throws(NodeError) -> NIOSSLContext {
-        var configuration = TLSConfiguration.makeClientConfiguration()
-        configuration.certificateVerification =
-            verifiesHostName && checksHost ? .fullVerification : .noHostnameVerification
-        if let identity = contents.identity {
-            configuration.certificateChain = identity.chain.map { .certificate($0) }
-            configuration.privateKey = .privateKey(identity.privateKey)
-        }
-        return try context(&configuration, contents, choice.forClients)
+        try context(
+            .client(
+                identity: contents.identity, trusted: contents.trusted,
+                verifiesHostName: verifiesHostName && checksHost), choice.forClients)
     }
 
     private func context(
-        _ configuration: inout TLSConfiguration, _ contents: Contents, _ choice: TLSChoice
+        _ configuration: TLSConfiguration, _ choice: TLSChoice
     ) throws(NodeError) -> NIOSSLContext {
-        if let trusted = contents.trusted { configuration.trustRoots = .certificates(trusted) }
         do { return try choice.makeContext(configuration) } catch {
             throw NodeError(
                 "the ssl.* keys of the listener \(listener) do not go together: "
-                    + TLSFailure.name(of: error))
+                    + error.reason)
         }
     }
 
@@ -163,10 +156,10 @@ public struct TLSOptions: Sendable {
         }
     }
 
-    private func trusted() throws(NodeError) -> [NIOSSLCertificate]? {
+    private func trusted() throws(NodeError) -> TrustStore? {
         guard let trustStore else { return nil }
         return try read("ssl.truststore") { () throws(StoreError) in
-            try TrustStore(trustStore, password: trustStorePassword).certificates
+            try TrustStore(trustStore, password: trustStorePassword)
         }
     }
 

@@ -16,8 +16,7 @@ struct TLSConnector {
 
     /// Returns the TLS handler for a connection to `host`. It must be first in the pipeline.
     func handler(for host: String) throws -> NIOSSLClientHandler {
-        try NIOSSLClientHandler(
-            context: context, serverHostname: NIOSSLClientHandler.name(toAsk: host))
+        try NIOSSLClientHandler(context: context, host: host)
     }
 }
 
@@ -29,7 +28,7 @@ extension TLSSettings {
         let configuration = try configurationWithStores()
         let choice = try choice()
         do { return try choice.makeContext(configuration) } catch {
-            throw .invalidSetting(key: "ssl.keystore", value: "", reason: "\(error)")
+            throw .invalidSetting(key: "ssl.keystore", value: "", reason: error.reason)
         }
     }
 
@@ -69,32 +68,22 @@ extension TLSSettings {
     }
 
     private func configurationWithStores() throws(ClientError) -> TLSConfiguration {
-        var configuration = TLSConfiguration.makeClientConfiguration()
-        configuration.certificateVerification =
-            verifiesHostName ? .fullVerification : .noHostnameVerification
-        if let trusted {
-            configuration.trustRoots = .certificates(
-                try Self.reading(trusted, "ssl.truststore") { source throws(StoreError) in
-                    try TrustStore(source, password: trustedPassword?.text).certificates
-                })
+        let trusted = try Self.reading(trusted, "ssl.truststore") { source throws(StoreError) in
+            try TrustStore(source, password: trustedPassword?.text)
         }
-        if let certificateChain {
-            let own = try Self.reading(
-                certificateChain, "ssl.keystore"
-            ) { source throws(StoreError) in
-                try KeyStore(
-                    source, key: privateKey?.source, password: keyStorePassword?.text,
-                    keyPassword: keyPassword?.text)
-            }
-            configuration.certificateChain = own.chain.map { .certificate($0) }
-            configuration.privateKey = .privateKey(own.privateKey)
+        let identity = try Self.reading(certificateChain, "ssl.keystore") {
+            source throws(StoreError) in
+            try KeyStore(
+                source, key: privateKey?.source, password: keyStorePassword?.text,
+                keyPassword: keyPassword?.text)
         }
-        return configuration
+        return .client(identity: identity, trusted: trusted, verifiesHostName: verifiesHostName)
     }
 
     private static func reading<Value>(
-        _ pem: TLSSettings.PEM, _ key: String, _ body: (StoreSource) throws(StoreError) -> Value
-    ) throws(ClientError) -> Value {
+        _ pem: TLSSettings.PEM?, _ key: String, _ body: (StoreSource) throws(StoreError) -> Value
+    ) throws(ClientError) -> Value? {
+        guard let pem else { return nil }
         do { return try body(pem.source) } catch {
             let value = if case .file(let path) = pem { path } else { "(hidden)" }
             throw .invalidSetting(key: key, value: value, reason: error.description)

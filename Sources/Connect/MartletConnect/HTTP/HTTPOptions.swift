@@ -1,6 +1,6 @@
-import AsyncHTTPClient
 import KafkaTLS
 import NIOSSL
+import PooledHTTP
 
 /// The connection options of an HTTP client. Timeouts are in milliseconds.
 public struct HTTPOptions: Sendable {
@@ -19,23 +19,10 @@ public struct HTTPOptions: Sendable {
 
 /// An HTTP proxy and its credentials.
 public struct HTTPProxy: Sendable {
-    let host: String
-    let port: Int
-    let user: String?
-    let password: HiddenText?
+    let server: HTTPPool.Proxy
 
     public init(host: String, port: Int, user: String?, password: HiddenText?) {
-        self.host = host
-        self.port = port
-        self.user = user
-        self.password = password
-    }
-
-    var server: HTTPClient.Configuration.Proxy {
-        guard let user, !user.isEmpty else { return .server(host: host, port: port) }
-        let login = HTTPClient.Authorization.basic(
-            username: user, password: password?.text ?? "")
-        return .server(host: host, port: port, authorization: login)
+        server = HTTPPool.Proxy(host: host, port: port, user: user, password: password?.text)
     }
 }
 
@@ -54,21 +41,11 @@ public struct HTTPSecurity: Sendable {
     public init() {}
 
     func configuration() throws -> TLSConfiguration {
-        var configuration = TLSConfiguration.makeClientConfiguration()
-        if !verifiesHostName { configuration.certificateVerification = .noHostnameVerification }
         do throws(StoreError) {
-            if let trustStore {
-                let store = try TrustStore(.file(trustStore), password: trustStorePassword?.text)
-                configuration.trustRoots = .certificates(store.certificates)
-            }
-            if let keyStore {
-                let own = try KeyStore(
-                    .file(keyStore), password: keyStorePassword?.text,
-                    keyPassword: keyPassword?.text)
-                configuration.certificateChain = own.chain.map { .certificate($0) }
-                configuration.privateKey = .privateKey(own.privateKey)
-            }
+            let trusted = try TrustStore(path: trustStore, password: trustStorePassword?.text)
+            let identity = try KeyStore(
+                path: keyStore, password: keyStorePassword?.text, keyPassword: keyPassword?.text)
+            return .client(identity: identity, trusted: trusted, verifiesHostName: verifiesHostName)
         } catch { throw RunFailure(error.description) }
-        return configuration
     }
 }

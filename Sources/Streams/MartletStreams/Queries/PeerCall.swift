@@ -1,7 +1,7 @@
-import AsyncHTTPClient
 import ClientCore
 import KafkaSecurity
 import NIOCore
+import SimpleHTTP
 import StreamsCore
 
 /// A client for another instance. The path names the target; request and response bodies are
@@ -11,7 +11,7 @@ struct PeerCall: Sendable {
     let secret: Secret?
 
     private static let timeout = TimeAmount.seconds(5)
-    private static let longestAnswer = 64 << 20
+    private static let maxResponseBytes = 64 << 20
 
     /// - Parameter staleness: the maximum staleness of the result; `nil` requires the active task.
     func ask(
@@ -32,21 +32,17 @@ struct PeerCall: Sendable {
     }
 
     private func post(_ bytes: [UInt8], to path: String) async throws(QueryError) -> [UInt8] {
-        var request = HTTPClientRequest(url: "http://\(address)\(path)")
-        request.method = .POST
-        if let secret { request.headers.add(name: "Authorization", value: "Bearer \(secret.text)") }
-        request.body = .bytes(ByteBuffer(bytes: bytes))
-        let status: UInt
-        let body: [UInt8]
-        do {
-            // The shared client connects on demand and does not need to be shut down.
-            let answer = try await HTTPClient.shared.execute(request, timeout: Self.timeout)
-            status = answer.status.code
-            body = Array(try await answer.body.collect(upTo: Self.longestAnswer).readableBytesView)
-        } catch { throw .away(address, reason: "\(error)") }
-        guard status == 200 else {
-            throw .refused(address, reason: String(decoding: body.prefix(1000), as: UTF8.self))
-        }
-        return body
+        let reply: HTTPReply
+        do throws(HTTPFailure) {
+            var call = try HTTPCall(
+                "POST", url: "http://\(address)\(path)",
+                headers: secret.map { [("Authorization", "Bearer \($0.text)")] } ?? [], body: bytes)
+            call.timeout = Self.timeout
+            call.maxResponseBytes = Self.maxResponseBytes
+            call.keepsAlive = true
+            reply = try await call.send()
+        } catch { throw .away(address, reason: error.description) }
+        guard reply.status == 200 else { throw .refused(address, reason: reply.text) }
+        return reply.body
     }
 }

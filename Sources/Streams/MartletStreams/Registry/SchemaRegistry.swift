@@ -1,11 +1,10 @@
-import AsyncHTTPClient
 public import ClientCore
 public import KafkaSecurity
 import KafkaText
 import MartletClient
 import NIOCore
-import NIOHTTP1
 import RegistryClient
+import SimpleHTTP
 
 /// The connection settings for a schema registry: Martlet's (`martlet gateway`), Confluent's, or
 /// any other with the same API.
@@ -27,7 +26,7 @@ public struct SchemaRegistry: Sendable {
     public init(_ addresses: String...) { self.addresses = addresses }
 
     private static let timeout = TimeAmount.seconds(60)
-    private static let longestAnswer = 16 << 20
+    private static let maxResponseBytes = 16 << 20
 
     /// Calls `body` with a registry client.
     ///
@@ -35,36 +34,27 @@ public struct SchemaRegistry: Sendable {
     func ask<Result: Sendable>(
         _ body: (SchemaRequests) async throws -> Result
     ) async throws -> Result {
-        var configuration = HTTPClient.Configuration(
-            tlsConfiguration: try tls.map { try $0.configuration() },
-            redirectConfiguration: .disallow, timeout: .init(connect: Self.timeout))
-        configuration.httpVersion = .http1Only
-        let client = HTTPClient(eventLoopGroupProvider: .singleton, configuration: configuration)
+        let context = try tls?.makeContext()
         let authorization =
             token.map { "Bearer \($0.text)" }
             ?? login.map { SchemaRequests.basic("\($0.user):\($0.password.text)") }
         let requests = SchemaRequests(
             addresses: addresses, authorization: authorization
         ) { method, url, headers, body in
-            var request = HTTPClientRequest(url: url)
-            request.method = HTTPMethod(rawValue: method)
-            request.headers = HTTPHeaders(headers)
-            if !body.isEmpty { request.body = .bytes(ByteBuffer(bytes: body)) }
-            do {
-                let answer = try await client.execute(request, timeout: Self.timeout)
-                let body = try await answer.body.collect(upTo: Self.longestAnswer)
-                return (Int(answer.status.code), Array(body.readableBytesView))
-            } catch { throw RegistryAway("no answer from the schema registry \(url): \(error)") }
+            do throws(HTTPFailure) {
+                var call = try HTTPCall(method, url: url, headers: headers, body: body)
+                call.timeout = Self.timeout
+                call.maxResponseBytes = Self.maxResponseBytes
+                call.tls = context
+                let reply = try await call.send()
+                return (reply.status, reply.body)
+            } catch { throw RegistryAway("no response from the schema registry \(url): \(error)") }
         }
-        let result: Swift.Result<Result, any Error>
-        do { result = .success(try await body(requests)) } catch let error as RegistryAway {
-            result = .failure(SchemaRegistryError(error.description, isRetriable: true))
+        do { return try await body(requests) } catch let error as RegistryAway {
+            throw SchemaRegistryError(error.description, isRetriable: true)
         } catch let error as DataError {
-            result = .failure(SchemaRegistryError(error.description, isRetriable: false))
-        } catch { result = .failure(error) }
-        // All requests have completed, so the shutdown interrupts nothing.
-        try? await client.shutdown()
-        return try result.get()
+            throw SchemaRegistryError(error.description, isRetriable: false)
+        }
     }
 }
 

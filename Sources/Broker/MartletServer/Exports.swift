@@ -1,0 +1,2 @@
+// `OTLPSettings` takes an endpoint.
+@_exported public import struct SimpleHTTP.HTTPEndpoint

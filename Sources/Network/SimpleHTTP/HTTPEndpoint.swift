@@ -1,0 +1,28 @@
+/// The URL of a resource on an HTTP server.
+public struct HTTPEndpoint: Equatable, Sendable, CustomStringConvertible {
+    /// Whether the scheme is `https`.
+    package let isEncrypted: Bool
+    /// A name or an IP address, without brackets.
+    package let host: String
+    package let port: Int
+    /// The path and query, starting with a slash.
+    package let path: String
+
+    /// Parses `http://host:port/path` or its `https` form; `nil` for anything else.
+    public init?(_ text: String) {
+        let url = /(?i:http(s)?):\/\/(?:\[([^\]\/]+)\]|([^:\/?\[]+))(?::([0-9]+))?([\/?].*)?/
+        guard let (_, secure, address, name, port, path) = text.wholeMatch(of: url)?.output,
+            let host = address ?? name,
+            let port = UInt16(port ?? (secure == nil ? "80" : "443")), port > 0
+        else { return nil }
+        isEncrypted = secure != nil
+        self.host = String(host)
+        self.port = Int(port)
+        self.path = (path?.first == "/" ? "" : "/") + (path ?? "")
+    }
+
+    /// `host:port`, with an IPv6 address in brackets.
+    var authority: String { host.contains(":") ? "[\(host)]:\(port)" : "\(host):\(port)" }
+
+    public var description: String { "http\(isEncrypted ? "s" : "")://\(authority)\(path)" }
+}
