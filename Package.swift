@@ -6,7 +6,7 @@ import PackageDescription
 
 let swiftTargets: [Target] = [
     core("Base/KafkaText", []),
-    core("Base/KafkaWire", []),
+    core("Base/KafkaWire", ["KafkaText"]),
     shell("Base/ProcessSignals", []),
     core("Wire/KafkaConfig", ["KafkaText"]),
     core("Wire/KafkaProtocol", ["KafkaWire"]),

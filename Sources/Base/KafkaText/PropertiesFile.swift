@@ -152,8 +152,7 @@ private func escape(_ text: String, isKey: Bool) -> String {
         case 0x21...0x7E:
             result += String(decoding: [unit], as: UTF16.self)
         default:
-            let digits = String(unit, radix: 16, uppercase: true)
-            result += "\\u" + String(repeating: "0", count: 4 - digits.count) + digits
+            result += "\\u" + Hex.encode(number: unit, uppercase: true)
         }
     }
     return result

@@ -55,4 +55,9 @@ extension StringProtocol where SubSequence == Substring {
         else { return "" }
         return String(self[first..<scalars.index(after: last)])
     }
+
+    /// Returns the digits with leading zeros up to `width`.
+    package func zeroPadded(to width: Int) -> String {
+        String(repeating: "0", count: Swift.max(0, width - utf8.count)) + self
+    }
 }

@@ -1,3 +1,5 @@
+import KafkaText
+
 /// A 128-bit identifier of Kafka: topic id, directory id, incarnation id, cluster id.
 ///
 /// Written as URL-safe base64 without padding, 22 characters (KIP-516).
@@ -32,50 +34,21 @@ public struct KafkaUUID: Hashable, Sendable, Comparable {
 }
 
 extension KafkaUUID: CustomStringConvertible, LosslessStringConvertible {
-    private static let alphabet = Array(
-        "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_".utf8)
-
     /// The sixteen bytes, most significant first.
     public var bytes: [UInt8] {
         (0..<8).map { UInt8(truncatingIfNeeded: high >> (56 - 8 * $0)) }
             + (0..<8).map { UInt8(truncatingIfNeeded: low >> (56 - 8 * $0)) }
     }
 
-    public var description: String {
-        var out: [UInt8] = []
-        var accumulator: UInt32 = 0
-        var bits = 0
-        for byte in bytes {
-            accumulator = accumulator << 8 | UInt32(byte)
-            bits += 8
-            while bits >= 6 {
-                bits -= 6
-                out.append(Self.alphabet[Int(accumulator >> UInt32(bits)) & 63])
-            }
-        }
-        out.append(Self.alphabet[Int(accumulator << UInt32(6 - bits)) & 63])
-        return String(decoding: out, as: UTF8.self)
-    }
+    public var description: String { Base64.encode(bytes, as: .urlSafeUnpadded) }
 
     /// Parses the 22 characters that `description` writes; `nil` for anything else.
     public init?(_ text: String) {
-        let characters = Array(text.utf8)
-        guard characters.count == 22 else { return nil }
-        var high: UInt64 = 0
-        var low: UInt64 = 0
-        for (index, character) in characters.enumerated() {
-            guard let found = Self.alphabet.firstIndex(of: character) else { return nil }
-            let value = UInt64(found)
-            // 132 bits are written; the last four are padding and must be zero.
-            if index == 21 {
-                guard value & 0xF == 0 else { return nil }
-                high = high << 2 | low >> 62
-                low = low << 2 | value >> 4
-            } else {
-                high = high << 6 | low >> 58
-                low = low << 6 | value
-            }
+        guard let bytes = Base64.decode(text, as: .urlSafeUnpadded), bytes.count == 16 else {
+            return nil
         }
-        self.init(high: high, low: low)
+        self.init(
+            high: bytes[..<8].reduce(0) { $0 << 8 | UInt64($1) },
+            low: bytes[8...].reduce(0) { $0 << 8 | UInt64($1) })
     }
 }

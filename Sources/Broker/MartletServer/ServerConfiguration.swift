@@ -3,6 +3,7 @@ public import ClusterController
 import Foundation
 import KafkaConfig
 public import KafkaSecurity
+import KafkaText
 import KafkaWire
 import MetadataQuorum
 import NIOCore

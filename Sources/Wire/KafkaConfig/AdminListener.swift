@@ -1,3 +1,5 @@
+import KafkaText
+
 extension BrokerConfig {
     /// `martlet.admin.listener`: the address of the node's HTTP endpoint, or `nil` if it is
     /// disabled.

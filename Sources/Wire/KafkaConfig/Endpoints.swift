@@ -1,27 +1,6 @@
-/// A host and a port.
-public struct HostPort: Sendable, Equatable {
-    /// The host name or address. An IPv6 address has no brackets.
-    public let host: String
-    /// The port, in 0...65535.
-    public let port: Int
+import KafkaText
 
-    /// Creates an address from a host and a port.
-    public init(host: String, port: Int) {
-        self.host = host
-        self.port = port
-    }
-
-    /// Parses `host:port` or `[address]:port`. Returns `nil` for any other format.
-    public init?(_ text: String) {
-        guard let colon = text.lastIndex(of: ":"),
-            let port = UInt16(text[text.index(after: colon)...])
-        else { return nil }
-        var host = text[..<colon]
-        if host.first == "[", host.last == "]" { host = host.dropFirst().dropLast() }
-        guard isHostName(host) else { return nil }
-        self.init(host: String(host), port: Int(port))
-    }
-
+extension HostPort {
     /// Parses an entry of `controller.quorum.bootstrap.servers`.
     ///
     /// - Throws: `ConfigError.invalidValue` if the entry is not `host:port`.
@@ -50,7 +29,7 @@ public struct QuorumVoter: Sendable, Equatable {
         for entry in entries {
             let parts = entry.split(separator: "@", omittingEmptySubsequences: false)
             guard parts.count == 2, let id = Int32(parts[0]), id >= 0,
-                let address = HostPort(String(parts[1])),
+                let address = HostPort(parts[1]),
                 !voters.contains(where: { $0.id == id })
             else {
                 throw .invalidValue(
@@ -60,22 +39,6 @@ public struct QuorumVoter: Sendable, Equatable {
             voters.append(QuorumVoter(id: id, address: address))
         }
         return voters
-    }
-}
-
-/// Returns whether Apache Kafka accepts `text` as a host name or address: one or more letters,
-/// digits or `-._:%`.
-func isHostName(_ text: Substring) -> Bool {
-    !text.isEmpty && text.utf8.allSatisfy(isHostByte)
-}
-
-/// Returns whether `byte` is allowed in a host name or address.
-func isHostByte(_ byte: UInt8) -> Bool {
-    switch byte {
-    case UInt8(ascii: "0")...UInt8(ascii: "9"), UInt8(ascii: "a")...UInt8(ascii: "z"),
-        UInt8(ascii: "A")...UInt8(ascii: "Z"):
-        true
-    default: "-._:%".utf8.contains(byte)
     }
 }
 

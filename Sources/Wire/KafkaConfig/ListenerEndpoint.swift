@@ -1,3 +1,5 @@
+import KafkaText
+
 /// An address of `listeners` or `advertised.listeners`: `NAME://host:port`.
 public struct ListenerEndpoint: Sendable, Equatable {
     /// The listener name, in uppercase.
@@ -52,16 +54,10 @@ public struct ListenerEndpoint: Sendable, Equatable {
     }
 
     private static func split(_ entry: String) -> (name: String, host: String?, port: Int)? {
-        guard let name = name(of: entry), !name.isEmpty else { return nil }
-        let address = entry.dropFirst(name.count + 3)
-        guard let colon = address.lastIndex(of: ":"),
-            let port = UInt16(address[address.index(after: colon)...])
+        guard case (let name?, let address)? = HostPort.parseListener(entry), !name.isEmpty,
+            address.host.isEmpty || HostPort.isValidHost(address.host)
         else { return nil }
-        var host = address[..<colon]
-        if host.first == "[", host.last == "]" { host = host.dropFirst().dropLast() }
-        if host.isEmpty { return (name, nil, Int(port)) }
-        guard isHostName(host) else { return nil }
-        return (name, String(host), Int(port))
+        return (name.uppercased(), address.host.isEmpty ? nil : address.host, address.port)
     }
 
     private static func checkDistinct(

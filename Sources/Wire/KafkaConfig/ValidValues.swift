@@ -1,3 +1,5 @@
+import KafkaText
+
 /// The constraint on a key's values, in addition to its type.
 public enum ValidValues: Sendable, Equatable {
     /// Any value.
@@ -170,8 +172,10 @@ private func shortest(_ number: Double) -> String {
 private func isShareOffsetReset(_ text: String) -> Bool {
     if text == "earliest" || text == "latest" { return true }
     let prefix = "by_duration:"
-    guard text.hasPrefix(prefix) else { return false }
-    return isoDurationMilliseconds(String(text.dropFirst(prefix.count))) != nil
+    guard text.hasPrefix(prefix),
+        let duration = Duration(iso8601: String(text.dropFirst(prefix.count)))
+    else { return false }
+    return duration >= .zero && duration.millisecondsIfRepresentable != nil
 }
 
 extension ConfigDefinition {

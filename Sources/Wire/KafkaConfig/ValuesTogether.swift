@@ -68,7 +68,7 @@ extension BrokerConfigs {
                 let count = Int32(entry[entry.index(after: colon)...].javaTrimmed)
             else { throw .invalidValue(name: key, value: entry, reason: "Expected host:count") }
             let host = entry[..<colon].javaTrimmed
-            guard isHostName(host[...]) else {
+            guard HostPort.isValidHost(host) else {
                 throw .invalidValue(name: key, value: entry, reason: "Expected host:count")
             }
             counts[host] = Int(count)

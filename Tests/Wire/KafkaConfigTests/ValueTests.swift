@@ -138,9 +138,6 @@ private func message(_ name: String, _ text: String) -> String? {
         ] {
             #expect(message("share.auto.offset.reset", bad) != nil, "\(bad)")
         }
-        #expect(isoDurationMilliseconds("P1DT2H3M4.5678S") == 93_784_567)
-        #expect(isoDurationMilliseconds("P106751991167D") == 9_223_372_036_828_800_000)
-        #expect(isoDurationMilliseconds("P106751991168D") == nil)
     }
 
     @Test func rangesInDocumentation() {

@@ -1,4 +1,5 @@
 import KafkaConfig
+import KafkaText
 
 /// Encodes strings as bytes. Other values are written as Java prints them, except for bytes, which
 /// have no meaningful Java string.

@@ -1,4 +1,5 @@
 import KafkaText
+import KafkaWire
 import SchemaLanguages
 
 /// Decodes Protobuf messages, using the mapping that `ProtobufStructMaker` builds for their type.

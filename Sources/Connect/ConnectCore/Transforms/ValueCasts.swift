@@ -1,3 +1,5 @@
+import KafkaText
+
 extension ConnectValue {
     /// Casts the value by Java's rules: narrowing keeps the low bits, fractions are truncated, and
     /// out-of-range floats saturate.

@@ -155,13 +155,9 @@ package enum ProtobufNumber {
     /// Decodes base64 in either the standard or the URL-safe alphabet.
     static func data(_ value: JSONValue) throws(DataError) -> [UInt8] {
         guard let text = value.string else { throw DataError("a string, not \(value.kind)") }
-        let digits = text.utf8.map { byte in
-            byte == UInt8(ascii: "-")
-                ? UInt8(ascii: "+") : byte == UInt8(ascii: "_") ? UInt8(ascii: "/") : byte
+        guard let data = Base64.decodeAnyVariant(text) else {
+            throw DataError("a string is not base64")
         }
-        let padding = repeatElement(UInt8(ascii: "="), count: (4 - digits.count % 4) % 4)
-        let padded = String(decoding: digits + padding, as: UTF8.self)
-        guard let data = Base64.decode(padded) else { throw DataError("a string is not base64") }
         return data
     }
 

@@ -27,24 +27,10 @@ struct ProtobufTime {
 
     /// Parses a timestamp such as `2026-08-01T12:30:00.5Z`, or one with an offset such as `+02:00`.
     init(timestamp text: String) throws(DataError) {
-        let pattern =
-            #/
-            (\d{4})-(\d\d)-(\d\d) [Tt] (\d\d):(\d\d):(\d\d) (?:\.(\d{1,9}))?
-            (?: [Zz] | ([+-])(\d\d):(\d\d) )
-            /#
-        let parts = text.wholeMatch(of: pattern)?.output
-        guard let parts, let year = Int(parts.1), let month = Int(parts.2), let day = Int(parts.3),
-            let hour = Int(parts.4), let minute = Int(parts.5), let second = Int(parts.6),
-            (1...12).contains(month), (1...31).contains(day), hour < 24, minute < 60, second < 60,
-            let nanoseconds = Self.nanoseconds(parts.7 ?? "")
-        else {
+        guard let instant = ISOInstant(text, .rfc3339) else {
             throw DataError("\"\(text)\" is no moment such as \"2026-08-01T12:30:00.5Z\"")
         }
-        let offset = (parts.9.flatMap { Int($0) } ?? 0) * 60 + (parts.10.flatMap { Int($0) } ?? 0)
-        let ofDay = hour * 3600 + minute * 60 + second - (parts.8 == "-" ? -offset : offset) * 60
-        self.init(
-            seconds: Int64(CalendarDate.days(year, month, day) * 86_400 + ofDay),
-            nanoseconds: nanoseconds)
+        self.init(seconds: instant.seconds, nanoseconds: instant.nanoseconds)
     }
 
     private static func nanoseconds(_ digits: Substring) -> Int32? {
@@ -52,17 +38,9 @@ struct ProtobufTime {
         return Int32(digits + String(repeating: "0", count: 9 - digits.count))
     }
 
-    /// The fractional seconds with 0, 3, 6 or 9 digits, as Protobuf's libraries write them.
-    private var fraction: String {
-        guard nanoseconds != 0 else { return "" }
-        var digits = String(nanoseconds.magnitude)
-        digits = String(repeating: "0", count: max(0, 9 - digits.count)) + digits
-        while digits.hasSuffix("000") { digits.removeLast(3) }
-        return ".\(digits)"
-    }
-
     var duration: String {
         let sign = seconds < 0 || nanoseconds < 0 ? "-" : ""
+        let fraction = ISOInstant.Fraction.groupsOfThree.text(nanoseconds: nanoseconds)
         return "\(sign)\(seconds.magnitude)\(fraction)s"
     }
 
@@ -72,13 +50,9 @@ struct ProtobufTime {
             guard (-62_135_596_800...253_402_300_799).contains(seconds) else {
                 throw DataError("\(seconds) seconds since 1970 are out of range")
             }
-            let date = CalendarDate(milliseconds: seconds * 1000)
-            func text(_ number: Int, _ width: Int = 2) -> String {
-                let digits = String(number)
-                return String(repeating: "0", count: max(0, width - digits.count)) + digits
-            }
-            return "\(text(date.year, 4))-\(text(date.month))-\(text(date.day))"
-                + "T\(text(date.hour)):\(text(date.minute)):\(text(date.second))\(fraction)Z"
+            // The fraction is written separately because a producer may have sent any number.
+            let fraction = ISOInstant.Fraction.groupsOfThree.text(nanoseconds: nanoseconds)
+            return "\(ISOInstant(seconds: seconds, nanoseconds: 0).text().dropLast())\(fraction)Z"
         }
     }
 }

@@ -85,22 +85,7 @@ struct JSONSchemaDocument: Sendable {
 
     /// Decodes URL percent escapes and JSON pointer tilde escapes.
     private static func unescaped(_ token: Substring) -> String {
-        var bytes: [UInt8] = []
-        var rest = token.utf8[...]
-        while let byte = rest.popFirst() {
-            if byte == UInt8(ascii: "%"), rest.count >= 2,
-                let value = UInt8(String(decoding: rest.prefix(2), as: UTF8.self), radix: 16)
-            {
-                bytes.append(value)
-                rest = rest.dropFirst(2)
-            } else if byte == UInt8(ascii: "~"), let digit = rest.first, digit & 0xfe == 0x30 {
-                bytes.append(digit == 0x30 ? UInt8(ascii: "~") : UInt8(ascii: "/"))
-                rest = rest.dropFirst()
-            } else {
-                bytes.append(byte)
-            }
-        }
-        return String(decoding: bytes, as: UTF8.self)
+        PercentEncoding.decodeLeniently(token.replacing("~1", with: "/").replacing("~0", with: "~"))
     }
 }
 

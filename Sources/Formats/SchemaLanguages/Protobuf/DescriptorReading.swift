@@ -1,5 +1,6 @@
 import KafkaSecurity
 import KafkaText
+import KafkaWire
 
 extension ProtobufFile {
     /// Returns whether a schema can be a descriptor. Every `.proto` statement has one of `;{ `.

@@ -1,9 +1,10 @@
 import KafkaText
+import KafkaWire
 
 /// Parses the source of a `.proto` file.
 struct ProtobufParser {
     /// The maximum field number.
-    static let maxNumber = 536_870_911
+    static let maxNumber = ProtobufReader.maxFieldNumber
 
     var tokens: ProtobufTokens
 

@@ -215,7 +215,7 @@ struct ProtobufTokens {
         var value = 0
         for _ in 0..<digits {
             guard position < bytes.count,
-                let digit = Character(Unicode.Scalar(bytes[position])).hexDigitValue, digit < radix
+                let digit = Hex.value(of: bytes[position]).map(Int.init), digit < radix
             else { break }
             value = value * radix + digit
             position += 1

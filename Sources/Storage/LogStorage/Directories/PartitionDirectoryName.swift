@@ -1,3 +1,4 @@
+import KafkaText
 import KafkaWire
 
 /// The name of a partition's directory: `topic-0`, or `topic-0.<32 hex digits>-delete` and the
@@ -36,10 +37,7 @@ public struct PartitionDirectoryName: Hashable, Sendable {
             self.init(topicPartition)
             return
         }
-        let digits = [uniqueID.high, uniqueID.low].map { half in
-            let text = String(half, radix: 16)
-            return String(repeating: "0", count: 16 - text.count) + text
-        }.joined()
+        let digits = Hex.encode(uniqueID.bytes)
         let suffix = "-\(topicPartition.partition).\(digits)\(role.rawValue)"
         var topic = topicPartition.topic
         if role != .future {

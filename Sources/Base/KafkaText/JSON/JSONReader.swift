@@ -220,9 +220,7 @@ extension JSONReader {
     private mutating func unit() throws(DataError) -> UInt32 {
         var value: UInt32 = 0
         for _ in 0..<4 {
-            let digit =
-                position < bytes.count
-                ? Character(Unicode.Scalar(bytes[position])).hexDigitValue : nil
+            let digit = position < bytes.count ? Hex.value(of: bytes[position]) : nil
             guard let digit else { throw failure("'\\u' needs four hexadecimal digits") }
             value = value << 4 | UInt32(digit)
             position += 1

@@ -2,12 +2,27 @@ import KafkaText
 
 /// Reads the fields of a Protobuf message from untrusted bytes.
 package struct ProtobufReader {
+    /// The highest valid field number.
+    package static let maxFieldNumber = 536_870_911
+    /// The maximum nesting depth of groups.
+    private static let maxGroupDepth = 100
+
+    /// A field's value, by wire type.
     package enum Value {
         case varint(UInt64)
         case fixed64(UInt64)
         case fixed32(UInt32)
         /// The location of a length-delimited value: a string, a message or packed numbers.
         case range(Range<Int>)
+
+        /// The bits of a number, or `nil` for a length-delimited value.
+        package var integer: UInt64? {
+            switch self {
+            case .varint(let bits), .fixed64(let bits): bits
+            case .fixed32(let bits): UInt64(bits)
+            case .range: nil
+            }
+        }
     }
 
     package let bytes: [UInt8]
@@ -32,7 +47,7 @@ package struct ProtobufReader {
     package mutating func next() throws(DataError) -> (number: Int, value: Value)? {
         while !isAtEnd {
             let tag = try varint()
-            guard tag >> 3 > 0, tag >> 3 <= UInt64(ProtobufParser.maxNumber) else {
+            guard tag >> 3 > 0, tag >> 3 <= UInt64(Self.maxFieldNumber) else {
                 throw error("\(tag >> 3) is no number of a field")
             }
             let number = Int(tag >> 3)
@@ -55,6 +70,20 @@ package struct ProtobufReader {
         return nil
     }
 
+    /// Returns a reader for an embedded message of this one.
+    package func message(_ value: Value) throws(DataError) -> ProtobufReader {
+        guard case .range(let range) = value else {
+            throw error("expected a length-delimited field, got a number")
+        }
+        return ProtobufReader(bytes, range)
+    }
+
+    /// Returns a string field of this message. Invalid UTF-8 becomes U+FFFD.
+    package func string(_ value: Value) throws(DataError) -> String {
+        let content = try message(value)
+        return String(decoding: bytes[content.position..<content.end], as: UTF8.self)
+    }
+
     private mutating func skipGroup(_ number: Int) throws(DataError) {
         var open = [number]
         while let group = open.last {
@@ -67,7 +96,7 @@ package struct ProtobufReader {
                 guard count <= UInt64(end - position) else { throw error("a group does not end") }
                 position += Int(count)
             case 3:
-                guard open.count < SchemaLimits.depth else { throw error("too many groups") }
+                guard open.count < Self.maxGroupDepth else { throw error("too many groups") }
                 open.append(Int(tag >> 3))
             case 4:
                 guard tag >> 3 == UInt64(group) else { throw error("a group ends another") }
@@ -78,7 +107,7 @@ package struct ProtobufReader {
         }
     }
 
-    mutating func varint() throws(DataError) -> UInt64 {
+    package mutating func varint() throws(DataError) -> UInt64 {
         var value: UInt64 = 0
         for shift in stride(from: UInt64(0), to: 70, by: 7) {
             guard position < end else { throw error("a number does not end") }
@@ -90,13 +119,13 @@ package struct ProtobufReader {
         throw error("a number has more than 10 bytes")
     }
 
-    mutating func fixed64() throws(DataError) -> UInt64 {
+    package mutating func fixed64() throws(DataError) -> UInt64 {
         guard end - position >= 8 else { throw error("a number does not end") }
         defer { position += 8 }
         return (0..<8).reduce(0) { $0 | UInt64(bytes[position + $1]) << UInt64($1 * 8) }
     }
 
-    mutating func fixed32() throws(DataError) -> UInt32 {
+    package mutating func fixed32() throws(DataError) -> UInt32 {
         guard end - position >= 4 else { throw error("a number does not end") }
         defer { position += 4 }
         return (0..<4).reduce(0) { $0 | UInt32(bytes[position + $1]) << UInt32($1 * 8) }

@@ -34,10 +34,7 @@ extension [UInt8] {
     }
 
     private mutating func append(units scalar: Unicode.Scalar) {
-        for unit in String(scalar).utf16 {
-            let digits = String(unit, radix: 16, uppercase: true)
-            self += "\\u\(String(repeating: "0", count: 4 - digits.count))\(digits)".utf8
-        }
+        for unit in scalar.utf16 { self += "\\u\(Hex.encode(number: unit, uppercase: true))".utf8 }
     }
 
     /// Appends a value as compact JSON, preserving member order.
@@ -69,7 +66,7 @@ extension [UInt8] {
 
 extension JSONValue: CustomStringConvertible {
     /// The value as compact JSON, preserving member order.
-    package var description: String {
+    public var description: String {
         var bytes: [UInt8] = []
         bytes.append(self, .none)
         return String(decoding: bytes, as: UTF8.self)

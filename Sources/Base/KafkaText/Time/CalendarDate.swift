@@ -15,8 +15,14 @@ package struct CalendarDate {
     /// - Parameter milliseconds: since 1970-01-01 UTC.
     package init(milliseconds: Int64) {
         let perDay: Int64 = 86_400_000
-        let ofDay = Int((milliseconds % perDay + perDay) % perDay)
-        epochDay = Int(milliseconds / perDay) - (milliseconds % perDay < 0 ? 1 : 0)
+        self.init(
+            epochDay: Int(milliseconds / perDay) - (milliseconds % perDay < 0 ? 1 : 0),
+            millisecondOfDay: Int((milliseconds % perDay + perDay) % perDay))
+    }
+
+    /// - Parameter epochDay: days since 1970-01-01.
+    package init(epochDay: Int, millisecondOfDay ofDay: Int = 0) {
+        self.epochDay = epochDay
         hour = ofDay / 3_600_000
         minute = ofDay / 60_000 % 60
         second = ofDay / 1000 % 60
@@ -43,6 +49,11 @@ package struct CalendarDate {
         let dayOfYear = (153 * (month > 2 ? month - 3 : month + 9) + 2) / 5 + day - 1
         return era * 146_097 + yearOfEra * 365 + yearOfEra / 4 - yearOfEra / 100 + dayOfYear
             - 719_468
+    }
+
+    /// Returns the number of days in a month.
+    package static func length(ofMonth month: Int, in year: Int) -> Int {
+        (month == 12 ? days(year + 1, 1, 1) : days(year, month + 1, 1)) - days(year, month, 1)
     }
 
     /// The day of the week, where 1 is Sunday.

@@ -1,6 +1,6 @@
 /// A JSON value that preserves member order and the original text of numbers. Strings and member
 /// names are compared by their UTF-8 bytes.
-package indirect enum JSONValue: Sendable {
+public indirect enum JSONValue: Sendable {
     case null
     case boolean(Bool)
     /// A number as its JSON text, such as `1.50` or `2e3`.
@@ -25,6 +25,8 @@ package indirect enum JSONValue: Sendable {
     package var boolean: Bool? { if case .boolean(let value) = self { value } else { nil } }
     /// The value if it is an integer literal that fits in `Int`. It is nil for `1.0` and `1e3`.
     package var integer: Int? { if case .number(let text) = self { Int(text) } else { nil } }
+    /// The value if it is an integer literal that fits in `Int64`.
+    package var int64: Int64? { if case .number(let text) = self { Int64(text) } else { nil } }
     /// The nearest double of a number.
     package var double: Double? { if case .number(let text) = self { Double(text) } else { nil } }
 
@@ -58,7 +60,7 @@ package indirect enum JSONValue: Sendable {
 }
 
 extension JSONValue: Hashable {
-    package static func == (a: JSONValue, b: JSONValue) -> Bool {
+    public static func == (a: JSONValue, b: JSONValue) -> Bool {
         switch (a, b) {
         case (.null, .null): true
         case (.boolean(let a), .boolean(let b)): a == b
@@ -70,7 +72,7 @@ extension JSONValue: Hashable {
         }
     }
 
-    package func hash(into hasher: inout Hasher) {
+    public func hash(into hasher: inout Hasher) {
         switch self {
         case .null: hasher.combine(0 as UInt8)
         case .boolean(let value): hasher.combine(value ? 1 : 2 as UInt8)
@@ -91,7 +93,7 @@ extension JSONValue: Hashable {
 }
 
 /// An ordered JSON object with unique member names.
-package struct JSONObject: Sendable {
+public struct JSONObject: Sendable {
     /// A name with its value.
     package struct Member: Sendable, Hashable {
         package let name: String
@@ -164,12 +166,12 @@ package struct JSONObject: Sendable {
 
 /// Equality ignores the order of members.
 extension JSONObject: Hashable {
-    package static func == (a: JSONObject, b: JSONObject) -> Bool {
+    public static func == (a: JSONObject, b: JSONObject) -> Bool {
         // Each value is compared once: a second pass would double the work at every level.
         a.members.count == b.members.count && a.members.allSatisfy { b[$0.name] == $0.value }
     }
 
-    package func hash(into hasher: inout Hasher) {
+    public func hash(into hasher: inout Hasher) {
         hasher.combine(members.reduce(0) { $0 ^ $1.hashValue })
     }
 }
@@ -187,6 +189,25 @@ extension JSONValue {
     /// Parses a string with exactly one value.
     package init(parsing text: String) throws(DataError) {
         try self.init(parsing: Array(text.utf8))
+    }
+
+    /// Parses a handwritten document.
+    ///
+    /// - Throws: `DataError` with the line of the syntax error and the text that follows it.
+    package init(parsingDocument text: String) throws(DataError) {
+        let bytes = Array(text.utf8)
+        var reader = JSONReader(bytes.span)
+        do {
+            self = try reader.anyValue()
+            try reader.end()
+        } catch {
+            // The extra character makes a line count that has only just started.
+            let line = (String(decoding: bytes.prefix(reader.position), as: UTF8.self) + "x")
+                .textLines.count
+            let rest = String(decoding: bytes.dropFirst(reader.position).prefix(80), as: UTF8.self)
+            let near = rest.textLines.first?.prefix(20) ?? ""
+            throw DataError("\(error) in line \(line), near '\(near)'")
+        }
     }
 }
 
