@@ -54,7 +54,7 @@ private let decomposed = "Jose\u{301}"
 
     @Test func streamsProcessesAndSubtopologiesAreDistinct() throws {
         let harness = GroupHarness(["a": 1, "b": 1])
-        harness.settings.streams.standbys = 1
+        harness.settings.streamsTasks.standbys = 1
         var threads = [composed, decomposed].map { StubThread($0) }
         for index in threads.indices {
             threads[index].topology = .init(
@@ -92,7 +92,7 @@ private let decomposed = "Jose\u{301}"
             Issue.record("the group is not a consumer group")
             return
         }
-        #expect(group.state.patterns["t|\(composed)"]?.topics == ["t"])
+        #expect(group.state.details.patterns["t|\(composed)"]?.topics == ["t"])
         #expect(member.owned.count == 2)
     }
 

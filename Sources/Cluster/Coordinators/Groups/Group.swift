@@ -20,8 +20,8 @@ enum Group {
     func refreshTopics() {
         switch self {
         case .classic: break
-        case .consumer(let group): group.isToRefresh = true
-        case .streams(let group): group.isToRefresh = true
+        case .consumer(let group): group.needsMetadataRefresh = true
+        case .streams(let group): group.needsMetadataRefresh = true
         }
     }
 }
@@ -35,6 +35,7 @@ protocol CoordinatedGroup: AnyObject {
     var listedProtocolType: String { get }
     /// The state as ListGroups reports it, such as `Stable`.
     var stateName: String { get }
+    var memberCount: Int { get }
     /// Whether there are no members.
     var isEmpty: Bool { get }
 
@@ -63,4 +64,14 @@ protocol CoordinatedGroup: AnyObject {
     func retentionStart(ofCommitAt commitMs: Int64) -> Int64?
     /// Returns the tombstones that delete the group, excluding its offsets.
     func tombstones() -> [GroupRecord]
+}
+
+/// The reason that a group operation is rejected.
+struct GroupFault: Error, Equatable {
+    var code: KafkaError
+    var message: String
+    init(_ code: KafkaError, _ message: String) {
+        self.code = code
+        self.message = message
+    }
 }

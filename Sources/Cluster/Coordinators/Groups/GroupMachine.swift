@@ -5,14 +5,15 @@ public import KafkaWire
 /// The groups and committed offsets of one partition of `__consumer_offsets`.
 ///
 /// Each API is an extension in its own file, under `Classic`, `Consumer` (KIP-848), `Streams`
-/// (KIP-1071), `Offsets` or `Listing`. Responses match those of Kafka 4.4.
+/// (KIP-1071), `Offsets` or `Listing`. `Heartbeat` has the parts that consumer and streams groups
+/// share. Responses match those of Kafka 4.4.
 public final class GroupMachine: CoordinatorMachine {
     public var outbox = CoordinatorOutbox<GroupRecord, GroupCommand>()
     /// The settings and cluster metadata. It must be set before any operation, but replay does not
     /// need it.
     public var environment = GroupEnvironment.none {
         didSet {
-            if environment.metadata.version != oldValue.metadata.version { noteTopicChanges() }
+            if environment.metadata.version != oldValue.metadata.version { applyTopicChanges() }
         }
     }
     var groups: UTF8Dictionary<Group> = [:]
@@ -39,10 +40,10 @@ public final class GroupMachine: CoordinatorMachine {
         case .groupMetadata(let key, let value): replay(key, value)
         case .consumerGroup, .partitionMetadata, .memberMetadata, .targetMetadata, .targetMember,
             .currentAssignment, .regularExpression:
-            replayConsumer(record)
+            replay(record, of: ConsumerGroupDetails.self)
         case .streamsGroup, .streamsMember, .streamsTarget, .streamsTargetMember,
             .streamsAssignment, .streamsTopology:
-            replayStreams(record)
+            replay(record, of: StreamsGroupDetails.self)
         case .shareGroup(let key, let value): shareGroups.replay(key, value)
         case .sharePartitions(let key, let value): shareGroups.replay(key, value)
         }
@@ -63,8 +64,8 @@ public final class GroupMachine: CoordinatorMachine {
         for name in groups.keys.sortedByBytes() {
             switch groups[name] {
             case .classic(let group): classicLoaded(group, now)
-            case .consumer(let group): consumerLoaded(group, now)
-            case .streams(let group): streamsLoaded(group, now)
+            case .consumer(let group): startTimers(of: group, now)
+            case .streams(let group): startTimers(of: group, now)
             case nil: break
             }
         }
@@ -89,9 +90,8 @@ public final class GroupMachine: CoordinatorMachine {
             case .classicJoin: classicJoinOver(timer, now)
             case .classicSync: classicSyncOver(timer, now)
             case .offsetExpiry: expireOffsets(now)
-            case .consumerSession, .consumerRevocation, .consumerJoin, .consumerSync:
-                consumerTimerDue(timer, now)
-            case .streamsSession, .streamsRevocation: streamsMemberOver(timer)
+            case .memberSession, .memberRevocation, .consumerJoin, .consumerSync:
+                memberTimerExpired(timer, now)
             case .streamsDelay: streamsDelayOver(timer.group, now)
             }
         }

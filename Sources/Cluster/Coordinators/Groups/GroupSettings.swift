@@ -21,11 +21,20 @@ public struct GroupSettings: Equatable, Sendable {
     /// `offsets.retention.check.interval.ms`
     public var offsetsRetentionCheckIntervalMs: Int64 = 600_000
 
-    public var consumer = Consumer()
-    public var streams = Streams()
+    /// The `group.consumer.` and `group.streams.` keys that both group types have.
+    public var consumer = Membership()
+    public var streams = Membership()
 
-    /// The `group.streams.` keys (KIP-1071).
-    public struct Streams: Equatable, Sendable {
+    /// `group.consumer.assignors`, the first being the default: names or Kafka's class names.
+    public var consumerAssignors = ["uniform", "range"]
+    /// `group.consumer.migration.policy`: `bidirectional`, `upgrade`, `downgrade` or `disabled`.
+    public var migrationPolicy = "bidirectional"
+    /// `group.consumer.regex.refresh.interval.ms`
+    public var regexRefreshIntervalMs: Int32 = 600_000
+    public var streamsTasks = Tasks()
+
+    /// The keys that every heartbeat-based group type has under its own prefix.
+    public struct Membership: Equatable, Sendable {
         /// `session.timeout.ms`, and the range allowed for group overrides.
         public var sessionTimeoutMs: Int32 = 45_000
         public var sessionTimeoutRange: ClosedRange<Int32> = 45_000...60_000
@@ -35,6 +44,12 @@ public struct GroupSettings: Equatable, Sendable {
         /// `assignment.interval.ms`, and the range allowed for group overrides.
         public var assignmentIntervalMs: Int32 = 1000
         public var assignmentIntervalRange: ClosedRange<Int32> = 0...15_000
+        /// `max.size`: the maximum number of members in a group.
+        public var maxSize: Int32 = .max
+    }
+
+    /// The `group.streams.` keys for task assignment (KIP-1071).
+    public struct Tasks: Equatable, Sendable {
         /// `task.offset.interval.ms`, and the minimum allowed for group overrides.
         public var offsetIntervalMs: Int32 = 60_000
         public var minOffsetIntervalMs: Int32 = 15_000
@@ -47,31 +62,6 @@ public struct GroupSettings: Equatable, Sendable {
         public var maxStandbys: Int32 = 2
         /// `rack.aware.assignment.tags`
         public var tags: [String] = []
-        /// `max.size`: the maximum number of members in a group.
-        public var maxSize: Int32 = .max
-        public init() {}
-    }
-
-    /// The `group.consumer.` keys (KIP-848).
-    public struct Consumer: Equatable, Sendable {
-        /// `session.timeout.ms`, and the range allowed for group overrides.
-        public var sessionTimeoutMs: Int32 = 45_000
-        public var sessionTimeoutRange: ClosedRange<Int32> = 45_000...60_000
-        /// `heartbeat.interval.ms`, and the range allowed for group overrides.
-        public var heartbeatIntervalMs: Int32 = 5000
-        public var heartbeatIntervalRange: ClosedRange<Int32> = 5000...15_000
-        /// `assignment.interval.ms`, and the range allowed for group overrides.
-        public var assignmentIntervalMs: Int32 = 1000
-        public var assignmentIntervalRange: ClosedRange<Int32> = 0...15_000
-        /// `max.size`: the maximum number of members in a group.
-        public var maxSize: Int32 = .max
-        /// `assignors`, the first being the default: names or Kafka's class names.
-        public var assignors = ["uniform", "range"]
-        /// `migration.policy`: `bidirectional`, `upgrade`, `downgrade` or `disabled`.
-        public var migrationPolicy = "bidirectional"
-        /// `regex.refresh.interval.ms`
-        public var regexRefreshIntervalMs: Int32 = 600_000
-        public init() {}
     }
 
     /// Kafka's defaults.
@@ -90,73 +80,49 @@ public struct GroupSettings: Equatable, Sendable {
         }
         read(value("offsets.retention.check.interval.ms"), &offsetsRetentionCheckIntervalMs)
         read(value("group.coordinator.rebalance.protocols"), &rebalanceProtocols)
-        readConsumer(value)
-        readStreams(value)
-    }
-
-    private mutating func readStreams(_ value: (String) -> ConfigValue?) {
-        let defaults = Streams()
-        func streams(_ key: String) -> ConfigValue? { value("group.streams.\(key)") }
-        func range(_ key: String, _ default: ClosedRange<Int32>) -> ClosedRange<Int32> {
-            self.range(streams, key, `default`)
+        consumer.load { value("group.consumer.\($0)") }
+        read(value("group.consumer.assignors"), &consumerAssignors)
+        if let policy = value("group.consumer.migration.policy")?.text {
+            migrationPolicy = policy.lowercased()
         }
-        read(streams("session.timeout.ms"), &self.streams.sessionTimeoutMs)
-        self.streams.sessionTimeoutRange = range("session.timeout.ms", defaults.sessionTimeoutRange)
-        read(streams("heartbeat.interval.ms"), &self.streams.heartbeatIntervalMs)
-        self.streams.heartbeatIntervalRange = range(
-            "heartbeat.interval.ms", defaults.heartbeatIntervalRange)
-        read(streams("assignment.interval.ms"), &self.streams.assignmentIntervalMs)
-        self.streams.assignmentIntervalRange = range(
-            "assignment.interval.ms", defaults.assignmentIntervalRange)
-        read(streams("task.offset.interval.ms"), &self.streams.offsetIntervalMs)
-        read(streams("min.task.offset.interval.ms"), &self.streams.minOffsetIntervalMs)
-        read(streams("initial.rebalance.delay.ms"), &self.streams.initialDelayMs)
-        read(streams("acceptable.recovery.lag"), &self.streams.acceptableLag)
-        read(streams("num.standby.replicas"), &self.streams.standbys)
-        read(streams("max.standby.replicas"), &self.streams.maxStandbys)
-        read(streams("rack.aware.assignment.tags"), &self.streams.tags)
-        read(streams("max.size"), &self.streams.maxSize)
+        read(value("group.consumer.regex.refresh.interval.ms"), &regexRefreshIntervalMs)
+        streams.load { value("group.streams.\($0)") }
+        streamsTasks.load { value("group.streams.\($0)") }
     }
+}
 
-    /// Returns the range allowed for group overrides of a key.
-    private func range(
-        _ value: (String) -> ConfigValue?, _ key: String, _ default: ClosedRange<Int32>
-    ) -> ClosedRange<Int32> {
-        var low = `default`.lowerBound
-        var high = `default`.upperBound
-        read(value("min.\(key)"), &low)
-        read(value("max.\(key)"), &high)
-        return low...max(low, high)
-    }
-
-    private mutating func readConsumer(_ value: (String) -> ConfigValue?) {
-        func consumer(_ key: String) -> ConfigValue? { value("group.consumer.\(key)") }
-        func range(_ key: String, _ default: ClosedRange<Int32>) -> ClosedRange<Int32> {
-            self.range(consumer, key, `default`)
+extension GroupSettings.Membership {
+    fileprivate mutating func load(_ value: (String) -> ConfigValue?) {
+        func readBounded(_ key: String, _ number: inout Int32, _ range: inout ClosedRange<Int32>) {
+            var (low, high) = (range.lowerBound, range.upperBound)
+            read(value(key), &number)
+            read(value("min.\(key)"), &low)
+            read(value("max.\(key)"), &high)
+            range = low...max(low, high)
         }
-        let defaults = Consumer()
-        read(consumer("session.timeout.ms"), &self.consumer.sessionTimeoutMs)
-        self.consumer.sessionTimeoutRange = range(
-            "session.timeout.ms", defaults.sessionTimeoutRange)
-        read(consumer("heartbeat.interval.ms"), &self.consumer.heartbeatIntervalMs)
-        self.consumer.heartbeatIntervalRange = range(
-            "heartbeat.interval.ms", defaults.heartbeatIntervalRange)
-        read(consumer("assignment.interval.ms"), &self.consumer.assignmentIntervalMs)
-        self.consumer.assignmentIntervalRange = range(
-            "assignment.interval.ms", defaults.assignmentIntervalRange)
-        read(consumer("max.size"), &self.consumer.maxSize)
-        read(consumer("assignors"), &self.consumer.assignors)
-        if let policy = consumer("migration.policy")?.text {
-            self.consumer.migrationPolicy = policy.lowercased()
-        }
-        read(consumer("regex.refresh.interval.ms"), &self.consumer.regexRefreshIntervalMs)
+        readBounded("session.timeout.ms", &sessionTimeoutMs, &sessionTimeoutRange)
+        readBounded("heartbeat.interval.ms", &heartbeatIntervalMs, &heartbeatIntervalRange)
+        readBounded("assignment.interval.ms", &assignmentIntervalMs, &assignmentIntervalRange)
+        read(value("max.size"), &maxSize)
     }
+}
 
-    private func read<Number: FixedWidthInteger>(_ value: ConfigValue?, _ number: inout Number) {
-        if let value = value?.number { number = Number(clamping: value) }
+extension GroupSettings.Tasks {
+    fileprivate mutating func load(_ value: (String) -> ConfigValue?) {
+        read(value("task.offset.interval.ms"), &offsetIntervalMs)
+        read(value("min.task.offset.interval.ms"), &minOffsetIntervalMs)
+        read(value("initial.rebalance.delay.ms"), &initialDelayMs)
+        read(value("acceptable.recovery.lag"), &acceptableLag)
+        read(value("num.standby.replicas"), &standbys)
+        read(value("max.standby.replicas"), &maxStandbys)
+        read(value("rack.aware.assignment.tags"), &tags)
     }
+}
 
-    private func read(_ value: ConfigValue?, _ list: inout [String]) {
-        if let value = value?.list { list = value }
-    }
+private func read<Number: FixedWidthInteger>(_ value: ConfigValue?, _ number: inout Number) {
+    if let value = value?.number { number = Number(clamping: value) }
+}
+
+private func read(_ value: ConfigValue?, _ list: inout [String]) {
+    if let value = value?.list { list = value }
 }

@@ -10,18 +10,14 @@ struct GroupTimer: Hashable {
         case classicJoin
         /// Members of a new classic generation have not sent SyncGroup in time.
         case classicSync
-        /// The session of a consumer group member has expired.
-        case consumerSession
-        /// A consumer group member has not revoked its partitions within its rebalance timeout.
-        case consumerRevocation
+        /// The session of a member of a heartbeat-based group has expired.
+        case memberSession
+        /// A member has not revoked its partitions or tasks within its rebalance timeout.
+        case memberRevocation
         /// A classic protocol member of a consumer group has not rejoined in time.
         case consumerJoin
         /// A classic protocol member of a consumer group has not sent SyncGroup in time.
         case consumerSync
-        /// The session of a streams group member has expired.
-        case streamsSession
-        /// A streams group member has not revoked its tasks within its rebalance timeout.
-        case streamsRevocation
         /// The initial rebalance delay of a streams group has ended.
         case streamsDelay
         /// The periodic check for expired offsets is due.

@@ -20,7 +20,7 @@ import Testing
     func noPartitionIsReadTwice(_ seed: UInt64) throws {
         var history = History(random: .init(seed: seed))
         if seed % 3 == 1 { history.harness.settings.consumer.assignmentIntervalMs = 1000 }
-        if seed % 2 == 1 { history.harness.settings.consumer.assignors = ["range", "uniform"] }
+        if seed % 2 == 1 { history.harness.settings.consumerAssignors = ["range", "uniform"] }
         for _ in 0..<150 {
             try step(&history)
             expectSingleReaders(history)

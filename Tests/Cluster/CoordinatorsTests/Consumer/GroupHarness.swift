@@ -57,7 +57,7 @@ final class GroupHarness {
         for (name, partitions) in topics { metadata.set(name, partitions) }
         settings.consumer.assignmentIntervalMs = 0
         settings.streams.assignmentIntervalMs = 0
-        settings.streams.initialDelayMs = 0
+        settings.streamsTasks.initialDelayMs = 0
         log.highWatermark = Offset(1 << 60)
         activate()
     }

@@ -140,7 +140,7 @@ import Testing
     ])
     func thePolicyDecides(_ policy: String, _ up: Bool, _ mixes: Bool, _ down: Bool) {
         var world = World()
-        world.harness.settings.consumer.migrationPolicy = policy
+        world.harness.settings.migrationPolicy = policy
         world.add(1)
         world.settle()
         var consumer = StubConsumer("a")

@@ -55,7 +55,7 @@ import Testing
         let harness = GroupHarness([
             "words": 2, "app-counts-changelog": 2, "app-counts-repartition": 2,
         ])
-        harness.settings.streams.initialDelayMs = 3000
+        harness.settings.streamsTasks.initialDelayMs = 3000
         var a = StubThread("a")
         var b = StubThread("b")
         a.beat(harness)
@@ -96,7 +96,7 @@ import Testing
         let harness = GroupHarness([
             "words": 1, "app-counts-changelog": 1, "app-counts-repartition": 1,
         ])
-        harness.settings.streams.standbys = 1
+        harness.settings.streamsTasks.standbys = 1
         var threads = [StubThread("a"), StubThread("b")]
         for _ in 0..<6 { for index in threads.indices { threads[index].beat(harness) } }
         let counts = tasks("1", [0])
@@ -120,7 +120,7 @@ import Testing
         let harness = GroupHarness([
             "words": 5, "app-counts-changelog": 5, "app-counts-repartition": 5,
         ])
-        harness.settings.streams.standbys = Int32(seed % 3)
+        harness.settings.streamsTasks.standbys = Int32(seed % 3)
         var threads = (0..<6).map { StubThread("t\($0)", process: "p\($0 / 2)") }
         var isIn = threads.map { _ in false }
         for _ in 0..<300 {

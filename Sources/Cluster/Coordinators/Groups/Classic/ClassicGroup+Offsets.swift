@@ -4,6 +4,7 @@ import KafkaWire
 /// Offset handling, listing and deletion for a classic group.
 extension ClassicGroup: CoordinatedGroup {
     var typeName: String { "classic" }
+    var memberCount: Int { members.count }
     var listedProtocolType: String { protocolType ?? "" }
     var stateName: String { state.rawValue }
     var isEmpty: Bool { state == .empty }

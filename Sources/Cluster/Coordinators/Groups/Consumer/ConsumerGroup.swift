@@ -1,79 +1,66 @@
-import KafkaProtocol
 import KafkaText
 import KafkaWire
 
-/// A group that uses the consumer protocol (KIP-848), in which the coordinator computes
-/// assignments.
-///
-/// States: `Empty`; `Assigning` while the group epoch is ahead of the target assignment's;
-/// `Reconciling` while members converge on the target; `Stable`. During a migration, the group may
-/// include classic protocol members.
-final class ConsumerGroup: CoordinatedGroup {
-    /// The state replayed from the log.
-    private(set) var state: ConsumerGroupState
-    /// Whether the next heartbeat must refresh the group's topic metadata. Set after a load and
-    /// when a subscribed topic changes.
-    var isToRefresh = true
+/// A group that uses the consumer protocol (KIP-848). During a migration, it may include classic
+/// protocol members.
+typealias ConsumerGroup = HeartbeatGroup<ConsumerGroupDetails>
+typealias ConsumerGroupState = HeartbeatGroupState<ConsumerGroupDetails>
+typealias ConsumerGroupDraft = GroupDraft<ConsumerGroupDetails>
+typealias ConsumerGroupMember = HeartbeatMember<ConsumerGroupDetails>
 
-    init(_ groupID: String) { state = ConsumerGroupState(groupID) }
+extension ConsumerGroupDetails: GroupDetails {
+    typealias Member = ConsumerMemberDetails
+    typealias Target = PartitionsByTopic
+    typealias Transient = Void
 
-    var groupID: String { state.groupID }
-
-    /// Applies a record. Returns the topics that it added to or removed from the group's
-    /// subscription.
-    func apply(_ record: GroupRecord) -> UTF8Set {
-        state.apply(record)
-        return state.takeTurnedTopics()
+    static var typeName: String { "consumer" }
+    static var emptyTarget: PartitionsByTopic { [:] }
+    static var initialTransient: Void { () }
+    static func settings(in settings: GroupSettings) -> GroupSettings.Membership {
+        settings.consumer
+    }
+    static func wrap(_ group: ConsumerGroup) -> Group { .consumer(group) }
+    static func unwrap(_ group: Group) -> ConsumerGroup? {
+        if case .consumer(let group) = group { group } else { nil }
     }
 
-    // MARK: Common group interface
+    static func isSubscribed(_ state: ConsumerGroupState, to topic: String) -> Bool {
+        state.details.watches(topic)
+    }
 
-    var typeName: String { "consumer" }
-    var listedProtocolType: String { "consumer" }
-    var stateName: String { state.name }
-    var isEmpty: Bool { state.members.isEmpty }
+    func assignmentEpoch(
+        of partition: Int32, in topic: CommitTarget, for member: ConsumerGroupMember
+    ) -> Int32? {
+        member.assigned[topic.id]?[partition] ?? member.pendingRevocation[topic.id]?[partition]
+    }
 
-    func commitFault(_ committer: OffsetCommitter) -> KafkaError {
-        if committer.generationOrEpoch < 0, isEmpty { return .none }
-        if committer.isTransactional, committer.generationOrEpoch == -1,
-            committer.memberID.isEmpty, committer.instanceID == nil
-        {
-            return .none
+    static func draft(
+        replacing classic: ClassicGroup, in machine: GroupMachine
+    ) throws(GroupFault) -> ConsumerGroupDraft? {
+        classic.isEmpty ? GroupDraft(replacing: classic) : try machine.upgradeDraft(of: classic)
+    }
+
+    static func convert(
+        _ state: ConsumerGroupState, without ids: [String], in machine: GroupMachine, now: Moment
+    ) -> Bool {
+        guard machine.shouldDowngrade(state, without: UTF8Set(ids)) else { return false }
+        machine.downgrade(state, to: state, without: UTF8Set(ids), isRebalancing: true, now: now)
+        return true
+    }
+
+    static func bumpEpoch(
+        of draft: inout ConsumerGroupDraft, afterRemovalFrom former: ConsumerGroupState,
+        in machine: GroupMachine
+    ) {
+        for pattern in former.details.patternMembers.keys.sortedByBytes()
+        where draft.state.details.patternMembers[pattern] == nil {
+            draft.write(former.patternRecord(pattern, nil))
         }
-        guard let member = state.members[committer.memberID] else { return .unknownMemberID }
-        if !committer.isTransactional, !member.usesClassicProtocol, committer.apiVersion < 9 {
-            return .unsupportedVersion
-        }
-        return committer.generationOrEpoch > member.epoch ? Self.staleness(of: member) : .none
+        machine.bumpEpoch(of: &draft)
     }
 
-    /// Accepts an older member epoch if it is at least the epoch at which the partition was
-    /// assigned.
-    func partitionCommitFault(
-        _ committer: OffsetCommitter, _ topic: CommitTarget, partition: Int32
-    ) -> KafkaError {
-        guard let member = state.members[committer.memberID],
-            committer.generationOrEpoch != member.epoch
-        else { return .none }
-        guard let epoch = member.assignmentEpoch(of: partition, in: topic.id),
-            committer.generationOrEpoch >= epoch
-        else { return Self.staleness(of: member) }
-        return .none
+    static func didRemove(_ ids: [String], from group: ConsumerGroup, in machine: GroupMachine) {
+        // The new epoch has the current metadata hash.
+        group.needsMetadataRefresh = false
     }
-
-    func fetchFault(memberID: String?, memberEpoch: Int32) -> KafkaError {
-        if memberID == nil, memberEpoch < 0 { return .none }
-        guard let member = memberID.flatMap({ state.members[$0] }) else { return .unknownMemberID }
-        return memberEpoch == member.epoch ? .none : Self.staleness(of: member)
-    }
-
-    private static func staleness(of member: ConsumerGroupMember) -> KafkaError {
-        member.usesClassicProtocol ? .illegalGeneration : .staleMemberEpoch
-    }
-
-    var offsetDeletionFault: KafkaError { .none }
-    var deletionFault: KafkaError { isEmpty ? .none : .nonEmptyGroup }
-    func isSubscribed(to topic: String) -> Bool { state.subscribers[topic] != nil }
-    func retentionStart(ofCommitAt commitMs: Int64) -> Int64? { commitMs }
-    func tombstones() -> [GroupRecord] { state.tombstones() }
 }

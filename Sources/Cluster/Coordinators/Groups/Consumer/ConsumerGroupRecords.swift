@@ -3,74 +3,70 @@ import KafkaText
 import KafkaWire
 
 /// The records of consumer groups, as Kafka 4.4 writes them.
-extension ConsumerGroupState {
-    func epochRecord(_ epoch: Int32, metadataHash: Int64) -> GroupRecord {
-        .consumerGroup(
-            ConsumerGroupMetadataKey(groupID: groupID),
-            ConsumerGroupMetadataValue(epoch: epoch, metadataHash: metadataHash))
+extension ConsumerGroupDetails {
+    static func owner(of record: GroupRecord) -> (groupID: String, isTombstone: Bool)? {
+        switch record {
+        case .consumerGroup(let key, let value): (key.groupID, value == nil)
+        case .partitionMetadata(let key, let value): (key.groupID, value == nil)
+        case .memberMetadata(let key, let value): (key.groupID, value == nil)
+        case .targetMetadata(let key, let value): (key.groupID, value == nil)
+        case .targetMember(let key, let value): (key.groupID, value == nil)
+        case .currentAssignment(let key, let value): (key.groupID, value == nil)
+        case .regularExpression(let key, let value): (key.groupID, value == nil)
+        default: nil
+        }
     }
 
-    /// - Parameter timestamp: When the assignment was computed. A value of 0 allows the next one
-    ///   immediately.
-    func targetRecord(epoch: Int32, timestamp: Int64) -> GroupRecord {
-        .targetMetadata(
-            ConsumerGroupTargetAssignmentMetadataKey(groupID: groupID),
-            ConsumerGroupTargetAssignmentMetadataValue(
-                assignmentEpoch: epoch, assignmentTimestamp: timestamp))
+    static func metadataRecord(
+        _ groupID: String, _ memberID: String, _ member: ConsumerGroupMember?
+    ) -> GroupRecord {
+        .memberMetadata(.init(groupID: groupID, memberID: memberID), member?.metadataValue)
     }
 
-    func targetRecord(of member: String, _ partitions: PartitionsByTopic) -> GroupRecord {
+    static func assignmentRecord(
+        _ groupID: String, _ memberID: String, _ member: ConsumerGroupMember?
+    ) -> GroupRecord {
+        .currentAssignment(.init(groupID: groupID, memberID: memberID), member?.assignmentValue)
+    }
+
+    static func targetRecord(
+        _ groupID: String, _ memberID: String, _ target: PartitionsByTopic?
+    ) -> GroupRecord {
         .targetMember(
-            ConsumerGroupTargetAssignmentMemberKey(groupID: groupID, memberID: member),
-            ConsumerGroupTargetAssignmentMemberValue(
-                topicPartitions: partitions.sorted { $0.key < $1.key }.map {
-                    .init(topicID: $0.key, partitions: $0.value)
-                }))
-    }
-
-    func patternRecord(_ pattern: String, _ resolved: ResolvedPattern?) -> GroupRecord {
-        .regularExpression(
-            ConsumerGroupRegularExpressionKey(groupID: groupID, regularExpression: pattern),
-            resolved.map {
-                ConsumerGroupRegularExpressionValue(
-                    topics: $0.topics, version: $0.version, timestamp: $0.timestamp)
+            .init(groupID: groupID, memberID: memberID),
+            target.map { target in
+                ConsumerGroupTargetAssignmentMemberValue(
+                    topicPartitions: target.sorted { $0.key < $1.key }.map {
+                        .init(topicID: $0.key, partitions: $0.value)
+                    })
             })
     }
 
-    /// The tombstone for the partition metadata record that Kafka wrote before 4.1.
-    var partitionMetadataTombstone: GroupRecord {
-        .partitionMetadata(ConsumerGroupPartitionMetadataKey(groupID: groupID), nil)
+    static func targetEpochRecord(_ groupID: String, _ epoch: TargetEpoch?) -> GroupRecord {
+        .targetMetadata(
+            .init(groupID: groupID),
+            epoch.map { .init(assignmentEpoch: $0.epoch, assignmentTimestamp: $0.timestamp) })
     }
 
-    /// Returns the tombstones that delete a member, in the order that readers rely on.
-    func tombstones(of member: String) -> [GroupRecord] {
-        [assignmentTombstone(member), targetTombstone(member), memberTombstone(member)]
+    func finalTombstones(of groupID: String) -> [GroupRecord] {
+        let resolutions: [GroupRecord] = patterns.keys.sortedByBytes().map {
+            .regularExpression(.init(groupID: groupID, regularExpression: $0), nil)
+        }
+        return resolutions + [
+            .partitionMetadata(.init(groupID: groupID), nil),
+            .consumerGroup(.init(groupID: groupID), nil),
+        ]
+    }
+}
+
+extension ConsumerGroupState {
+    func epochRecord(_ epoch: Int32, metadataHash: Int64) -> GroupRecord {
+        .consumerGroup(.init(groupID: groupID), .init(epoch: epoch, metadataHash: metadataHash))
     }
 
-    /// Returns the tombstones that delete the group, in the order that readers rely on.
-    func tombstones() -> [GroupRecord] {
-        let ids = members.keys.sortedByBytes()
-        return ids.map(assignmentTombstone) + ids.map(targetTombstone)
-            + [.targetMetadata(ConsumerGroupTargetAssignmentMetadataKey(groupID: groupID), nil)]
-            + ids.map(memberTombstone)
-            + patterns.keys.sortedByBytes().map { patternRecord($0, nil) }
-            + [
-                partitionMetadataTombstone,
-                .consumerGroup(ConsumerGroupMetadataKey(groupID: groupID), nil),
-            ]
-    }
-
-    private func assignmentTombstone(_ member: String) -> GroupRecord {
-        .currentAssignment(
-            ConsumerGroupCurrentMemberAssignmentKey(groupID: groupID, memberID: member), nil)
-    }
-
-    private func targetTombstone(_ member: String) -> GroupRecord {
-        .targetMember(
-            ConsumerGroupTargetAssignmentMemberKey(groupID: groupID, memberID: member), nil)
-    }
-
-    private func memberTombstone(_ member: String) -> GroupRecord {
-        .memberMetadata(ConsumerGroupMemberMetadataKey(groupID: groupID, memberID: member), nil)
+    func patternRecord(_ pattern: String, _ resolved: Details.ResolvedPattern?) -> GroupRecord {
+        .regularExpression(
+            .init(groupID: groupID, regularExpression: pattern),
+            resolved.map { .init(topics: $0.topics, version: $0.version, timestamp: $0.timestamp) })
     }
 }

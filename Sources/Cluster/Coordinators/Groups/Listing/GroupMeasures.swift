@@ -22,7 +22,7 @@ extension GroupMachine {
     public func measures() -> [GroupMeasures] {
         groups.sortedByKey().map { name, group in
             GroupMeasures(
-                groupID: name, state: group.common.stateName, memberCount: group.memberCount,
+                groupID: name, state: group.common.stateName, memberCount: group.common.memberCount,
                 positions: offsets.committed.sorted(name).flatMap { topic, partitions in
                     partitions.map {
                         .init(
@@ -30,16 +30,6 @@ extension GroupMachine {
                             offset: $0.value.offset)
                     }
                 })
-        }
-    }
-}
-
-extension Group {
-    fileprivate var memberCount: Int {
-        switch self {
-        case .classic(let group): group.members.count
-        case .consumer(let group): group.state.members.count
-        case .streams(let group): group.state.members.count
         }
     }
 }

@@ -14,25 +14,25 @@ extension GroupMachine {
     private func describedStreams(
         _ groupID: String
     ) -> StreamsGroupDescribeResponse.DescribedGroup {
-        guard case .streams(let group) = groups[groupID] else {
+        let group: StreamsGroup
+        do throws(GroupFault) {
+            group = try groupToDescribe(groupID)
+        } catch {
             return .init(
-                errorCode: KafkaError.groupIDNotFound.rawValue,
-                errorMessage: groups[groupID] == nil
-                    ? "Group \(groupID) not found." : "Group \(groupID) is not a streams group.",
-                groupID: groupID)
+                errorCode: error.code.rawValue, errorMessage: error.message, groupID: groupID)
         }
         let state = group.state
         return .init(
             groupID: groupID, groupState: state.name, groupEpoch: state.groupEpoch,
             assignmentEpoch: state.assignmentEpoch,
-            topology: state.topology.map(StreamsGroupDescribeResponse.Topology.init),
+            topology: state.details.topology.map(StreamsGroupDescribeResponse.Topology.init),
             members: state.members.valuesSortedByKey().map { member in
-                described(member, state.target(of: member.id), group.offsets[member.id])
+                described(member, state.target(of: member.id), group.transient.offsets[member.id])
             }, assignorName: "sticky")
     }
 
     private func described(
-        _ member: StreamsGroupMember, _ target: StreamsTasks, _ offsets: StreamsGroup.TaskOffsets?
+        _ member: StreamsGroupMember, _ target: StreamsTasks, _ offsets: TaskOffsets?
     ) -> StreamsGroupDescribeResponse.Member {
         func tasks(_ tasks: StreamsTasks) -> StreamsGroupDescribeResponse.Assignment {
             .init(
@@ -49,9 +49,9 @@ extension GroupMachine {
         return .init(
             memberID: member.id, memberEpoch: member.epoch, instanceID: member.instanceID,
             rackID: member.rackID, clientID: member.clientID, clientHost: member.clientHost,
-            topologyEpoch: member.topologyEpoch, processID: member.processID,
-            userEndpoint: member.userEndpoint.map { .init(host: $0.host, port: $0.port) },
-            clientTags: member.clientTags.sortedByKey().map {
+            topologyEpoch: member.details.topologyEpoch, processID: member.details.processID,
+            userEndpoint: member.details.userEndpoint.map { .init(host: $0.host, port: $0.port) },
+            clientTags: member.details.clientTags.sortedByKey().map {
                 .init(key: $0.key, value: $0.value.string)
             }, taskOffsets: list(offsets?.reached), taskEndOffsets: list(offsets?.ends),
             assignment: tasks(member.assigned), targetAssignment: tasks(target))
@@ -67,7 +67,7 @@ extension StreamsGroupDescribeResponse {
 
 extension StreamsGroupDescribeResponse.Topology {
     fileprivate init(_ topology: StreamsGroupTopologyValue) {
-        func told(
+        func convert(
             _ topics: [StreamsGroupTopologyValue.TopicInfo]
         ) -> [StreamsGroupDescribeResponse.TopicInfo] {
             topics.sorted { $0.name < $1.name }.map { topic in
@@ -86,8 +86,8 @@ extension StreamsGroupDescribeResponse.Topology {
                 .init(
                     subtopologyID: part.subtopologyID, sourceTopics: part.sourceTopics.sorted(),
                     repartitionSinkTopics: part.repartitionSinkTopics.sorted(),
-                    stateChangelogTopics: told(part.stateChangelogTopics),
-                    repartitionSourceTopics: told(part.repartitionSourceTopics))
+                    stateChangelogTopics: convert(part.stateChangelogTopics),
+                    repartitionSourceTopics: convert(part.repartitionSourceTopics))
             })
     }
 }

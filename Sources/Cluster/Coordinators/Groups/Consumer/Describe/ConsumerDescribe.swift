@@ -15,28 +15,20 @@ extension GroupMachine {
     private func describedConsumerGroup(
         _ groupID: String
     ) -> ConsumerGroupDescribeResponse.DescribedGroup {
-        guard let known = groups[groupID] else {
-            return notFound(groupID, "Group \(groupID) not found.")
+        let state: ConsumerGroupState
+        do throws(GroupFault) {
+            state = try groupToDescribe(groupID).state
+        } catch {
+            return .init(
+                errorCode: error.code.rawValue, errorMessage: error.message, groupID: groupID)
         }
-        guard case .consumer(let group) = known else {
-            return notFound(groupID, "Group \(groupID) is not a consumer group.")
-        }
-        let state = group.state
         return .init(
             groupID: groupID, groupState: state.name, groupEpoch: state.groupEpoch,
             assignmentEpoch: state.assignmentEpoch,
-            assignorName: state.preferredAssignor ?? preferredAssignor(of: state).rawValue,
+            assignorName: state.details.preferredAssignor ?? preferredAssignor(of: state).rawValue,
             members: state.members.valuesSortedByKey().map { member in
                 described(member, target: state.target(of: member.id))
             })
-    }
-
-    private func notFound(
-        _ groupID: String, _ message: String
-    ) -> ConsumerGroupDescribeResponse.DescribedGroup {
-        .init(
-            errorCode: KafkaError.groupIDNotFound.rawValue, errorMessage: message,
-            groupID: groupID)
     }
 
     private func described(
@@ -50,7 +42,8 @@ extension GroupMachine {
         return .init(
             memberID: member.id, instanceID: member.instanceID, rackID: member.rackID,
             memberEpoch: member.epoch, clientID: member.clientID, clientHost: member.clientHost,
-            subscribedTopicNames: member.topicNames, subscribedTopicRegex: member.topicRegex,
+            subscribedTopicNames: member.details.topicNames,
+            subscribedTopicRegex: member.details.topicRegex,
             assignment: described(held), targetAssignment: described(target),
             memberType: member.usesClassicProtocol ? 0 : 1)
     }

@@ -1,31 +1,5 @@
-import KafkaConfig
 public import KafkaProtocol
 import KafkaWire
-
-/// The client that sent a group request.
-public struct GroupClient: Sendable {
-    public var clientID: String
-    /// The address as Kafka writes it, `/127.0.0.1`.
-    public var host: String
-    public var apiVersion: Int16
-    /// The topics that the client may describe. Patterns match only these.
-    public var mayDescribe: TopicFilter
-    /// The topics that the client may create, which applies to the internal topics of a streams
-    /// application.
-    public var mayCreate: TopicFilter
-
-    public init(
-        clientID: String, host: String, apiVersion: Int16,
-        mayDescribe: @escaping TopicFilter = { _ in true },
-        mayCreate: @escaping TopicFilter = { _ in true }
-    ) {
-        self.clientID = clientID
-        self.host = host
-        self.apiVersion = apiVersion
-        self.mayDescribe = mayDescribe
-        self.mayCreate = mayCreate
-    }
-}
 
 /// ConsumerGroupHeartbeat (KIP-848), with which members join, stay in and leave a group.
 extension GroupMachine {
@@ -34,44 +8,38 @@ extension GroupMachine {
         _ request: ConsumerGroupHeartbeatRequest, from client: GroupClient, _ caller: Caller,
         _ now: Moment
     ) {
-        var response = ConsumerGroupHeartbeatResponse()
-        do throws(GroupFault) {
+        respond(to: caller) { () throws(GroupFault) -> ConsumerGroupHeartbeatResponse in
             try check(request, client.apiVersion)
-            let isLeaving = request.memberEpoch < 0
-            response =
-                try isLeaving ? leave(request, now: now) : goOn(request, from: client, now: now)
-        } catch {
-            response.errorCode = error.code.rawValue
-            response.errorMessage = error.message
+            guard request.isLeaving else { return try heartbeat(request, from: client, now: now) }
+            try leave(request, now: now)
+            return .init(memberID: request.memberID, memberEpoch: request.memberEpoch)
         }
-        reply(to: caller, response) { ConsumerGroupHeartbeatResponse(errorCode: $0.rawValue) }
     }
 
-    private func goOn(
+    private func heartbeat(
         _ request: ConsumerGroupHeartbeatRequest, from client: GroupClient, now: Moment
     ) throws(GroupFault) -> ConsumerGroupHeartbeatResponse {
-        let isJoining = request.memberEpoch == 0
-        var draft = try consumerDraft(of: request.groupID, isJoining: isJoining)
-        var memberID = request.memberID
-        if memberID.isEmpty { memberID = newMemberID() }
-        try checkRoom(in: draft.state, for: memberID, request.instanceID)
-        let before = try member(memberID, request, in: &draft)
+        var draft = try draft(for: request)
+        var request = request
+        if request.memberID.isEmpty { request.memberID = newMemberID() }
+        try checkCapacity(of: draft.state, for: request.memberID, request.instanceID)
+        let before = try member(for: request, in: &draft)
         let assignor = preferredAssignor(of: draft.state)
         let change = try update(before, request, from: client, in: &draft, now: now)
-        let hasOtherAssignor = assignor != preferredAssignor(of: draft.state)
-        refreshMetadata(&draft, mustBump: change.mustBump || hasOtherAssignor)
-        updateTarget(&draft, now: now)
+        let hasAssignorChanged = assignor != preferredAssignor(of: draft.state)
+        refreshMetadata(&draft, mustBump: change.mustBump || hasAssignorChanged)
+        let intervals = intervals(of: request.groupID, ConsumerGroupDetails.self)
+        updateTarget(&draft, intervals, now: now)
         try reconcile(
-            memberID, hasSubscriptionChanged: change.isOther,
+            before.id, hasSubscriptionChanged: change.hasChanged,
             reported: request.topicPartitions.map(PartitionsByTopic.init), in: &draft)
-        let after = draft.state.members[memberID] ?? before
-        let limits = consumerLimits(of: request.groupID)
-        commit(draft, now)
-        setTimers(of: after, changedFrom: before, in: request.groupID, limits, now: now)
+        let after = draft.state.members[before.id] ?? before
+        commitWithUpgrade(draft, now)
+        setTimers(of: after, changedFrom: before, in: request.groupID, intervals, now: now)
         var response = ConsumerGroupHeartbeatResponse(
-            memberID: memberID, memberEpoch: after.epoch,
-            heartbeatIntervalMs: limits.heartbeatIntervalMs)
-        if isJoining || request.isFull || before.assigned != after.assigned {
+            memberID: after.id, memberEpoch: after.epoch,
+            heartbeatIntervalMs: intervals.heartbeatIntervalMs)
+        if request.isJoining || request.isFull || before.assigned != after.assigned {
             response.assignment = .init(after.assigned)
         }
         return response
@@ -85,7 +53,7 @@ extension GroupMachine {
         func invalid(_ message: String) -> GroupFault { GroupFault(.invalidRequest, message) }
         // From version 1, members generate their own ids (KIP-1082).
         if version >= 1 || request.memberEpoch > 0
-            || request.memberEpoch == ConsumerGroupMember.leaving
+            || request.memberEpoch == MemberEpoch.leaving
         {
             if isBlank(request.memberID) { throw invalid("MemberId can't be empty.") }
         }
@@ -93,7 +61,7 @@ extension GroupMachine {
         if let id = request.instanceID, isBlank(id) { throw invalid("InstanceId can't be empty.") }
         if let rack = request.rackID, isBlank(rack) { throw invalid("RackId can't be empty.") }
         switch request.memberEpoch {
-        case 0:
+        case MemberEpoch.joining:
             if request.rebalanceTimeoutMs == -1 {
                 throw invalid("RebalanceTimeoutMs must be provided in first request.")
             }
@@ -105,9 +73,9 @@ extension GroupMachine {
                     "Either SubscribedTopicNames or SubscribedTopicRegex must be non-null when "
                         + "(re-)joining.")
             }
-        case ConsumerGroupMember.leavingStatic:
+        case MemberEpoch.leavingStatic:
             if request.instanceID == nil { throw invalid("InstanceId can't be null.") }
-        case ..<ConsumerGroupMember.leavingStatic: throw invalid("MemberEpoch is invalid.")
+        case ..<MemberEpoch.leavingStatic: throw invalid("MemberEpoch is invalid.")
         default: break
         }
         let names = consumerAssignors.map(\.rawValue)
@@ -121,55 +89,16 @@ extension GroupMachine {
 
     private func isBlank(_ text: String) -> Bool { text.allSatisfy { $0.isWhitespace } }
 
-    /// Throws if the group is full. An existing member, including a returning static one, always
-    /// fits.
-    func checkRoom(
-        in state: ConsumerGroupState, for memberID: String, _ instanceID: String?
-    ) throws(GroupFault) {
-        let limit = Int(settings.consumer.maxSize)
-        guard state.members.count >= limit, state.members[memberID] == nil,
-            state.staticMember(instanceID) == nil
-        else { return }
-        throw GroupFault(
-            .groupMaxSizeReached,
-            "The consumer group has reached its maximum capacity of \(limit) members.")
-    }
-
     // MARK: Settings
-
-    /// The effective limits, from the group's configs and the broker's.
-    struct ConsumerLimits {
-        var sessionTimeoutMs: Int32
-        var heartbeatIntervalMs: Int32
-        var assignmentIntervalMs: Int32
-    }
-
-    func consumerLimits(of group: String) -> ConsumerLimits {
-        let configs = environment.metadata.groupConfigs(of: group)
-        let broker = settings.consumer
-        func limit(_ key: String, _ range: ClosedRange<Int32>, _ value: Int32) -> Int32 {
-            guard let own = configs.numberIfSet("consumer.\(key)") else { return value }
-            return min(max(Int32(clamping: own), range.lowerBound), range.upperBound)
-        }
-        return ConsumerLimits(
-            sessionTimeoutMs: limit(
-                "session.timeout.ms", broker.sessionTimeoutRange, broker.sessionTimeoutMs),
-            heartbeatIntervalMs: limit(
-                "heartbeat.interval.ms", broker.heartbeatIntervalRange,
-                broker.heartbeatIntervalMs),
-            assignmentIntervalMs: limit(
-                "assignment.interval.ms", broker.assignmentIntervalRange,
-                broker.assignmentIntervalMs))
-    }
 
     /// The assignors that members may request, the default first.
     var consumerAssignors: [PartitionAssignor] {
-        settings.consumer.assignors.compactMap(PartitionAssignor.init(configured:))
+        settings.consumerAssignors.compactMap(PartitionAssignor.init(configured:))
     }
 
     /// Returns the assignor that the group's members prefer, or the default.
     func preferredAssignor(of state: ConsumerGroupState) -> PartitionAssignor {
-        state.preferredAssignor.flatMap(PartitionAssignor.init(rawValue:))
+        state.details.preferredAssignor.flatMap(PartitionAssignor.init(rawValue:))
             ?? consumerAssignors.first ?? .uniform
     }
 
@@ -192,7 +121,17 @@ extension PartitionAssignor {
     }
 }
 
-extension ConsumerGroupHeartbeatRequest {
+extension ConsumerGroupHeartbeatResponse: GroupHeartbeatResponse {}
+
+extension ConsumerGroupHeartbeatRequest: GroupHeartbeatRequest {
+    typealias Details = ConsumerGroupDetails
+
+    func ownsOnly(_ assigned: EpochsByTopic) -> Bool {
+        topicPartitions?.allSatisfy { topic in
+            topic.partitions.allSatisfy { assigned[topic.topicID]?[$0] != nil }
+        } ?? false
+    }
+
     /// Whether this is a full request, which a member sends when a response may have been lost.
     var isFull: Bool {
         rebalanceTimeoutMs != -1 && topicPartitions != nil

@@ -7,7 +7,7 @@ extension GroupMachine {
     /// The effect of a request on a member's subscription.
     struct SubscriptionChange {
         /// Whether the subscribed names or pattern changed.
-        var isOther: Bool
+        var hasChanged: Bool
         /// Whether the change requires a new assignment.
         var mustBump: Bool
     }
@@ -21,19 +21,13 @@ extension GroupMachine {
         from client: GroupClient, in draft: inout ConsumerGroupDraft, now: Moment
     ) throws(GroupFault) -> SubscriptionChange {
         var member = before
-        member.instanceID = request.instanceID ?? before.instanceID
-        member.rackID = request.rackID ?? before.rackID
-        if request.rebalanceTimeoutMs != -1 {
-            member.rebalanceTimeoutMs = request.rebalanceTimeoutMs
-        }
-        member.assignor = request.serverAssignor ?? before.assignor
+        member.update(from: request, client)
+        member.details.assignor = request.serverAssignor ?? before.details.assignor
         if let names = request.subscribedTopicNames {
-            member.topicNames = ConsumerGroupMember.normalized(names)
+            member.details.topicNames = ConsumerMemberDetails.normalized(names)
         }
-        member.topicRegex = request.subscribedTopicRegex ?? before.topicRegex
-        member.clientID = client.clientID
-        member.clientHost = client.host
-        member.classic = nil
+        member.details.topicRegex = request.subscribedTopicRegex ?? before.details.topicRegex
+        member.details.classic = nil
         return try update(before, to: member, from: client, in: &draft, now: now)
     }
 
@@ -42,24 +36,32 @@ extension GroupMachine {
         _ before: ConsumerGroupMember, to member: ConsumerGroupMember, from client: GroupClient,
         in draft: inout ConsumerGroupDraft, now: Moment
     ) throws(GroupFault) -> SubscriptionChange {
-        let hasOtherNames = !member.topicNames.hasSameBytes(as: before.topicNames)
-        var change = SubscriptionChange(isOther: hasOtherNames, mustBump: hasOtherNames)
+        let haveNamesChanged = !member.details.topicNames.hasSameBytes(
+            as: before.details.topicNames)
+        var change = SubscriptionChange(hasChanged: haveNamesChanged, mustBump: haveNamesChanged)
         let isKnown = draft.state.members[member.id] != nil
-        let protocols = member.classicProtocolNames
-        if member != before || !isKnown || !protocols.hasSameBytes(as: before.classicProtocolNames)
+        let protocols = member.details.classicProtocolNames
+        if member != before || !isKnown
+            || !protocols.hasSameBytes(as: before.details.classicProtocolNames)
         {
             draft.write(member.metadataRecord(of: draft.groupID))
         }
-        if !member.topicRegex.hasSameBytes(as: before.topicRegex) {
-            change.isOther = true
-            if !before.topicRegex.isEmpty, draft.state.patternMembers[before.topicRegex] == nil {
-                draft.write(draft.state.patternRecord(before.topicRegex, nil))
+        if !member.details.topicRegex.hasSameBytes(as: before.details.topicRegex) {
+            change.hasChanged = true
+            if !before.details.topicRegex.isEmpty,
+                draft.state.details.patternMembers[before.details.topicRegex] == nil
+            {
+                draft.write(draft.state.patternRecord(before.details.topicRegex, nil))
             }
-            if member.topicRegex.isEmpty || draft.state.patterns[member.topicRegex] != nil {
+            if member.details.topicRegex.isEmpty
+                || draft.state.details.patterns[member.details.topicRegex] != nil
+            {
                 change.mustBump = true
             } else {
-                let pattern = try compile(member.topicRegex)
-                if lookUp([(member.topicRegex, pattern)], for: client, in: &draft, now: now) {
+                let pattern = try compile(member.details.topicRegex)
+                if resolve(
+                    [(member.details.topicRegex, pattern)], for: client, in: &draft, now: now)
+                {
                     change.mustBump = true
                 }
             }
@@ -88,28 +90,30 @@ extension GroupMachine {
     ) -> Bool {
         guard arePatternsStale(in: draft.state, now: now) else { return false }
         // A pattern that an earlier version accepted but that no longer parses matches nothing.
-        let patterns = draft.state.patternMembers.keys.sortedByBytes().map {
+        let patterns = draft.state.details.patternMembers.keys.sortedByBytes().map {
             ($0, try? TopicPattern($0))
         }
-        return lookUp(patterns, for: client, in: &draft, now: now)
+        return resolve(patterns, for: client, in: &draft, now: now)
     }
 
     /// Returns whether a subscribed pattern is unresolved, or the resolutions are out of date.
     private func arePatternsStale(in state: ConsumerGroupState, now: Moment) -> Bool {
         // Martlet 0.1.0 stored one resolution for all canonically equivalent patterns.
-        if state.patternMembers.contains(where: { state.patterns[$0.key] == nil }) { return true }
-        let known = state.patterns.values
-        guard !state.patternMembers.isEmpty,
+        if state.details.patternMembers.contains(where: { state.details.patterns[$0.key] == nil }) {
+            return true
+        }
+        let known = state.details.patterns.values
+        guard !state.details.patternMembers.isEmpty,
             let last = known.map(\.timestamp).max(), let version = known.map(\.version).min(),
             now.wallMs > last.saturatingSum(Self.patternRefreshIntervalMs)
         else { return false }
-        let interval = Int64(settings.consumer.regexRefreshIntervalMs)
+        let interval = Int64(settings.regexRefreshIntervalMs)
         return version < topicSubscriptions.lastCreation
             || now.wallMs > last.saturatingSum(interval)
     }
 
     /// Resolves patterns and writes the matching topics. Returns whether any result changed.
-    private func lookUp(
+    private func resolve(
         _ patterns: [(text: String, pattern: TopicPattern?)], for client: GroupClient,
         in draft: inout ConsumerGroupDraft, now: Moment
     ) -> Bool {
@@ -118,7 +122,7 @@ extension GroupMachine {
         for (text, pattern) in patterns {
             var matcher = pattern?.matcher()
             let topics = names.filter { matcher?.matches($0) ?? false && client.mayDescribe($0) }
-            hasChanged = hasChanged || draft.state.patterns[text]?.topics ?? [] != topics
+            hasChanged = hasChanged || draft.state.details.patterns[text]?.topics ?? [] != topics
             draft.write(
                 draft.state.patternRecord(
                     text,
@@ -137,20 +141,23 @@ extension GroupMachine {
         guard case .consumer(let group) = groups[draft.groupID], !mustBump else {
             return writeEpoch(of: &draft, mustBump: mustBump)
         }
-        if group.isToRefresh { writeEpoch(of: &draft, mustBump: false) }
+        if group.needsMetadataRefresh { writeEpoch(of: &draft, mustBump: false) }
     }
 
     private func writeEpoch(of draft: inout ConsumerGroupDraft, mustBump: Bool) {
         let hash = topicSubscriptions.metadataHash(
-            of: draft.state.subscribers.keys, environment.metadata)
+            of: draft.state.details.subscribers.keys, environment.metadata)
         if mustBump || hash != draft.state.metadataHash { bumpEpoch(of: &draft) }
-        if draft.state.hasPartitionMetadata { draft.write(draft.state.partitionMetadataTombstone) }
+        // Kafka before 4.1 stored the partition metadata instead of its hash.
+        if draft.state.details.hasPartitionMetadata {
+            draft.write(.partitionMetadata(.init(groupID: draft.groupID), nil))
+        }
     }
 
     /// Bumps the group epoch, which triggers a new assignment.
     func bumpEpoch(of draft: inout ConsumerGroupDraft) {
         let hash = topicSubscriptions.metadataHash(
-            of: draft.state.subscribers.keys, environment.metadata)
+            of: draft.state.details.subscribers.keys, environment.metadata)
         draft.write(draft.state.epochRecord(draft.state.groupEpoch + 1, metadataHash: hash))
     }
 }

@@ -30,10 +30,10 @@ extension GroupMachine {
         _ now: Moment
     ) throws(GroupFault) -> JoinGroupResponse {
         guard migrationPolicy.allowsMixing else {
-            throw GroupFault(.inconsistentGroupProtocol, "the group migration is disabled")
+            throw GroupFault(.inconsistentGroupProtocol, "Online group migration is disabled.")
         }
         let memberID = request.memberID.isEmpty ? newMemberID() : request.memberID
-        try checkRoom(in: state, for: memberID, request.groupInstanceID)
+        try checkCapacity(of: state, for: memberID, request.groupInstanceID)
         let subscription = try subscription(request, in: state)
         if client.apiVersion >= 4, request.memberID.isEmpty, request.groupInstanceID == nil {
             return JoinGroupResponse(
@@ -42,40 +42,42 @@ extension GroupMachine {
         var draft = ConsumerGroupDraft(state)
         // The replaced static member may be the last one that uses the consumer protocol.
         let replaced = state.staticMember(request.groupInstanceID)
-        let isToDowngrade =
+        let shouldDowngrade =
             replaced.map {
-                !$0.usesClassicProtocol && self.isToDowngrade(state, replacing: $0)
+                !$0.usesClassicProtocol && self.shouldDowngrade(state, replacing: $0)
             } ?? false
         let before = try classicMember(memberID, request, in: &draft)
         var member = before
         member.instanceID = request.groupInstanceID ?? before.instanceID
         member.rackID = subscription.rackID.flatMap { $0.isEmpty ? nil : $0 } ?? before.rackID
         member.rebalanceTimeoutMs = request.rebalanceTimeoutMs
-        member.topicNames = ConsumerGroupMember.normalized(subscription.topics)
-        member.topicRegex = ""
+        member.details.topicNames = ConsumerMemberDetails.normalized(subscription.topics)
+        member.details.topicRegex = ""
         member.clientID = client.clientID
         member.clientHost = client.host
-        member.classic = .init(
+        member.details.classic = .init(
             sessionTimeoutMs: request.sessionTimeoutMs,
             supportedProtocols: request.protocols.map {
                 .init(name: $0.name, metadata: $0.metadata)
             })
         let change = try update(before, to: member, from: client, in: &draft, now: now)
-        refreshMetadata(&draft, mustBump: change.mustBump || change.isOther)
+        refreshMetadata(&draft, mustBump: change.mustBump || change.hasChanged)
         let isStale = draft.state.assignmentEpoch < draft.state.groupEpoch
-        if !isToDowngrade { updateTarget(&draft, now: now) }
-        if !isToDowngrade || !isStale {
+        if !shouldDowngrade {
+            updateTarget(&draft, intervals(of: state.groupID, ConsumerGroupDetails.self), now: now)
+        }
+        if !shouldDowngrade || !isStale {
             try reconcile(
-                memberID, hasSubscriptionChanged: change.isOther,
+                memberID, hasSubscriptionChanged: change.hasChanged,
                 reported: PartitionsByTopic(
                     subscription.ownedPartitions.map { ($0.topic, $0.partitions) },
                     environment.metadata), in: &draft)
         }
         let joined = draft.state.members[memberID] ?? member
-        if isToDowngrade {
+        if shouldDowngrade {
             downgrade(state, to: draft.state, without: [], isRebalancing: isStale, now: now)
         } else {
-            commit(draft, now)
+            commit(draft)
             setTimers(afterJoinOf: joined, in: state.groupID, request, now)
         }
         return JoinGroupResponse(
@@ -89,14 +91,16 @@ extension GroupMachine {
         let isSupported =
             request.protocolType == "consumer"
             && request.protocols.contains {
-                state.classicProtocolVotes[$0.name, default: 0] == state.classicMemberCount
+                state.details.classicProtocolVotes[$0.name, default: 0]
+                    == state.details.classicMemberCount
             }
         guard isSupported,
             let subscription = request.protocols.first.flatMap({
                 ClassicProtocolCoding.subscription($0.metadata)
             })
         else {
-            throw GroupFault(.inconsistentGroupProtocol, "the member's protocols do not fit")
+            throw GroupFault(
+                .inconsistentGroupProtocol, "The group supports none of the member's protocols.")
         }
         return subscription
     }
@@ -107,15 +111,16 @@ extension GroupMachine {
         guard let instanceID = request.groupInstanceID else {
             return draft.state.members[memberID] ?? ConsumerGroupMember(id: memberID)
         }
-        let holder = draft.state.staticMember(instanceID)
         guard request.memberID.isEmpty else {
-            return try staticMember(holder, memberID, instanceID)
+            return try draft.state.member(memberID, instanceID: instanceID)
         }
-        guard let holder else { return ConsumerGroupMember(id: memberID) }
-        return replace(holder, by: memberID, in: &draft)
+        guard let owner = draft.state.staticMember(instanceID) else {
+            return ConsumerGroupMember(id: memberID)
+        }
+        return draft.replace(owner, by: memberID)
     }
 
-    private func isToDowngrade(
+    private func shouldDowngrade(
         _ state: ConsumerGroupState, replacing member: ConsumerGroupMember
     ) -> Bool {
         state.members.values.allSatisfy {
@@ -129,8 +134,8 @@ extension GroupMachine {
         _ now: Moment
     ) {
         timers.cancel(GroupTimer(kind: .consumerJoin, group: group, member: member.id))
-        timers.cancel(GroupTimer(kind: .consumerRevocation, group: group, member: member.id))
-        setClassicSession(of: member.id, in: group, request.sessionTimeoutMs, now)
+        timers.cancel(GroupTimer(kind: .memberRevocation, group: group, member: member.id))
+        restartSession(of: member.id, in: group, timeoutMs: request.sessionTimeoutMs, now)
         timers.set(
             GroupTimer(kind: .consumerSync, group: group, member: member.id),
             at: now.monotonicMs + Int64(request.rebalanceTimeoutMs))

@@ -11,22 +11,24 @@ extension GroupMachine {
         do throws(GroupFault) {
             let member = try classicMember(
                 request.memberID, request.groupInstanceID, request.generationID, in: group.state)
-            let name = member.classic?.supportedProtocols.first?.name
+            let name = member.details.classic?.supportedProtocols.first?.name
             if request.protocolType ?? "consumer" != "consumer"
                 || !name.hasSameBytes(as: request.protocolName ?? name)
             {
-                throw GroupFault(.inconsistentGroupProtocol, "the protocol is another one")
+                throw GroupFault(
+                    .inconsistentGroupProtocol, "The protocol differs from the member's.")
             }
             // A member that is revoking partitions has already rejoined, and must finish revoking
             // first.
-            if group.state.assignmentEpoch > member.epoch, member.state != .unrevokedPartitions {
-                callToJoin(member, in: group.groupID, now)
-                throw GroupFault(.rebalanceInProgress, "a new assignment has been made")
+            if group.state.assignmentEpoch > member.epoch, member.state != .unrevoked {
+                scheduleJoinTimeout(member, in: group.groupID, now)
+                throw GroupFault(.rebalanceInProgress, "The target assignment has changed.")
             }
             timers.cancel(
                 GroupTimer(kind: .consumerSync, group: group.groupID, member: member.id))
-            setClassicSession(
-                of: member.id, in: group.groupID, member.classic?.sessionTimeoutMs ?? 0, now)
+            restartSession(
+                of: member.id, in: group.groupID,
+                timeoutMs: member.details.classic?.sessionTimeoutMs ?? 0, now)
             let assignment = member.assigned.mapValues { Array($0.keys) }
                 .classicAssignment(environment.metadata)
             return SyncGroupResponse(
@@ -45,10 +47,11 @@ extension GroupMachine {
         do throws(GroupFault) {
             let member = try classicMember(
                 request.memberID, request.groupInstanceID, request.generationID, in: group.state)
-            setClassicSession(
-                of: member.id, in: group.groupID, member.classic?.sessionTimeoutMs ?? 0, now)
+            restartSession(
+                of: member.id, in: group.groupID,
+                timeoutMs: member.details.classic?.sessionTimeoutMs ?? 0, now)
             guard mustJoin(member, group.state) else { return .none }
-            callToJoin(member, in: group.groupID, now)
+            scheduleJoinTimeout(member, in: group.groupID, now)
             return .rebalanceInProgress
         } catch {
             return error.code
@@ -61,18 +64,19 @@ extension GroupMachine {
         if member.epoch < state.assignmentEpoch { return true }
         switch member.state {
         case .stable, .unknown: return false
-        case .unrevokedPartitions: return true
-        case .unreleasedPartitions:
+        case .unrevoked: return true
+        case .unreleased:
             return state.target(of: member.id).allSatisfy { topic, partitions in
                 partitions.allSatisfy {
-                    member.assigned[topic]?[$0] != nil || !state.isTaken(topic, $0)
+                    member.assigned[topic]?[$0] != nil || !state.details.isTaken(topic, $0)
                 }
             }
         }
     }
 
     /// Gives the member its rebalance timeout to rejoin. Repeated calls do not restart the timer.
-    private func callToJoin(_ member: ConsumerGroupMember, in group: String, _ now: Moment) {
+    private func scheduleJoinTimeout(_ member: ConsumerGroupMember, in group: String, _ now: Moment)
+    {
         let timer = GroupTimer(kind: .consumerJoin, group: group, member: member.id)
         guard timers.deadline(of: timer) == nil else { return }
         timers.set(timer, at: now.monotonicMs + Int64(member.rebalanceTimeoutMs))
@@ -82,20 +86,13 @@ extension GroupMachine {
         _ memberID: String, _ instanceID: String?, _ generation: Int32,
         in state: ConsumerGroupState
     ) throws(GroupFault) -> ConsumerGroupMember {
-        let member: ConsumerGroupMember
-        if let instanceID {
-            member = try staticMember(state.staticMember(instanceID), memberID, instanceID)
-        } else if let known = state.members[memberID] {
-            member = known
-        } else {
-            throw GroupFault(.unknownMemberID, "there is no member \(memberID)")
-        }
+        let member = try state.member(memberID, instanceID: instanceID)
         guard member.usesClassicProtocol else {
             throw GroupFault(
                 .unknownMemberID, "Member \(memberID) does not use the classic protocol.")
         }
         guard member.epoch == generation else {
-            throw GroupFault(.illegalGeneration, "the member's epoch is \(member.epoch)")
+            throw GroupFault(.illegalGeneration, "The member's epoch is \(member.epoch).")
         }
         return member
     }
@@ -122,7 +119,7 @@ extension GroupMachine {
             leaving.insert(member.id)
             return .none
         }
-        fence(leaving.sortedByBytes(), of: group.state, now: now)
+        fence(leaving.sortedByBytes(), of: group, now: now)
         return outcomes
     }
 }

@@ -8,7 +8,7 @@ import KafkaWire
 /// assignment. The group then rebalances unless nothing has changed.
 extension GroupMachine {
     /// Returns whether removing the members `ids` downgrades the group.
-    func isToDowngrade(_ state: ConsumerGroupState, without ids: UTF8Set) -> Bool {
+    func shouldDowngrade(_ state: ConsumerGroupState, without ids: UTF8Set) -> Bool {
         let rest = state.members.values.filter { !ids.contains($0.id) }
         return !rest.isEmpty && rest.allSatisfy(\.usesClassicProtocol)
             && migrationPolicy.allowsDowngrade && rest.count <= Int(settings.maxSize)
@@ -25,9 +25,9 @@ extension GroupMachine {
         let classic = ClassicGroup(former.groupID, stateSinceMs: now.wallMs)
         for member in next.members.valuesSortedByKey()
         where !ids.contains(member.id) {
-            guard let said = member.classic else { continue }
+            guard let metadata = member.details.classic else { continue }
             classic.add(
-                ClassicMember(member, said, assignment: assignment(of: member, in: next)),
+                ClassicMember(member, metadata, assignment: assignment(of: member, in: next)),
                 type: "consumer")
         }
         classic.takeOver(generation: next.groupEpoch, now)
@@ -35,7 +35,7 @@ extension GroupMachine {
         // Keep this object instead of replaying the record, which does not hold all of the members'
         // protocols.
         writeWithoutReplay(tombstones + [classic.record])
-        for tombstone in tombstones { replayConsumer(tombstone) }
+        for tombstone in tombstones { replay(tombstone, of: ConsumerGroupDetails.self) }
         groups[former.groupID] = .classic(classic)
         for id in former.members.keys { cancelTimers(of: id, in: former.groupID) }
         for member in classic.sortedMembers { scheduleSession(member, of: classic, now) }
@@ -55,18 +55,20 @@ extension GroupMachine {
 extension ClassicMember {
     fileprivate convenience init(
         _ member: ConsumerGroupMember,
-        _ said: ConsumerGroupMemberMetadataValue.ClassicMemberMetadata, assignment: [UInt8]
+        _ metadata: ConsumerGroupMemberMetadataValue.ClassicMemberMetadata, assignment: [UInt8]
     ) {
         self.init(
             memberID: member.id, instanceID: member.instanceID, clientID: member.clientID,
             clientHost: member.clientHost, rebalanceTimeoutMs: member.rebalanceTimeoutMs,
-            sessionTimeoutMs: said.sessionTimeoutMs,
-            protocols: said.supportedProtocols.map { .init(name: $0.name, metadata: $0.metadata) },
+            sessionTimeoutMs: metadata.sessionTimeoutMs,
+            protocols: metadata.supportedProtocols.map {
+                .init(name: $0.name, metadata: $0.metadata)
+            },
             assignment: assignment)
     }
 }
 
 extension ConsumerGroupMember {
     /// The raw subscription of a classic protocol member.
-    var classicSubscription: [UInt8] { classic?.supportedProtocols.first?.metadata ?? [] }
+    var classicSubscription: [UInt8] { details.classic?.supportedProtocols.first?.metadata ?? [] }
 }

@@ -21,18 +21,17 @@ extension GroupMachine {
         var allowsMixing: Bool { allowsUpgrade || allowsDowngrade }
     }
 
-    var migrationPolicy: MigrationPolicy { MigrationPolicy(settings.consumer.migrationPolicy) }
+    var migrationPolicy: MigrationPolicy { MigrationPolicy(settings.migrationPolicy) }
 
     /// Returns a draft of the consumer group that replaces a classic one.
     func upgradeDraft(of group: ClassicGroup) throws(GroupFault) -> ConsumerGroupDraft {
         try checkUpgrade(of: group)
         var members: [ConsumerGroupMember] = []
         for member in group.sortedMembers { members.append(try upgraded(member, of: group)) }
-        var draft = ConsumerGroupDraft(
-            ConsumerGroupState(group.groupID), after: group.tombstones())
+        var draft = ConsumerGroupDraft(replacing: group)
         draft.write(members.map { $0.metadataRecord(of: group.groupID) })
         let hash = topicSubscriptions.metadataHash(
-            of: draft.state.subscribers.keys, environment.metadata)
+            of: draft.state.details.subscribers.keys, environment.metadata)
         draft.write(draft.state.epochRecord(group.generation, metadataHash: hash))
         for member in members {
             let target = member.assigned.mapValues { $0.keys.sorted() }
@@ -48,36 +47,24 @@ extension GroupMachine {
     private static let stickyAssignor = "cooperative-sticky"
 
     private func checkUpgrade(of group: ClassicGroup) throws(GroupFault) {
-        func refused(_ reason: String) -> GroupFault {
-            GroupFault(
-                .groupIDNotFound,
-                "Cannot upgrade classic group \(group.groupID) to consumer group because "
-                    + "\(reason).")
-        }
-        if !migrationPolicy.allowsUpgrade { throw refused("online upgrade is disabled") }
+        if !migrationPolicy.allowsUpgrade { throw group.upgradeError("online upgrade is disabled") }
         if group.protocolType != "consumer" {
-            throw refused("the group does not use the consumer embedded protocol")
+            throw group.upgradeError("the group does not use the consumer embedded protocol")
         }
         if group.members.count > Int(settings.consumer.maxSize) {
-            throw refused("the group size exceeds the consumer group maximum size")
+            throw group.upgradeError("the group size exceeds the consumer group maximum size")
         }
     }
 
     private func upgraded(
         _ member: ClassicMember, of group: ClassicGroup
     ) throws(GroupFault) -> ConsumerGroupMember {
-        func refused(_ reason: String) -> GroupFault {
-            GroupFault(
-                .groupIDNotFound,
-                "Cannot upgrade classic group \(group.groupID) to consumer group because \(reason)."
-            )
-        }
-        let said = member.metadata(of: group.protocolName ?? group.selectProtocol() ?? "")
-        guard let subscription = ClassicProtocolCoding.subscription(said),
+        let metadata = member.metadata(of: group.protocolName ?? group.selectProtocol() ?? "")
+        guard let subscription = ClassicProtocolCoding.subscription(metadata),
             let assignment = ClassicProtocolCoding.assignment(member.assignment)
-        else { throw refused("the embedded consumer protocol is malformed") }
+        else { throw group.upgradeError("the embedded consumer protocol is malformed") }
         if assignment.userData?.isEmpty == false, group.protocolName != Self.stickyAssignor {
-            throw refused("an unsupported custom assignor is in use")
+            throw group.upgradeError("an unsupported custom assignor is in use")
         }
         var upgraded = ConsumerGroupMember(id: member.memberID)
         upgraded.epoch = group.generation
@@ -87,13 +74,13 @@ extension GroupMachine {
         upgraded.rebalanceTimeoutMs = member.rebalanceTimeoutMs
         upgraded.clientID = member.clientID
         upgraded.clientHost = member.clientHost
-        upgraded.topicNames = ConsumerGroupMember.normalized(subscription.topics)
+        upgraded.details.topicNames = ConsumerMemberDetails.normalized(subscription.topics)
         upgraded.assigned = PartitionsByTopic(
             assignment.assignedPartitions.map { ($0.topic, $0.partitions) }, environment.metadata
         ).mapValues { partitions in
             Dictionary(uniqueKeysWithValues: partitions.map { ($0, group.generation) })
         }
-        upgraded.classic = .init(
+        upgraded.details.classic = .init(
             sessionTimeoutMs: member.sessionTimeoutMs,
             supportedProtocols: member.protocols.map {
                 .init(name: $0.name, metadata: $0.metadata)
@@ -101,32 +88,33 @@ extension GroupMachine {
         return upgraded
     }
 
-    /// Fails the pending requests and cancels the timers of a classic group that is being upgraded.
-    /// Its members then rejoin the new consumer group.
-    func endForUpgrade(_ group: ClassicGroup) {
-        for member in group.sortedMembers {
+    /// Commits a draft. If it upgrades a classic group, this fails that group's pending requests,
+    /// so that its members rejoin, and moves their sessions to the consumer group.
+    func commitWithUpgrade(_ draft: consuming ConsumerGroupDraft, _ now: Moment) {
+        guard case .classic(let classic) = groups[draft.groupID], !classic.isEmpty else {
+            commit(draft)
+            return
+        }
+        for member in classic.sortedMembers {
             answerJoin(member, error: .rebalanceInProgress)
             answerSync(member, error: .rebalanceInProgress)
-            cancelSession(member.memberID, of: group)
+            cancelSession(member.memberID, of: classic)
         }
         for kind in [GroupTimer.Kind.classicJoin, .classicSync] {
-            timers.cancel(GroupTimer(kind: kind, group: group.groupID))
+            timers.cancel(GroupTimer(kind: kind, group: classic.groupID))
+        }
+        let members = commit(draft)?.state.members.valuesSortedByKey() ?? []
+        for member in members {
+            guard let timeoutMs = member.details.classic?.sessionTimeoutMs else { continue }
+            restartSession(of: member.id, in: classic.groupID, timeoutMs: timeoutMs, now)
         }
     }
+}
 
-    /// Starts the sessions of an upgraded group's classic members.
-    func beginClassicSessions(of state: ConsumerGroupState, _ now: Moment) {
-        for member in state.members.valuesSortedByKey() {
-            guard let classic = member.classic else { continue }
-            setClassicSession(of: member.id, in: state.groupID, classic.sessionTimeoutMs, now)
-        }
-    }
-
-    func setClassicSession(
-        of member: String, in group: String, _ timeoutMs: Int32, _ now: Moment
-    ) {
-        timers.set(
-            GroupTimer(kind: .consumerSession, group: group, member: member),
-            at: now.monotonicMs + Int64(timeoutMs))
+extension ClassicGroup {
+    fileprivate func upgradeError(_ reason: String) -> GroupFault {
+        GroupFault(
+            .groupIDNotFound,
+            "Cannot upgrade classic group \(groupID) to consumer group because \(reason).")
     }
 }

@@ -13,7 +13,7 @@ struct TopicSubscriptions {
 
     /// Updates the index for the `topics` that a group has subscribed to or unsubscribed from.
     mutating func update(
-        _ group: String, turned topics: UTF8Set, isSubscribed: (String) -> Bool
+        _ group: String, topics: UTF8Set, isSubscribed: (String) -> Bool
     ) {
         for topic in topics {
             if isSubscribed(topic) {
@@ -24,7 +24,7 @@ struct TopicSubscriptions {
         }
     }
 
-    mutating func remove(_ group: String, from topic: String) {
+    private mutating func remove(_ group: String, from topic: String) {
         groupsByTopic[topic]?.remove(group)
         if groupsByTopic[topic]?.isEmpty == true {
             groupsByTopic[topic] = nil
@@ -34,7 +34,7 @@ struct TopicSubscriptions {
 
     /// Processes a metadata change. Returns the groups that subscribe to a changed topic, or `nil`
     /// for all groups if the changes are no longer known.
-    mutating func noteChanges(_ metadata: any GroupMetadataSource) -> UTF8Set? {
+    mutating func applyChanges(_ metadata: any GroupMetadataSource) -> UTF8Set? {
         let since = seenVersion
         seenVersion = metadata.version
         guard let changes = metadata.topicChanges(since: since) else {

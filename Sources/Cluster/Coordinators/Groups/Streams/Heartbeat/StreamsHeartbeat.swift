@@ -9,88 +9,60 @@ extension GroupMachine {
         _ request: StreamsGroupHeartbeatRequest, from client: GroupClient, _ caller: Caller,
         _ now: Moment
     ) {
-        var response = StreamsGroupHeartbeatResponse()
-        do throws(GroupFault) {
+        respond(to: caller) { () throws(GroupFault) -> StreamsGroupHeartbeatResponse in
             try request.check()
-            response =
-                try request.memberEpoch < 0
-                ? leaveStreams(request, now: now) : goOn(request, from: client, now: now)
-        } catch {
-            response.errorCode = error.code.rawValue
-            response.errorMessage = error.message
+            guard request.isLeaving else { return try heartbeat(request, from: client, now: now) }
+            if request.shutdownApplication, case .streams(let group) = groups[request.groupID] {
+                group.transient.shutdownRequester = request.memberID
+            }
+            try leave(request, now: now)
+            return .init(memberID: request.memberID, memberEpoch: request.memberEpoch, status: [])
         }
-        reply(to: caller, response) { StreamsGroupHeartbeatResponse(errorCode: $0.rawValue) }
     }
 
-    private func goOn(
+    private func heartbeat(
         _ request: StreamsGroupHeartbeatRequest, from client: GroupClient, now: Moment
     ) throws(GroupFault) -> StreamsGroupHeartbeatResponse {
-        let isJoining = request.memberEpoch == 0
-        var draft = try streamsDraft(of: request.groupID, isJoining: isJoining)
+        var draft = try draft(for: request)
         let isFirst = draft.state.members.isEmpty
-        let replaced = isJoining ? draft.state.staticMember(request.instanceID)?.id : nil
-        try checkRoom(in: draft.state, for: request)
-        let before = try member(request, in: &draft)
+        let replaced = request.isJoining ? draft.state.staticMember(request.instanceID)?.id : nil
+        if request.isJoining {
+            try checkCapacity(of: draft.state, for: request.memberID, request.instanceID)
+        }
+        let before = try member(for: request, in: &draft)
         let member = before.updated(by: request, client)
         if member != before || draft.state.members[member.id] == nil {
             draft.write(member.metadataRecord(of: draft.groupID))
         }
         var statuses = Statuses()
         try adoptTopology(of: request, isFirst: isFirst, in: &draft)
-        if let topology = draft.state.topology, member.topologyEpoch < topology.epoch {
+        if let topology = draft.state.details.topology,
+            member.details.topologyEpoch < topology.epoch
+        {
             statuses.add(
                 .staleTopology,
-                "The member's topology epoch \(member.topologyEpoch) is behind the group's "
+                "The member's topology epoch \(member.details.topologyEpoch) is behind the group's "
                     + "topology epoch \(topology.epoch).")
         }
         let topics = try topics(of: draft.state)
         try request.check(against: topics)
         let offsets = try offsets(in: request)
-        let limits = streamsLimits(of: request.groupID)
-        updateEpoch(&draft, topics, limits, mustBump: !member.isPlaced(like: before))
-        if isFirst, limits.initialDelayMs > 0 { delayTarget(of: draft.groupID, limits, now) }
-        let tasks = updateTarget(&draft, topics, offsets, limits, &statuses, now: now)
-        try reconcile(member.id, tasks, reported: request.reportedTasks, in: &draft)
+        let config = streamsConfig(of: request.groupID)
+        updateEpoch(&draft, topics, config, mustBump: !member.hasSamePlacement(as: before))
+        if isFirst, config.initialDelayMs > 0 { delayTarget(of: draft.groupID, config, now) }
+        updateTarget(&draft, topics, offsets, config, &statuses, now: now)
+        try reconcile(member.id, reported: request.reportedTasks, in: &draft)
         let after = draft.state.members[member.id] ?? member
-        commit(draft, topics, offsets)
-        setTimers(of: after, changedFrom: before, in: request.groupID, limits, now: now)
-        return answer(
-            to: request, client, before, after, replaced: replaced, topics, limits, statuses)
-    }
-
-    // MARK: Group, capacity and topology
-
-    /// Returns a draft of the group. For a joining member, it creates the group or replaces an
-    /// empty classic one if needed.
-    private func streamsDraft(
-        of groupID: String, isJoining: Bool
-    ) throws(GroupFault) -> StreamsGroupDraft {
-        switch groups[groupID] {
-        case .streams(let group): return StreamsGroupDraft(group.state)
-        case .classic(let group) where isJoining && group.isEmpty:
-            return StreamsGroupDraft(StreamsGroupState(groupID), after: group.tombstones())
-        case nil where shareGroups.contains(groupID):
-            throw GroupFault(.groupIDNotFound, "Group \(groupID) is not a streams group.")
-        case nil where isJoining: return StreamsGroupDraft(StreamsGroupState(groupID))
-        case nil: throw GroupFault(.groupIDNotFound, "Streams group \(groupID) not found.")
-        case .classic, .consumer:
-            throw GroupFault(.groupIDNotFound, "Group \(groupID) is not a streams group.")
+        if let group = commit(draft) {
+            group.transient.topics = topics
+            group.transient.offsets = offsets.filter { group.state.members[$0.key] != nil }
         }
+        setTimers(of: after, changedFrom: before, in: request.groupID, config.intervals, now: now)
+        return response(
+            to: request, client, before, after, replaced: replaced, topics, config, statuses)
     }
 
-    /// Throws if the group is full. An existing member, including a returning static one, always
-    /// fits.
-    private func checkRoom(
-        in state: StreamsGroupState, for request: StreamsGroupHeartbeatRequest
-    ) throws(GroupFault) {
-        let limit = Int(settings.streams.maxSize)
-        guard request.memberEpoch == 0, state.members.count >= limit,
-            state.members[request.memberID] == nil, state.staticMember(request.instanceID) == nil
-        else { return }
-        throw GroupFault(
-            .groupMaxSizeReached,
-            "The streams group has reached its maximum capacity of \(limit) members.")
-    }
+    // MARK: Topology
 
     /// Adopts the first member's topology, which those of later members must match. Apache Kafka
     /// keeps even an empty group's topology, which prevents a new application version from keeping
@@ -99,50 +71,44 @@ extension GroupMachine {
         of request: StreamsGroupHeartbeatRequest, isFirst: Bool, in draft: inout StreamsGroupDraft
     ) throws(GroupFault) {
         guard let given = request.topology.map(StreamsGroupTopologyValue.init) else { return }
-        if let known = draft.state.topology {
+        if let known = draft.state.details.topology {
             guard known.epoch <= given.epoch, !known.isIdentical(to: given) else { return }
             guard isFirst else {
                 throw GroupFault(.invalidRequest, "Topology updates are not supported yet.")
             }
         }
-        draft.write(draft.state.topologyRecord(given))
+        draft.write(.streamsTopology(.init(groupID: draft.groupID), given))
     }
 
     /// Returns the topology's topic requirements, recomputed if the topology or its topics have
     /// changed.
     private func topics(of state: StreamsGroupState) throws(GroupFault) -> StreamsTopics {
-        if case .streams(let group) = groups[state.groupID], !group.isToRefresh,
-            let topics = group.topics, group.state.topology?.isIdentical(to: state.topology) == true
+        if case .streams(let group) = groups[state.groupID], !group.needsMetadataRefresh,
+            let topics = group.transient.topics,
+            group.state.details.topology?.isIdentical(to: state.details.topology) == true
         {
             return topics
         }
-        guard let topology = state.topology else {
-            throw GroupFault(.unknownServerError, "The group has no topology.")
+        guard let topology = state.details.topology else {
+            throw GroupFault(.unknownServerError, "Streams group \(state.groupID) has no topology.")
         }
         let hash = topicSubscriptions.metadataHash(
-            of: topology.requiredTopics, environment.metadata)
+            of: state.details.requiredTopics, environment.metadata)
         let topics = StreamsTopics(topology, environment.metadata, metadataHash: hash)
         if let fault = topics.fault, fault.status == nil {
             throw GroupFault(.streamsInvalidTopology, fault.detail)
         }
         return topics
     }
+}
 
-    /// Writes the draft's records and stores the soft state that is not in the log.
-    private func commit(
-        _ draft: consuming StreamsGroupDraft, _ topics: StreamsTopics,
-        _ offsets: UTF8Dictionary<StreamsGroup.TaskOffsets>
-    ) {
-        let groupID = draft.groupID
-        let records = draft.records
-        // Release the draft first: it shares storage with the group, so the write would otherwise
-        // copy it.
-        _ = consume draft
-        write(records)
-        guard case .streams(let group) = groups[groupID] else { return }
-        group.isToRefresh = false
-        group.topics = topics
-        group.offsets = offsets.filter { group.state.members[$0.key] != nil }
+extension StreamsGroupHeartbeatResponse: GroupHeartbeatResponse {}
+
+extension StreamsGroupHeartbeatRequest: GroupHeartbeatRequest {
+    typealias Details = StreamsGroupDetails
+
+    func ownsOnly(_ assigned: StreamsTasks) -> Bool {
+        reportedTasks?.isSubset(of: assigned) ?? false
     }
 }
 
@@ -156,7 +122,7 @@ extension StreamsGroupTopologyValue {
     }
 
     init(_ topology: StreamsGroupHeartbeatRequest.Topology) {
-        func written(
+        func convert(
             _ topics: [StreamsGroupHeartbeatRequest.TopicInfo]
         ) -> [StreamsGroupTopologyValue.TopicInfo] {
             topics.map { topic in
@@ -172,9 +138,9 @@ extension StreamsGroupTopologyValue {
                 .init(
                     subtopologyID: part.subtopologyID, sourceTopics: part.sourceTopics,
                     sourceTopicRegex: part.sourceTopicRegex,
-                    stateChangelogTopics: written(part.stateChangelogTopics),
+                    stateChangelogTopics: convert(part.stateChangelogTopics),
                     repartitionSinkTopics: part.repartitionSinkTopics,
-                    repartitionSourceTopics: written(part.repartitionSourceTopics),
+                    repartitionSourceTopics: convert(part.repartitionSourceTopics),
                     copartitionGroups: part.copartitionGroups.map {
                         .init(
                             sourceTopics: $0.sourceTopics, sourceTopicRegex: $0.sourceTopicRegex,

@@ -7,18 +7,18 @@ extension StreamsGroupHeartbeatRequest {
         func require(_ holds: Bool, _ message: String) throws(GroupFault) {
             if !holds { throw GroupFault(.invalidRequest, message) }
         }
-        func isText(_ text: String?) -> Bool {
+        func isNotBlank(_ text: String?) -> Bool {
             text.map { !$0.allSatisfy(\.isWhitespace) } ?? true
         }
         let patterns = topology?.subtopologies.flatMap(\.sourceTopicRegex) ?? []
         try require(
             patterns.isEmpty, "Regular expressions for source topics are not supported yet.")
-        try require(isText(memberID), "MemberId can't be empty.")
-        try require(isText(groupID), "GroupId can't be empty.")
-        try require(isText(instanceID), "InstanceId can't be empty.")
-        try require(isText(rackID), "RackId can't be empty.")
+        try require(isNotBlank(memberID), "MemberId can't be empty.")
+        try require(isNotBlank(groupID), "GroupId can't be empty.")
+        try require(isNotBlank(instanceID), "InstanceId can't be empty.")
+        try require(isNotBlank(rackID), "RackId can't be empty.")
         let lists = [activeTasks, standbyTasks, warmupTasks]
-        if memberEpoch == 0 {
+        if isJoining {
             try require(
                 rebalanceTimeoutMs != -1, "RebalanceTimeoutMs must be provided in first request.")
             for (list, name) in zip(lists, ["ActiveTasks", "StandbyTasks", "WarmupTasks"]) {
@@ -29,11 +29,11 @@ extension StreamsGroupHeartbeatRequest {
         } else {
             try require(topology == nil, "Topology can only be provided when (re-)joining.")
         }
-        if memberEpoch == ConsumerGroupMember.leavingStatic {
+        if memberEpoch == MemberEpoch.leavingStatic {
             try require(instanceID != nil, "InstanceId can't be null.")
         }
         try require(
-            memberEpoch >= ConsumerGroupMember.leavingStatic,
+            memberEpoch >= MemberEpoch.leavingStatic,
             "MemberEpoch is \(memberEpoch), but must be greater than or equal to -2.")
         try require(
             lists.allSatisfy { $0 == nil } || lists.allSatisfy { $0 != nil },
@@ -84,21 +84,17 @@ extension StreamsGroupMember {
     /// Returns the member updated from a heartbeat. Omitted fields are unchanged.
     func updated(by request: StreamsGroupHeartbeatRequest, _ client: GroupClient) -> Self {
         var member = self
-        member.instanceID = request.instanceID ?? instanceID
-        member.rackID = request.rackID ?? rackID
-        if request.rebalanceTimeoutMs != -1 {
-            member.rebalanceTimeoutMs = request.rebalanceTimeoutMs
-        }
-        member.topologyEpoch = request.topology?.epoch ?? topologyEpoch
-        member.clientID = client.clientID
-        member.clientHost = client.host
-        member.processID = request.processID ?? processID
+        member.update(from: request, client)
+        member.details.topologyEpoch = request.topology?.epoch ?? details.topologyEpoch
+        member.details.processID = request.processID ?? details.processID
         if let tags = request.clientTags {
-            member.clientTags = UTF8Dictionary(tags.map { ($0.key, UTF8Key($0.value)) })
+            member.details.clientTags = UTF8Dictionary(tags.map { ($0.key, UTF8Key($0.value)) })
         }
-        let endpoint = request.userEndpoint.map { Endpoint(host: $0.host, port: $0.port) }
+        let endpoint = request.userEndpoint.map {
+            StreamsMemberDetails.Endpoint(host: $0.host, port: $0.port)
+        }
         // A join request is complete, so a missing endpoint means that there is none.
-        member.userEndpoint = endpoint ?? (request.memberEpoch == 0 ? nil : userEndpoint)
+        member.details.userEndpoint = endpoint ?? (request.isJoining ? nil : details.userEndpoint)
         return member
     }
 }

@@ -6,109 +6,93 @@ import KafkaWire
 extension GroupMachine {
     /// Bumps the group epoch if `mustBump` is set or the topics, topology or configs have changed.
     func updateEpoch(
-        _ draft: inout StreamsGroupDraft, _ topics: StreamsTopics, _ limits: StreamsLimits,
+        _ draft: inout StreamsGroupDraft, _ topics: StreamsTopics, _ config: StreamsConfig,
         mustBump: Bool
     ) {
         let state = draft.state
-        let topologyEpoch = topics.isReady ? state.topology?.epoch ?? -1 : -1
+        let topologyEpoch = topics.isReady ? state.details.topology?.epoch ?? -1 : -1
         guard
             mustBump || topics.metadataHash != state.metadataHash
-                || topologyEpoch != state.validatedTopologyEpoch
-                || limits.assignmentConfigs.mapValues(\.utf8Keys)
-                    != state.assignmentConfigs.mapValues(\.utf8Keys)
+                || topologyEpoch != state.details.validatedTopologyEpoch
+                || config.assignmentConfigs.mapValues(\.utf8Keys)
+                    != state.details.assignmentConfigs.mapValues(\.utf8Keys)
         else { return }
         draft.write(
-            state.epochRecord(
-                state.groupEpoch + 1, metadataHash: topics.metadataHash,
-                topologyEpoch: topologyEpoch, configs: limits.assignmentConfigs))
+            state.nextEpochRecord(
+                metadataHash: topics.metadataHash,
+                topologyEpoch: topologyEpoch, configs: config.assignmentConfigs))
     }
 
     /// Starts the initial rebalance delay, so that more members can join before tasks are assigned.
-    func delayTarget(of groupID: String, _ limits: StreamsLimits, _ now: Moment) {
+    func delayTarget(of groupID: String, _ config: StreamsConfig, _ now: Moment) {
         let timer = GroupTimer(kind: .streamsDelay, group: groupID)
         guard timers.deadline(of: timer) == nil else { return }
-        timers.set(timer, at: now.monotonicMs + Int64(limits.initialDelayMs))
+        timers.set(timer, at: now.monotonicMs + Int64(config.initialDelayMs))
     }
 
     /// Computes the target assignment once the initial rebalance delay has ended.
     func streamsDelayOver(_ groupID: String, _ now: Moment) {
-        guard case .streams(let group) = groups[groupID], !group.isEmpty, let topics = group.topics
+        guard case .streams(let group) = groups[groupID], !group.isEmpty,
+            let topics = group.transient.topics
         else { return }
         var draft = StreamsGroupDraft(group.state)
         var statuses = Statuses()
-        _ = updateTarget(
-            &draft, topics, group.offsets, streamsLimits(of: groupID), &statuses, now: now)
+        updateTarget(
+            &draft, topics, group.transient.offsets, streamsConfig(of: groupID), &statuses, now: now
+        )
         write(draft.records)
     }
 
     /// Computes the target assignment for the group epoch, unless it is delayed.
-    ///
-    /// - Returns: The current target of each member.
     func updateTarget(
         _ draft: inout StreamsGroupDraft, _ topics: StreamsTopics,
-        _ offsets: UTF8Dictionary<StreamsGroup.TaskOffsets>, _ limits: StreamsLimits,
+        _ offsets: UTF8Dictionary<TaskOffsets>, _ config: StreamsConfig,
         _ statuses: inout Statuses, now: Moment
-    ) -> UTF8Dictionary<StreamsTasks> {
-        let state = draft.state
-        let delay = GroupTimer(kind: .streamsDelay, group: state.groupID)
-        guard timers.deadline(of: delay) == nil else {
-            statuses.add(
+    ) {
+        guard !isInInitialDelay(draft.groupID) else {
+            return statuses.add(
                 .assignmentDelayed,
                 "Assignment delayed due to the configured initial rebalance delay.")
-            return [:]
         }
-        guard state.assignmentEpoch < state.groupEpoch else { return state.targets }
-        guard mayAssign(after: state.assignmentTimestamp, limits.assignmentIntervalMs, now) else {
-            statuses.add(
-                .assignmentDelayed, "Assignment delayed due to the configured assignment interval.")
-            return state.targets
+        let isUpToDate = draft.updateTarget(config.intervals, now: now) { state in
+            let members = state.members.valuesSortedByKey().map { member in
+                StickyTaskAssignor.Member(
+                    id: member.id, process: member.details.processID, tasks: member.assigned,
+                    offsets: offsets[member.id]?.reached ?? [:])
+            }
+            var assignor = StickyTaskAssignor(
+                topics.isReady ? topics.parts : [:], standbys: config.standbys, members)
+            return assignor.assign().sortedByKey()
         }
-        let members = state.members.valuesSortedByKey().map { member in
-            StickyTaskAssignor.Member(
-                id: member.id, process: member.processID, tasks: member.assigned,
-                offsets: offsets[member.id]?.reached ?? [:])
-        }
-        var assignor = StickyTaskAssignor(
-            topics.isReady ? topics.parts : [:], standbys: limits.standbys, members)
-        let targets = assignor.assign()
-        for (member, tasks) in targets.sortedByKey()
-        where state.targets[member] != tasks {
-            draft.write(state.targetRecord(of: member, tasks))
-        }
-        draft.write(state.targetRecord(epoch: state.groupEpoch, timestamp: now.wallMs))
-        return targets
+        guard !isUpToDate else { return }
+        statuses.add(
+            .assignmentDelayed, "Assignment delayed due to the configured assignment interval.")
     }
 
-    /// Moves the member one step toward its target assignment.
+    /// Moves the member one step toward its target assignment, which is empty during the initial
+    /// rebalance delay.
     ///
     /// - Parameter reported: The tasks that the member reports owning, or `nil` if not reported.
     func reconcile(
-        _ memberID: String, _ targets: UTF8Dictionary<StreamsTasks>, reported: StreamsTasks?,
-        in draft: inout StreamsGroupDraft
+        _ memberID: String, reported: StreamsTasks?, in draft: inout StreamsGroupDraft
     ) throws(GroupFault) {
-        let state = draft.state
-        guard let member = state.members[memberID],
-            !member.isReconciled(to: state.assignmentEpoch)
-        else { return }
-        let step = TaskReconciliation(
-            targetEpoch: state.assignmentEpoch, target: targets[memberID] ?? StreamsTasks(),
-            reported: reported, holders: state.holders)
-        guard let next = step.step(member) else {
-            throw GroupFault(
-                .fencedMemberEpoch,
-                "The streams group member is in a unknown state. The member must abandon all its "
-                    + "tasks and rejoin.")
+        try draft.reconcile(memberID) { state, _ in
+            TaskReconciler(
+                targetEpoch: state.assignmentEpoch,
+                target: isInInitialDelay(state.groupID) ? .init() : state.target(of: memberID),
+                reported: reported, holders: state.details.holders)
         }
-        if next != member { draft.write(next.assignmentRecord(of: draft.groupID)) }
+    }
+
+    private func isInInitialDelay(_ groupID: String) -> Bool {
+        timers.deadline(of: GroupTimer(kind: .streamsDelay, group: groupID)) != nil
     }
 
     // MARK: Settings
 
-    /// The effective limits, from the group's configs and the broker's.
-    struct StreamsLimits {
-        var sessionTimeoutMs: Int32
-        var heartbeatIntervalMs: Int32
-        var assignmentIntervalMs: Int32
+    /// The effective configs, from the group's configs and the broker's.
+    struct StreamsConfig {
+        var intervals: GroupIntervals
         var offsetIntervalMs: Int32
         var initialDelayMs: Int32
         var acceptableLag: Int64
@@ -126,23 +110,14 @@ extension GroupMachine {
         }
     }
 
-    func streamsLimits(of group: String) -> StreamsLimits {
+    func streamsConfig(of group: String) -> StreamsConfig {
         let configs = environment.metadata.groupConfigs(of: group)
-        let broker = settings.streams
-        func own(_ key: String, _ value: Int32, _ range: ClosedRange<Int32>? = nil) -> Int32 {
-            guard let number = configs.numberIfSet("streams.\(key)") else { return value }
-            let set = Int32(clamping: number)
-            return range.map { min(max(set, $0.lowerBound), $0.upperBound) } ?? set
+        let broker = settings.streamsTasks
+        func own(_ key: String, _ default: Int32) -> Int32 {
+            configs.numberIfSet("streams.\(key)").map { Int32(clamping: $0) } ?? `default`
         }
-        return StreamsLimits(
-            sessionTimeoutMs: own(
-                "session.timeout.ms", broker.sessionTimeoutMs, broker.sessionTimeoutRange),
-            heartbeatIntervalMs: own(
-                "heartbeat.interval.ms", broker.heartbeatIntervalMs,
-                broker.heartbeatIntervalRange),
-            assignmentIntervalMs: own(
-                "assignment.interval.ms", broker.assignmentIntervalMs,
-                broker.assignmentIntervalRange),
+        return StreamsConfig(
+            intervals: intervals(of: group, StreamsGroupDetails.self),
             offsetIntervalMs: max(
                 own("task.offset.interval.ms", broker.offsetIntervalMs),
                 broker.minOffsetIntervalMs),

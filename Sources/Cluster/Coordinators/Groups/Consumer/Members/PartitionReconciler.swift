@@ -1,12 +1,11 @@
 import KafkaWire
 
-/// Moves a member one step toward its target assignment (KIP-848).
-///
-/// The member first revokes the partitions that it must lose, and keeps its epoch until it
-/// acknowledges that. It then moves to the target epoch and receives the unowned partitions. It
-/// receives the rest in later steps, as other members release them. A partition therefore never has
-/// two owners.
-struct Reconciliation {
+/// Reconciles the partitions of a consumer group member.
+struct PartitionReconciler: Reconciler {
+    typealias Details = ConsumerGroupDetails
+    static var unitName: String { "partitions" }
+    static var epochStepBetweenRevocations: Int32 { 0 }
+
     let targetEpoch: Int32
     let target: PartitionsByTopic
     /// The member's current subscription. It neither keeps nor receives other topics, even if an
@@ -18,28 +17,9 @@ struct Reconciliation {
     /// Whether any member owns a partition or is still revoking it.
     let isTaken: (KafkaUUID, Int32) -> Bool
 
-    /// Returns the member after one step, or `nil` if it must rejoin without partitions because
-    /// this version does not know its state.
-    func step(_ member: ConsumerGroupMember) -> ConsumerGroupMember? {
-        switch member.state {
-        case .stable:
-            if member.epoch != targetEpoch { return advance(member, from: member.epoch) }
-            return hasSubscriptionChanged ? dropUnsubscribed(member) : member
-        case .unrevokedPartitions:
-            guard stillHas(member.pendingRevocation) else {
-                return advance(member, from: member.epoch)
-            }
-            return hasSubscriptionChanged ? dropUnsubscribed(member) : member
-        case .unreleasedPartitions:
-            return advance(member, from: member.epoch)
-        case .unknown:
-            guard let reported, reported.isEmpty else { return nil }
-            return advance(member, from: targetEpoch)
-        }
-    }
+    var ownsNothing: Bool { reported?.isEmpty == true }
 
-    /// Whether the member has, or may have, any of `partitions`.
-    private func stillHas(_ partitions: EpochsByTopic) -> Bool {
+    func mayOwn(anyOf partitions: EpochsByTopic) -> Bool {
         guard let reported else { return true }
         return reported.contains { topic, held in
             guard let pending = partitions[topic] else { return false }
@@ -48,7 +28,8 @@ struct Reconciliation {
     }
 
     /// Revokes the topics that the member no longer subscribes to, deferring all other changes.
-    private func dropUnsubscribed(_ member: ConsumerGroupMember) -> ConsumerGroupMember {
+    func hold(_ member: ConsumerGroupMember) -> ConsumerGroupMember {
+        guard hasSubscriptionChanged else { return member }
         let dropped = member.assigned.filter { !subscribed.contains($0.key) }
         guard !dropped.isEmpty else { return member }
         var next = member
@@ -57,35 +38,27 @@ struct Reconciliation {
         let pending = member.pendingRevocation.merging(dropped) { old, new in
             old.merging(new) { $1 }
         }
-        guard stillHas(pending) else { return next }
+        guard mayOwn(anyOf: pending) else { return next }
         next.pendingRevocation = pending
-        next.state = .unrevokedPartitions
+        next.state = .unrevoked
         return next
     }
 
-    private func advance(
-        _ member: ConsumerGroupMember, from epoch: Int32
-    ) -> ConsumerGroupMember {
+    func reassign(_ member: inout ConsumerGroupMember) -> MemberState {
         let plan = plan(for: member)
-        var next = member
-        next.previousEpoch = member.epoch
-        next.assigned = plan.kept
-        if !plan.revoked.isEmpty, stillHas(plan.revoked) {
+        member.assigned = plan.kept
+        if !plan.revoked.isEmpty, mayOwn(anyOf: plan.revoked) {
             sometimes(.partitionsRevoked)
-            next.epoch = epoch
-            next.pendingRevocation = plan.revoked
-            next.state = .unrevokedPartitions
-            return next
+            member.pendingRevocation = plan.revoked
+            return .unrevoked
         }
-        next.epoch = targetEpoch
-        next.pendingRevocation = [:]
+        member.pendingRevocation = [:]
         for (topic, partitions) in plan.free {
             for partition in partitions {
-                next.assigned[topic, default: [:]][partition] = targetEpoch
+                member.assigned[topic, default: [:]][partition] = targetEpoch
             }
         }
-        next.state = plan.isWaiting ? .unreleasedPartitions : .stable
-        return next
+        return plan.isWaiting ? .unreleased : .stable
     }
 
     private struct Plan {

@@ -1,34 +1,21 @@
-/// Moves a member one step toward its target assignment (KIP-1071).
+/// Reconciles the tasks of a streams group member (KIP-1071).
 ///
-/// As with partitions (`Reconciliation`), the member first revokes the tasks that it must lose,
-/// then moves to the target epoch and receives the unowned tasks. A standby or warm-up task that is
-/// to become active is not revoked, but kept until it can be promoted. A task that is to become a
-/// standby changes its role immediately.
-struct TaskReconciliation {
+/// A standby or warm-up task that is to become active is not revoked, but kept until it can be
+/// promoted. A task that is to become a standby changes its role immediately.
+struct TaskReconciler: Reconciler {
+    typealias Details = StreamsGroupDetails
+    static var unitName: String { "tasks" }
+    static var epochStepBetweenRevocations: Int32 { 1 }
+
     let targetEpoch: Int32
     let target: StreamsTasks
     /// The tasks that the member reports owning, or `nil` if not reported.
     let reported: StreamsTasks?
     let holders: TaskHolders
 
-    /// Returns the member after one step, or `nil` if it must rejoin without tasks because this
-    /// version does not know its state.
-    func step(_ member: StreamsGroupMember) -> StreamsGroupMember? {
-        switch member.state {
-        case .stable:
-            return member.epoch == targetEpoch ? member : advance(member, from: member.epoch)
-        case .unrevokedTasks:
-            if stillHas(member.pendingRevocation) { return member }
-            return advance(member, from: member.epoch + 1)
-        case .unreleasedTasks: return advance(member, from: member.epoch)
-        case .unknown:
-            guard let reported, reported.isEmpty else { return nil }
-            return advance(member, from: targetEpoch)
-        }
-    }
+    var ownsNothing: Bool { reported?.isEmpty == true }
 
-    /// Whether the member has, or may have, any of these tasks.
-    private func stillHas(_ tasks: StreamsTasks) -> Bool {
+    func mayOwn(anyOf tasks: StreamsTasks) -> Bool {
         reported.map { $0.overlaps(tasks) } ?? true
     }
 
@@ -59,11 +46,9 @@ struct TaskReconciliation {
         }
     }
 
-    private func advance(
-        _ member: StreamsGroupMember, from epoch: Int32
-    ) -> StreamsGroupMember {
+    func reassign(_ member: inout StreamsGroupMember) -> MemberState {
         let held = member.assigned
-        let process = member.processID
+        let process = member.details.processID
         // A task held by another member of the same process uses the same disk.
         func isCopied(_ task: StreamsTask, besides own: StreamsTasks) -> Bool {
             holders.isStandby(task, in: process) && !own.standby.contains(task)
@@ -91,32 +76,26 @@ struct TaskReconciliation {
         warmup.revoked.subtract(target.active)
         let revoked = StreamsTasks(
             active: active.revoked, standby: standby.revoked, warmup: warmup.revoked)
-        let isRevoking = !revoked.isEmpty && stillHas(revoked)
+        let isRevoking = !revoked.isEmpty && mayOwn(anyOf: revoked)
         // Keep standby and warm-up copies of the target's active tasks until they are promoted.
         let promoted = target.active.subtracting(isRevoking ? [] : active.free)
         standby.kept.formUnion(held.standby.intersection(promoted))
         warmup.kept.formUnion(held.warmup.intersection(promoted))
 
-        var next = member
-        next.previousEpoch = member.epoch
-        next.assigned = StreamsTasks(
+        member.assigned = StreamsTasks(
             active: active.kept, standby: standby.kept, warmup: warmup.kept)
-        if isRevoking {
-            next.epoch = epoch
-            next.pendingRevocation = revoked
-            next.state = .unrevokedTasks
-        } else {
-            next.epoch = targetEpoch
-            next.pendingRevocation = StreamsTasks()
-            next.assigned.active.formUnion(active.free)
-            next.assigned.standby.formUnion(standby.free)
-            next.assigned.warmup.formUnion(warmup.free)
-            for task in active.free { next.assignmentEpochs[task] = targetEpoch }
-            let isWaiting = active.isWaiting || standby.isWaiting || warmup.isWaiting
-            next.state = isWaiting ? .unreleasedTasks : .stable
+        member.pendingRevocation = isRevoking ? revoked : StreamsTasks()
+        if !isRevoking {
+            member.assigned.active.formUnion(active.free)
+            member.assigned.standby.formUnion(standby.free)
+            member.assigned.warmup.formUnion(warmup.free)
+            for task in active.free { member.details.assignmentEpochs[task] = targetEpoch }
         }
-        let known = next.assigned.active.union(next.pendingRevocation.active)
-        next.assignmentEpochs = next.assignmentEpochs.filter { known.contains($0.key) }
-        return next
+        let owned = member.assigned.active.union(member.pendingRevocation.active)
+        member.details.assignmentEpochs = member.details.assignmentEpochs.filter {
+            owned.contains($0.key)
+        }
+        if isRevoking { return .unrevoked }
+        return active.isWaiting || standby.isWaiting || warmup.isWaiting ? .unreleased : .stable
     }
 }

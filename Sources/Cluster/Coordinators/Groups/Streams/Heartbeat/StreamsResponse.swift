@@ -13,53 +13,53 @@ struct Statuses {
 extension GroupMachine {
     /// Builds the heartbeat response, with the member's tasks if they changed and any statuses that
     /// block the group.
-    func answer(
+    func response(
         to request: StreamsGroupHeartbeatRequest, _ client: GroupClient,
         _ before: StreamsGroupMember, _ member: StreamsGroupMember, replaced: String?,
-        _ topics: StreamsTopics, _ limits: StreamsLimits, _ statuses: Statuses
+        _ topics: StreamsTopics, _ config: StreamsConfig, _ statuses: Statuses
     ) -> StreamsGroupHeartbeatResponse {
         var response = StreamsGroupHeartbeatResponse(
             memberID: member.id, memberEpoch: member.epoch,
-            heartbeatIntervalMs: limits.heartbeatIntervalMs,
-            taskOffsetIntervalMs: limits.offsetIntervalMs,
-            acceptableRecoveryLag: limits.acceptableLag)
+            heartbeatIntervalMs: config.intervals.heartbeatIntervalMs,
+            taskOffsetIntervalMs: config.offsetIntervalMs,
+            acceptableRecoveryLag: config.acceptableLag)
         guard case .streams(let group) = groups[request.groupID] else { return response }
         let hasChanged = before.assigned != member.assigned
         // A member that reports different tasks may have missed the response that assigned these.
         let isBehind = request.reportedTasks.map { $0 != member.assigned } ?? false
-        if request.memberEpoch == 0 || hasChanged || isBehind {
+        if request.isJoining || hasChanged || isBehind {
             response.activeTasks = member.assigned.active.lists()
             response.standbyTasks = member.assigned.standby.lists()
             response.warmupTasks = member.assigned.warmup.lists()
         }
-        let hasMoved = before.userEndpoint != member.userEndpoint
-        if hasMoved || hasChanged && member.userEndpoint != nil || replaced != nil {
-            group.endpointEpoch += 1
+        let hasMoved = before.details.userEndpoint != member.details.userEndpoint
+        if hasMoved || hasChanged && member.details.userEndpoint != nil || replaced != nil {
+            group.transient.endpointEpoch += 1
         }
-        if group.endpointEpoch != request.endpointInformationEpoch {
+        if group.transient.endpointEpoch != request.endpointInformationEpoch {
             response.partitionsByUserEndpoint = endpoints(of: group, topics)
         }
-        response.endpointInformationEpoch = group.endpointEpoch
-        response.status = self.statuses(statuses, of: group, topics, member, client, limits).all
+        response.endpointInformationEpoch = group.transient.endpointEpoch
+        response.status = self.statuses(statuses, of: group, topics, member, client, config).all
         return response
     }
 
     private func statuses(
         _ given: Statuses, of group: StreamsGroup, _ topics: StreamsTopics,
-        _ member: StreamsGroupMember, _ client: GroupClient, _ limits: StreamsLimits
+        _ member: StreamsGroupMember, _ client: GroupClient, _ config: StreamsConfig
     ) -> Statuses {
         var statuses = given
         if let fault = topics.fault, let status = fault.status {
             let more = topics.missing.isEmpty ? "" : create(topics.missing, for: group, client)
             statuses.add(status, fault.detail + more)
         }
-        if let requester = group.shutdownRequester {
+        if let requester = group.transient.shutdownRequester {
             statuses.add(
                 .shutdownApplication,
                 "Streams group member \(requester) encountered a fatal error and requested a "
                     + "shutdown for the entire application.")
         }
-        let missing = limits.tags.filter { member.clientTags[$0] == nil }
+        let missing = config.tags.filter { member.details.clientTags[$0] == nil }
         // Version 0 clients do not know this status and would shut down.
         if !missing.isEmpty, client.apiVersion >= 1 {
             statuses.add(
@@ -79,30 +79,30 @@ extension GroupMachine {
     private func create(
         _ topics: [StreamsTopics.NewTopic], for group: StreamsGroup, _ client: GroupClient
     ) -> String {
-        let refused = topics.map(\.name).filter { !client.mayCreate($0) }
-        guard refused.isEmpty else {
-            return "; Unauthorized to CREATE on topics \(refused.joined(separator: ", "))."
+        let denied = topics.map(\.name).filter { !client.mayCreate($0) }
+        guard denied.isEmpty else {
+            return "; Unauthorized to CREATE on topics \(denied.joined(separator: ", "))."
         }
-        let faults = group.creationFaults.sortedByKey()
-        if !group.isCreatingTopics {
-            group.isCreatingTopics = true
+        let errors = group.transient.creationErrors.sortedByKey()
+        if !group.transient.isCreatingTopics {
+            group.transient.isCreatingTopics = true
             outbox.perform(.createTopics(topics, group: group.groupID))
         }
-        guard !faults.isEmpty else { return "" }
-        let list = faults.prefix(3).map { "\($0.key) (\($0.value))" }.joined(separator: ", ")
-        let rest = faults.count > 3 ? " and \(faults.count - 3) more" : ""
+        guard !errors.isEmpty else { return "" }
+        let list = errors.prefix(3).map { "\($0.key) (\($0.value))" }.joined(separator: ", ")
+        let rest = errors.count > 3 ? " and \(errors.count - 3) more" : ""
         return "; Creation failed: \(list)\(rest)."
     }
 
     /// Handles the controller's CreateTopics response for a group.
     public func topicsCreated(_ response: CreateTopicsResponse, group groupID: String) {
         guard case .streams(let group) = groups[groupID] else { return }
-        group.isCreatingTopics = false
-        group.creationFaults = [:]
+        group.transient.isCreatingTopics = false
+        group.transient.creationErrors = [:]
         for topic in response.topics {
             let error = KafkaError(rawValue: topic.errorCode) ?? .unknownServerError
             guard error != .none, error != .topicAlreadyExists else { continue }
-            group.creationFaults[topic.name] = topic.errorMessage ?? error.message
+            group.transient.creationErrors[topic.name] = topic.errorMessage ?? error.message
         }
     }
 
@@ -113,7 +113,7 @@ extension GroupMachine {
         of group: StreamsGroup, _ topics: StreamsTopics
     ) -> [StreamsGroupHeartbeatResponse.EndpointToPartitions] {
         group.state.members.valuesSortedByKey().compactMap { member in
-            member.userEndpoint.map { endpoint in
+            member.details.userEndpoint.map { endpoint in
                 let copies = member.assigned.standby.union(member.assigned.warmup)
                 return .init(
                     userEndpoint: .init(host: endpoint.host, port: endpoint.port),

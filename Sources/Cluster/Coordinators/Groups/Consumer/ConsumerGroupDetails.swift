@@ -2,8 +2,8 @@ import KafkaProtocol
 import KafkaText
 import KafkaWire
 
-/// The state of a consumer group, built by replaying its records.
-struct ConsumerGroupState: LoggedGroup {
+/// The subscriptions and partition owners of a consumer group, built by replaying its records.
+struct ConsumerGroupDetails {
     /// The number of members that subscribe to a topic by name, and of subscribed patterns that
     /// match it.
     struct Subscribers: Equatable {
@@ -21,20 +21,6 @@ struct ConsumerGroupState: LoggedGroup {
         var timestamp: Int64
     }
 
-    let groupID: String
-    /// Incremented by each change that requires a new assignment.
-    private(set) var groupEpoch: Int32 = 1
-    /// The hash of the subscribed topics' metadata.
-    private(set) var metadataHash: Int64 = 0
-    /// The group epoch for which the target assignment was computed, or -1 once it is deleted.
-    private(set) var assignmentEpoch: Int32 = 1
-    /// When the target assignment was computed, in milliseconds since 1970, or 0 if unknown.
-    private(set) var assignmentTimestamp: Int64 = 0
-
-    private(set) var members: UTF8Dictionary<ConsumerGroupMember> = [:]
-    /// Static members by instance id.
-    private(set) var staticMembers: UTF8Dictionary<String> = [:]
-    private(set) var targets: UTF8Dictionary<PartitionsByTopic> = [:]
     /// The member that owns each partition or has yet to revoke it.
     private(set) var owners: [KafkaUUID: [Int32: String]] = [:]
 
@@ -49,21 +35,12 @@ struct ConsumerGroupState: LoggedGroup {
     private(set) var classicProtocolVotes: UTF8Dictionary<Int> = [:]
     /// Whether Kafka before 4.1 left a partition metadata record, which must be deleted.
     private(set) var hasPartitionMetadata = false
-    /// Whether a tombstone has deleted the group.
-    private(set) var isDeleted = false
-    /// The topics added to or removed from the subscription since the last `takeTurnedTopics`.
-    private var turnedTopics: UTF8Set = []
-
-    init(_ groupID: String) { self.groupID = groupID }
+    /// The topics added to or removed from the subscription since the last `takeChangedTopics`.
+    private var changedTopics: UTF8Set = []
 
     // MARK: Queries
 
-    /// Returns the member with the given instance id.
-    func staticMember(_ instanceID: String?) -> ConsumerGroupMember? {
-        instanceID.flatMap { staticMembers[$0] }.flatMap { members[$0] }
-    }
-
-    func target(of member: String) -> PartitionsByTopic { targets[member] ?? [:] }
+    func watches(_ topic: String) -> Bool { subscribers[topic] != nil }
 
     /// Returns whether any member owns a partition or has yet to revoke it.
     func isTaken(_ topic: KafkaUUID, _ partition: Int32) -> Bool {
@@ -77,91 +54,57 @@ struct ConsumerGroupState: LoggedGroup {
 
     /// Returns the topics that a member subscribes to, by name or by pattern.
     func topics(of member: ConsumerGroupMember) -> UTF8Set {
-        UTF8Set(member.topicNames).union(patterns[member.topicRegex]?.topics ?? [])
-    }
-
-    /// `Empty`, `Assigning`, `Reconciling` or `Stable`.
-    var name: String {
-        if members.isEmpty { return "Empty" }
-        if groupEpoch > assignmentEpoch { return "Assigning" }
-        let isStable = members.values.allSatisfy { $0.isReconciled(to: assignmentEpoch) }
-        return isStable ? "Stable" : "Reconciling"
+        UTF8Set(member.details.topicNames).union(patterns[member.details.topicRegex]?.topics ?? [])
     }
 
     // MARK: Replay
 
-    /// Applies a record of this group. Records of other group types are ignored.
-    mutating func apply(_ record: GroupRecord) {
+    mutating func apply(_ record: GroupRecord) -> GroupChange<Self>? {
         switch record {
         case .consumerGroup(_, let value):
-            isDeleted = value == nil
-            groupEpoch = value?.epoch ?? groupEpoch
-            metadataHash = value?.metadataHash ?? 0
-        case .partitionMetadata(_, let value): hasPartitionMetadata = value != nil
-        case .memberMetadata(let key, let value?):
-            var member = members[key.memberID] ?? ConsumerGroupMember(id: key.memberID)
-            member.update(value)
-            put(member)
-        case .memberMetadata(let key, nil): remove(key.memberID)
-        case .targetMetadata(_, let value):
-            assignmentEpoch = value?.assignmentEpoch ?? -1
-            assignmentTimestamp = value?.assignmentTimestamp ?? 0
-        case .targetMember(let key, let value):
-            targets[key.memberID] = value.map { value in
-                Dictionary(
-                    value.topicPartitions.filter { !$0.partitions.isEmpty }.map {
-                        ($0.topicID, $0.partitions.sorted())
-                    }, uniquingKeysWith: { $1 })
+            if value == nil {
+                changedTopics.formUnion(subscribers.keys)
+                subscribers = [:]
             }
-        case .currentAssignment(let key, let value?):
-            var member = members[key.memberID] ?? ConsumerGroupMember(id: key.memberID)
-            member.update(value)
-            put(member)
-        case .currentAssignment(let key, nil):
-            guard var member = members[key.memberID] else { return }
-            member.epoch = ConsumerGroupMember.leaving
-            member.previousEpoch = ConsumerGroupMember.leaving
-            member.assigned = [:]
-            member.pendingRevocation = [:]
-            put(member)
+            return .groupEpoch(value.map { ($0.epoch, $0.metadataHash) })
+        case .memberMetadata(let key, let value):
+            return .metadata(memberID: key.memberID, value.map { value in { $0.update(value) } })
+        case .currentAssignment(let key, let value):
+            return .assignment(memberID: key.memberID, value.map { value in { $0.update(value) } })
+        case .targetMetadata(_, let value):
+            return .targetEpoch(
+                value.map { .init(epoch: $0.assignmentEpoch, timestamp: $0.assignmentTimestamp) })
+        case .targetMember(let key, let value):
+            let topics = value?.topicPartitions.filter { !$0.partitions.isEmpty }
+                .map { ($0.topicID, $0.partitions.sorted()) }
+            return .target(
+                memberID: key.memberID, topics.map { Dictionary($0, uniquingKeysWith: { $1 }) })
+        case .partitionMetadata(_, let value): hasPartitionMetadata = value != nil
         case .regularExpression(let key, let value):
             resolve(
                 key.regularExpression,
                 to: value.map {
                     ResolvedPattern(
-                        topics: ConsumerGroupMember.normalized($0.topics), version: $0.version,
+                        topics: ConsumerMemberDetails.normalized($0.topics), version: $0.version,
                         timestamp: $0.timestamp)
                 })
         default: break
         }
+        return nil
     }
 
-    private mutating func put(_ member: ConsumerGroupMember) {
-        let old = members.updateValue(member, forKey: member.id)
-        recount(old, member)
-        move(old, member)
+    mutating func replace(_ old: ConsumerGroupMember?, with new: ConsumerGroupMember?) {
+        recount(old?.details, new?.details)
+        move(old, new)
     }
 
-    private mutating func remove(_ id: String) {
-        guard let member = members.removeValue(forKey: id) else { return }
-        recount(member, nil)
-        move(member, nil)
-    }
-
-    // MARK: Counts
-
-    /// Returns the topics added to or removed from the subscription since the last call.
-    mutating func takeTurnedTopics() -> UTF8Set {
-        defer { turnedTopics = [] }
-        return turnedTopics
+    mutating func takeChangedTopics() -> UTF8Set {
+        defer { changedTopics = [] }
+        return changedTopics
     }
 
     /// Updates the subscription and preference counts when `new` replaces `old`.
-    private mutating func recount(_ old: ConsumerGroupMember?, _ new: ConsumerGroupMember?) {
-        if let instance = old?.instanceID, staticMembers[instance].hasSameBytes(as: old?.id) {
-            staticMembers[instance] = nil
-        }
-        if let new, let instance = new.instanceID { staticMembers[instance] = new.id }
+    private mutating func recount(_ old: ConsumerMemberDetails?, _ new: ConsumerMemberDetails?) {
         if !(old?.topicNames ?? []).hasSameBytes(as: new?.topicNames ?? []) {
             for name in old?.topicNames ?? [] { count(name) { $0.byName -= 1 } }
             for name in new?.topicNames ?? [] { count(name) { $0.byName += 1 } }
@@ -217,9 +160,9 @@ struct ConsumerGroupState: LoggedGroup {
         let before = subscribers[topic]
         var after = before ?? Subscribers()
         change(&after)
-        let isLeft = after == Subscribers()
-        subscribers[topic] = isLeft ? nil : after
-        if (before == nil) != isLeft { turnedTopics.insert(topic) }
+        let isUnused = after == Subscribers()
+        subscribers[topic] = isUnused ? nil : after
+        if (before == nil) != isUnused { changedTopics.insert(topic) }
     }
 
     /// Moves one count from `old` to `new`, ignoring empty and `nil` values.
