@@ -168,17 +168,54 @@ let swiftTargets: [Target] = [
             "Replication", "SchemaLanguages",
         ]),
     core("Simulation/HistoryChecker", []),
+    shell(
+        "Tools/AdminTools",
+        [
+            "ClusterController", "Coordinators", "KafkaProtocol", "KafkaSecurity", "KafkaText",
+            "KafkaWire", "LogStorage", "MartletClient", "PosixFiles", "Rebalancing", "ToolSupport",
+        ]),
+    shell(
+        "Tools/ContainerImages",
+        [
+            "FileTools", "KafkaConfig", "KafkaText", "KafkaWire", "LogStorage", "PosixFiles",
+            "ToolSupport",
+        ]),
+    shell(
+        "Tools/Doctor",
+        [
+            "KafkaConfig", "KafkaProtocol", "KafkaTLS", "KafkaText", "KafkaWire", "MartletClient",
+            "NIOCore", "NIOHTTP1", "NIOPosix", "NIOSSL", "ToolSupport",
+        ]),
+    shell(
+        "Tools/FileTools",
+        [
+            "AdminTools", "ClusterController", "Crypto", "HistoryChecker", "KafkaConfig",
+            "KafkaProtocol", "KafkaRecords", "KafkaSecurity", "KafkaText", "KafkaWire",
+            "LogStorage", "MetadataQuorum", "PosixFiles", "RecordDecoding", "SwiftASN1",
+            "ToolSupport", "X509",
+        ]),
+    shell("Tools/RecordDecoding", ["KafkaRecords", "KafkaText", "KafkaWire", "ToolSupport"]),
+    shell(
+        "Tools/RecordTools",
+        [
+            "ClientCore", "Coordinators", "Doctor", "KafkaConfig", "KafkaProtocol", "KafkaRecords",
+            "KafkaText", "KafkaWire", "MartletClient", "RecordDecoding", "ToolSupport",
+        ]),
+    shell(
+        "Tools/Supervision",
+        [
+            "CProcessCalls", "CThreadCalls", "ConnectWorkerCore", "HTTPServer", "KafkaConfig",
+            "Logging", "NIOCore", "ProcessSignals", "ToolSupport",
+        ]),
+    shell("Tools/ToolSupport", ["ClientCore", "KafkaConfig", "KafkaText", "MartletClient"]),
     executable(
         "Tools/martlet",
         [
-            "BrokerCore", "CProcessCalls", "CThreadCalls", "ClientCore", "ClusterController",
-            "ConnectWorkerCore", "Coordinators", "Crypto", "ElasticsearchConnector",
-            "HTTPConnector", "HTTPServer", "HistoryChecker", "JMSConnector", "KafkaConfig",
-            "KafkaProtocol", "KafkaRecords", "KafkaSecurity", "KafkaTLS", "KafkaText", "KafkaWire",
-            "LogStorage", "Logging", "MQTTConnector", "MartletClient", "MartletConnect",
-            "MartletGateway", "MartletServer", "MetadataQuorum", "NIOCore", "NIOHTTP1", "NIOPosix",
-            "NIOSSL", "PosixFiles", "PostgresConnector", "ProcessSignals", "RESTCore",
-            "Rebalancing", "S3Connector", "SwiftASN1", "X509",
+            "AdminTools", "BrokerCore", "CProcessCalls", "ClientCore", "ContainerImages", "Doctor",
+            "ElasticsearchConnector", "FileTools", "HTTPConnector", "HTTPServer", "JMSConnector",
+            "KafkaConfig", "KafkaText", "Logging", "MQTTConnector", "MartletConnect",
+            "MartletGateway", "MartletServer", "PosixFiles", "PostgresConnector", "ProcessSignals",
+            "RESTCore", "RecordTools", "S3Connector", "Supervision", "ToolSupport",
         ]),
     executable("Tools/protocolgen", []),
     executable("Tools/simulate", ["ClusterSimulator", "KafkaWire"]),
@@ -217,6 +254,7 @@ let programs: [Target] = [
 
 let testTargets: [Target] = [
     support("TestSupport", []),
+    support("ToolTestSupport", ["KafkaProtocol", "KafkaWire", "ToolSupport"]),
     tests("Base/KafkaText", ["KafkaText"]),
     tests("Base/KafkaWire", ["KafkaWire"]),
     tests("Base/ProcessSignals", ["ProcessSignals"]),
@@ -277,6 +315,7 @@ let testTargets: [Target] = [
             "KafkaWire", "Logging", "MartletClient", "MartletTesting", "MetricsTestKit", "NIOCore",
             "NIOPosix", "NIOSSL", "ServiceLifecycle", "TestSupport", "Tracing",
         ]),
+    tests("Client/Rebalancing", ["KafkaWire", "Rebalancing"]),
     tests(
         "Client/SharedFetching",
         ["KafkaWire", "Logging", "MartletClient", "MartletTesting", "SharedFetching"]),
@@ -339,11 +378,40 @@ let testTargets: [Target] = [
         ], data: ["Corpus"]),
     tests("Simulation/HistoryChecker", ["HistoryChecker"]),
     tests(
+        "Tools/AdminTools",
+        [
+            "AdminTools", "KafkaProtocol", "KafkaText", "KafkaWire", "MartletClient", "Rebalancing",
+            "ToolSupport", "ToolTestSupport",
+        ]),
+    tests(
+        "Tools/ContainerImages",
+        ["ContainerImages", "KafkaText", "TestSupport", "ToolSupport", "ToolTestSupport"]),
+    tests("Tools/Doctor", ["Doctor", "KafkaWire", "ToolSupport"]),
+    tests(
+        "Tools/FileTools",
+        [
+            "ClusterController", "FileTools", "KafkaProtocol", "KafkaRecords", "KafkaText",
+            "KafkaWire", "MetadataQuorum", "TestSupport", "ToolSupport", "ToolTestSupport",
+        ]),
+    tests("Tools/RecordDecoding", ["RecordDecoding", "TestSupport"]),
+    tests(
+        "Tools/RecordTools",
+        [
+            "ClientCore", "KafkaProtocol", "KafkaRecords", "KafkaWire", "RecordTools",
+            "ToolSupport", "ToolTestSupport",
+        ]),
+    tests(
+        "Tools/ToolSupport",
+        [
+            "ClientCore", "KafkaProtocol", "KafkaRecords", "KafkaText", "KafkaWire",
+            "MartletClient", "ToolSupport", "ToolTestSupport",
+        ]),
+    tests(
         "Tools/martlet",
         [
-            "BrokerCore", "ClientCore", "ClusterController", "KafkaConfig", "KafkaProtocol",
-            "KafkaRecords", "KafkaText", "KafkaWire", "Logging", "MartletClient", "MartletServer",
-            "MartletStreams", "MetadataQuorum", "Rebalancing", "TestSupport", "martlet",
+            "BrokerCore", "ClientCore", "Doctor", "KafkaConfig", "KafkaProtocol", "KafkaRecords",
+            "Logging", "MartletClient", "MartletServer", "MartletStreams", "TestSupport",
+            "ToolSupport", "ToolTestSupport", "martlet",
         ]),
     tests("Tools/protocolgen", ["protocolgen"]),
     tests("Project/Layering", ["TestSupport"]),

@@ -3,6 +3,8 @@ import KafkaConfig
 import Logging
 import MartletServer
 import Testing
+import ToolSupport
+import ToolTestSupport
 
 @testable import ClientCore
 @testable import martlet
@@ -44,7 +46,7 @@ import Testing
                 // disk.
                 more += ["--max-block-ms", "30000", "--request-timeout-ms", "30000"]
             }
-            let code = Martlet.run(["martlet"] + arguments + more, console)
+            let code = tools.run(["martlet"] + arguments + more, console)
             return (code, console.output, console.capturedErrors)
         }
     }
@@ -109,7 +111,7 @@ import Testing
                 "console-producer", "--topic", "t", "--compression-codec=\(codec)", input: input)
             #expect(sent == (0, "", ""))
             let console = Console(captures: true)
-            let code = Martlet.run(
+            let code = tools.run(
                 [
                     "kafka-console-consumer", "--topic", "t", "--from-beginning",
                     "--max-messages", "5001", "--bootstrap-server", node.address,
@@ -259,7 +261,7 @@ import Testing
         #expect(broker.contains("  log.dirs="))
         try node.stop()
         running = false
-        let check = CommandTests.run(
+        let check = tools.capture(
             "dump-log", "--deep-check", "--files", "\(node.directory.path)/data")
         #expect(check.code == 0 && check.errors.isEmpty)
     }

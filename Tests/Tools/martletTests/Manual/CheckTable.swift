@@ -1,4 +1,4 @@
-@testable import martlet
+@testable import Doctor
 
 /// The table of `martlet doctor` checks in docs/reference/cli.md.
 enum CheckTable {

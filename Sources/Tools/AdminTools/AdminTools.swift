@@ -1,0 +1,15 @@
+import ToolSupport
+
+extension ToolGroup {
+    /// The tools that administer a running cluster.
+    package static let admin = ToolGroup(
+        "Administer a cluster",
+        [
+            TopicsTool.self, ConfigsTool.self, ConsumerGroupsTool.self, GroupsTool.self,
+            StreamsGroupsTool.self, ApplicationResetTool.self, TransactionsTool.self,
+            ReassignPartitionsTool.self, RebalanceTool.self, ACLsTool.self,
+            DelegationTokensTool.self, ClientMetricsTool.self, LeaderElectionTool.self,
+            GetOffsetsTool.self, DeleteRecordsTool.self, LogDirsTool.self, ClusterTool.self,
+            MetadataQuorumTool.self, FeaturesTool.self, BrokerAPIVersionsTool.self,
+        ])
+}

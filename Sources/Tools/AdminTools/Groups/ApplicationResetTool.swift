@@ -1,0 +1,133 @@
+import KafkaText
+import MartletClient
+import ToolSupport
+
+/// `martlet streams-application-reset`, `kafka-streams-application-reset.sh`.
+enum ApplicationResetTool: Tool {
+    static let name = "streams-application-reset"
+    static let kafkaNames = ["kafka-streams-application-reset"]
+    static let summary = "Have an application of Kafka Streams process its input from anew."
+    static let options: [OptionSpec] =
+        ClientOptions.specs + [
+            .value("--application-id", label: "id", help: "The application.id."),
+            .value(
+                "--input-topics", label: "list",
+                help: "Topics that the application reads; their offsets go to the first record, or "
+                    + "where another option says."),
+            .value(
+                "--intermediate-topics", label: "list",
+                help: "Topics that it writes and reads; their offsets go to the end."),
+            .value(
+                "--internal-topics", label: "list",
+                help: "Topics of its own that are deleted, in the place of all of them."),
+            .flag("--force", help: "Remove the members that the group still has."),
+            .flag("--dry-run", help: "Only say what would be done."),
+            .value("--config-file", label: "file", help: "The same as --command-config."),
+        ] + OffsetReset.options.filter { $0.name.hasPrefix("--to-") || aims.contains($0.name) }
+    private static let aims = ["--shift-by", "--by-duration", "--from-file"]
+
+    static func run(_ invocation: Invocation, _ console: Console) throws -> Int32 {
+        let options = invocation.options
+        let id = try options.required("--application-id")
+        let scenario = try OffsetReset.scenario(options)
+        let cluster = try AdminSession(
+            options, id: "streams-reset-tool", timeout: 30_000)
+        defer { cluster.close() }
+        try end(id, options, cluster, console)
+        let isDry = options.has("--dry-run")
+        if isDry {
+            console.print(
+                "----Dry run displays the actions which will be performed when running Streams "
+                    + "Reset Tool----")
+        }
+        let topics = UTF8Set(try cluster.ask { try await $0.listTopics() }.map(\.name))
+        let inputs = list("--input-topics", options)
+        let middles = list("--intermediate-topics", options)
+        var code: Int32 = 0
+        if inputs.isEmpty, middles.isEmpty {
+            console.print("No input or intermediate topics specified. Skipping seek.")
+        } else {
+            for topic in inputs + middles where !topics.contains(topic) {
+                console.error("Topic \(topic) is not found, and left out.")
+                code = 1
+            }
+            let planner = OffsetPlanner(cluster, id, console)
+            var offsets: [TopicPartition: Offset] = [:]
+            for (names, aim) in [(inputs, scenario ?? .earliest), (middles, .latest)] {
+                let known = names.filter(topics.contains)
+                guard !known.isEmpty else { continue }
+                let partitions = try TopicArguments.partitions(known, cluster).get()
+                offsets.merge(try planner.offsets(for: partitions, aim) ?? [:]) { $1 }
+            }
+            console.print("Offsets are reset to (for group \(id))")
+            for (partition, offset) in offsets.sorted(by: { $0.key < $1.key }) {
+                console.print(
+                    "Topic: \(partition.topic) Partition: \(partition.partition) Offset: \(offset)")
+            }
+            if !isDry, !offsets.isEmpty {
+                let commits = offsets.mapValues { CommittedOffset($0) }
+                _ = try cluster.ask { try await $0.alterGroupOffsets(id, commits) }
+                    .whole { "Partition \($0)" }
+            }
+        }
+        let own = topics.filter { isOwn($0, of: id) && !(inputs + middles).contains($0) }
+        try delete(own.sorted(), options, isDry: isDry, cluster, console)
+        return code
+    }
+
+    private static func list(_ option: String, _ options: ParsedOptions) -> [String] {
+        (options.value(option) ?? "").listParts().map { String($0).trimmed }.filter { !$0.isEmpty }
+    }
+
+    /// Ensures that the group has no active members, removing them if `--force` is given.
+    private static func end(
+        _ id: String, _ options: ParsedOptions, _ cluster: AdminSession, _ console: Console
+    ) throws {
+        if case .success(let group)? = try cluster.describeStreamsGroups([id])[id],
+            !group.members.isEmpty
+        {
+            throw Failure(
+                "ERROR: Group '\(id)' is still active: it has \(group.members.count) members.",
+                remedy: "Stop all instances of the application.")
+        }
+        guard case .success(let group)? = try cluster.describeConsumerGroups([id])[id],
+            !group.members.isEmpty
+        else { return }
+        guard options.has("--force") else {
+            throw Failure(
+                "ERROR: Group '\(id)' is still active: it has \(group.members.count) members.",
+                remedy: "Stop all instances of the application, or remove them with --force.")
+        }
+        console.print("Force deleting all active members in the group: \(id)")
+        let members = group.members.map(\.id)
+        _ = try cluster.ask { try await $0.removeMembers(ids: members, of: id) }
+            .whole { "Member \($0)" }
+    }
+
+    /// Returns whether the topic is an internal topic of the application.
+    private static func isOwn(_ topic: String, of id: String) -> Bool {
+        topic.hasBytePrefix("\(id)-")
+            && [
+                "-changelog", "-repartition", "-subscription-registration-topic",
+                "-subscription-response-topic",
+            ].contains(where: topic.hasSuffix)
+    }
+
+    private static func delete(
+        _ own: [String], _ options: ParsedOptions, isDry: Bool, _ cluster: AdminSession,
+        _ console: Console
+    ) throws {
+        let named = list("--internal-topics", options)
+        if let other = named.first(where: { !own.containsBytes(of: $0) }) {
+            throw Failure(
+                "ERROR: \(other) of --internal-topics is no topic of the application's own.",
+                remedy: "Run with --dry-run and without --internal-topics to see those.")
+        }
+        let gone = named.isEmpty ? own : named
+        console.print("Deleting internal topics [\(gone.joined(separator: ", "))]")
+        if !isDry, !gone.isEmpty {
+            _ = try cluster.ask { try await $0.deleteTopics(gone) }.whole { "Topic \($0)" }
+        }
+        console.print("Done.")
+    }
+}

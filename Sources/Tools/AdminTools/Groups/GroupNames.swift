@@ -1,0 +1,77 @@
+import KafkaText
+import MartletClient
+import ToolSupport
+
+/// An enumeration whose values brokers send as strings.
+protocol BrokerWord: RawRepresentable, CaseIterable where RawValue == String {
+    /// The case for unrecognized strings.
+    static var unknown: Self { get }
+}
+
+extension BrokerWord {
+    /// Creates the case with this name, ignoring letter case, or else `unknown`.
+    init(named name: String) {
+        self = Self.allCases.first { $0.rawValue.lowercased() == name.lowercased() } ?? .unknown
+    }
+}
+
+/// State of a group, as brokers spell it.
+enum GroupState: String, BrokerWord {
+    case unknown = "Unknown"
+    case preparingRebalance = "PreparingRebalance"
+    case completingRebalance = "CompletingRebalance"
+    case stable = "Stable"
+    case dead = "Dead"
+    case empty = "Empty"
+    case assigning = "Assigning"
+    case reconciling = "Reconciling"
+    case notReady = "NotReady"
+
+    /// The states that classic groups and consumer groups go through.
+    static let ofConsumerGroups: [GroupState] = [
+        .preparingRebalance, .completingRebalance, .stable, .dead, .empty, .assigning, .reconciling,
+    ]
+}
+
+/// Type of a group, as brokers spell it.
+enum GroupType: String, BrokerWord {
+    case unknown = "Unknown"
+    case consumer = "Consumer"
+    case classic = "Classic"
+    case share = "Share"
+    case streams = "Streams"
+}
+
+extension GroupListing {
+    /// The group's type; `nil` if the broker does not report it.
+    var groupType: GroupType? { type.isEmpty ? nil : GroupType(named: type) }
+    var typeName: String { GroupType(named: type).rawValue }
+    var stateName: String { GroupState(named: state).rawValue }
+}
+
+extension AdminSession {
+    /// Describes consumer groups, with one result per ID. Groups with another protocol type yield
+    /// an error.
+    func describeConsumerGroups(
+        _ ids: [String]
+    ) throws -> UTF8Dictionary<Result<GroupDescription, ClientError>> {
+        try ask { await $0.describeGroups(exactIDs: ids) }.mapValues { result in
+            result.flatMap { group in
+                guard group.isOfConsumers else {
+                    let message =
+                        "Group '\(group.id)': The group is not of consumers but of "
+                        + "'\(group.protocolType)'."
+                    return .failure(.broker(.inconsistentGroupProtocol, message: message))
+                }
+                return .success(group)
+            }
+        }
+    }
+}
+
+extension GroupDescription {
+    var groupState: GroupState { GroupState(named: state) }
+
+    /// Whether this is a consumer group, or a group whose protocol type is unknown.
+    fileprivate var isOfConsumers: Bool { ["", "consumer"].contains(protocolType) }
+}

@@ -1,0 +1,217 @@
+import KafkaText
+import MartletClient
+import ToolSupport
+
+/// `--reset-offsets` of `consumer-groups` and `streams-groups`: plans new offsets and, with
+/// `--execute`, commits them.
+struct OffsetReset {
+    /// The option names and lookups that differ between consumer groups and streams groups.
+    struct Kind: Sendable {
+        var topic: String
+        var allTopics: String
+        /// Looks up the states of groups.
+        var states:
+            @Sendable (AdminSession, [String]) throws -> UTF8Dictionary<
+                Result<GroupState, ClientError>
+            >
+        /// Returns the partitions that the `allTopics` option selects for a group.
+        var partitions: @Sendable (AdminSession, String) throws -> [TopicPartition]
+
+        static let consumers = Kind(
+            topic: "--topic", allTopics: "--all-topics",
+            states: { cluster, groups in
+                try cluster.describeConsumerGroups(groups).mapValues { $0.map(\.groupState) }
+            },
+            partitions: { cluster, group in
+                Array(try cluster.ask { try await $0.listGroupOffsets(group) }.keys)
+            })
+    }
+
+    /// How new offsets are found.
+    enum Scenario: Equatable {
+        case earliest
+        case latest
+        case current
+        case shift(Int64)
+        case offset(Int64)
+        /// Milliseconds since 1970.
+        case time(Int64)
+        case file(OffsetPlanFile)
+    }
+
+    /// Which partitions are reset.
+    enum Scope: Equatable {
+        case allTopics
+        case topics([String])
+        /// The partitions listed in the plan file.
+        case file
+    }
+
+    static let options: [OptionSpec] = [
+        .flag("--dry-run", help: "With --reset-offsets: only show the new offsets."),
+        .flag("--execute", help: "With --reset-offsets: commit them."),
+        .flag("--export", help: "With --reset-offsets: print them as CSV, for --from-file."),
+        .value("--to-offset", label: "offset", help: "Reset to this offset."),
+        .value(
+            "--from-file", label: "file",
+            help: "Reset to what the CSV file says: topic,partition,offset, or with several "
+                + "groups group,topic,partition,offset."),
+        .value(
+            "--to-datetime", label: "YYYY-MM-DDThh:mm:ss.sss",
+            help: "Reset to the first record of this time or later."),
+        .value(
+            "--by-duration", label: "PnDTnHnMnS",
+            help: "Reset to the first record that is not older than this."),
+        .flag("--to-earliest", help: "Reset to the first record."),
+        .flag("--to-latest", help: "Reset to the end."),
+        .flag(
+            "--to-current",
+            help: "Reset to what is committed, or to the end where nothing is."),
+        .value("--shift-by", label: "n", help: "Move offsets by n, which may be negative."),
+    ]
+    private static let scenarios = [
+        "--to-offset", "--shift-by", "--to-datetime", "--by-duration", "--to-earliest",
+        "--to-latest", "--to-current", "--from-file",
+    ]
+
+    private let scenario: Scenario
+    private let scope: Scope
+    private let executes: Bool
+    private let groupOptions: [String]
+    private let kind: Kind
+    private let options: ParsedOptions
+    private let console: Console
+
+    /// Validates the options and reads the plan file. Warns if neither `--execute` nor `--dry-run`
+    /// is given.
+    init(_ options: ParsedOptions, _ console: Console, _ kind: Kind = .consumers) throws {
+        self.kind = kind
+        try options.forbid("--execute", with: ["--dry-run"])
+        if !options.has("--execute"), !options.has("--dry-run") {
+            console.error(
+                "WARN: No action will be performed as the --execute option is missing. "
+                    + "From Kafka 5.0 on, --reset-offsets needs either --dry-run or --execute: "
+                    + "scripts should say --dry-run.")
+        }
+        guard let scenario = try Self.scenario(options) else {
+            throw Failure.usage(
+                "Option --reset-offsets requires exactly one of these: "
+                    + Self.scenarios.joined(separator: ", "))
+        }
+        groupOptions = options.values("--group")
+        self.scenario = scenario
+        scope = try Self.scope(options, kind)
+        executes = options.has("--execute")
+        self.options = options
+        self.console = console
+    }
+
+    /// Returns the scenario selected by the options, or `nil` unless exactly one is given.
+    static func scenario(_ options: ParsedOptions) throws -> Scenario? {
+        let given = scenarios.filter(options.has)
+        guard given.count == 1, let name = given.first else { return nil }
+        let text = options.value(name) ?? ""
+        switch name {
+        case "--to-offset": return .offset(try options.integer(name) ?? 0)
+        case "--shift-by": return .shift(try options.integer(name) ?? 0)
+        case "--to-datetime": return .time(try TimeText.dateTime(text))
+        case "--by-duration": return .time(Clocks.wall - (try TimeText.duration(text)))
+        case "--to-earliest": return .earliest
+        case "--to-latest": return .latest
+        case "--to-current": return .current
+        default:
+            let groups = options.values("--group")
+            return .file(try OffsetPlanFile(try TextFile.read(text), text, groups: groups))
+        }
+    }
+
+    private static func scope(
+        _ options: ParsedOptions, _ kind: Kind
+    ) throws(Failure) -> Scope {
+        if options.has(kind.allTopics) { return .allTopics }
+        if options.has(kind.topic) { return .topics(options.values(kind.topic)) }
+        guard options.has("--from-file") else {
+            throw .usage(
+                "One of the reset scopes should be defined: \(kind.allTopics), \(kind.topic).")
+        }
+        return .file
+    }
+
+    /// Resets the groups and prints the new offsets. Returns 1 if any group was skipped.
+    func run(_ groups: [String], _ cluster: AdminSession) throws -> Int32 {
+        let states = try kind.states(cluster, groups)
+        var plan: [(group: String, offsets: [TopicPartition: Offset])] = []
+        var code: Int32 = 0
+        for group in groups {
+            var offsets: [TopicPartition: Offset]?
+            switch states[group] {
+            case .success(let state)? where state != .empty && state != .dead:
+                console.error(
+                    "\nError: Assignments can only be reset if the group '\(group)' is inactive, "
+                        + "but the current state is \(state.rawValue).")
+            case .failure(let error)? where error.kafkaError != .groupIDNotFound: throw error
+            default: offsets = try reset(group, cluster)
+            }
+            if offsets == nil { code = 1 }
+            plan.append((group, offsets ?? [:]))
+        }
+        show(plan)
+        return code
+    }
+
+    private func reset(
+        _ group: String, _ cluster: AdminSession
+    ) throws -> [TopicPartition: Offset]? {
+        let planner = OffsetPlanner(cluster, group, console)
+        let partitions =
+            switch scope {
+            case .allTopics: try kind.partitions(cluster, group)
+            case .topics(let topics): try TopicArguments.partitions(topics, cluster).get()
+            case .file: [TopicPartition]()
+            }
+        try planner.check(partitions)
+        guard let offsets = try planner.offsets(for: partitions, scenario) else { return nil }
+        if executes {
+            let commits = offsets.mapValues { CommittedOffset($0) }
+            _ = try cluster.ask { try await $0.alterGroupOffsets(group, commits) }
+                .whole { "Partition \($0)" }
+        }
+        return offsets
+    }
+
+    private func show(_ plan: [(group: String, offsets: [TopicPartition: Offset])]) {
+        let rows = plan.flatMap { group, offsets in
+            offsets.sorted { $0.key < $1.key }.map { (group, $0.key, $0.value) }
+        }
+        if options.has("--json") {
+            let documents = rows.map { group, partition, offset in
+                JSON.object([
+                    ("group", .string(group)), ("topic", .string(partition.topic)),
+                    ("partition", .integer(Int64(partition.partition))),
+                    ("newOffset", .integer(offset.rawValue)),
+                ])
+            }
+            return console.print(JSON.array(documents).text)
+        }
+        if options.has("--export") {
+            let lines = rows.map { group, partition, offset in
+                let cells = [partition.topic, "\(partition.partition)", "\(offset)"]
+                return CSVLine.text((groupOptions.count == 1 ? [] : [group]) + cells) + "\n"
+            }
+            return console.print(lines.joined())
+        }
+        let widths = [
+            TextColumns.width(plan.map(\.group), atLeast: 15),
+            TextColumns.width(rows.map(\.1.topic), atLeast: 15), 10, 0,
+        ]
+        if !plan.isEmpty {
+            let header = ["GROUP", "TOPIC", "PARTITION", "NEW-OFFSET"]
+            console.write("\n" + TextColumns.row(header, widths))
+        }
+        for (group, partition, offset) in rows {
+            let cells = [group, partition.topic, "\(partition.partition)", "\(offset)"]
+            console.write("\n" + TextColumns.row(cells, widths))
+        }
+        console.print()
+    }
+}

@@ -1,0 +1,142 @@
+import MartletClient
+import ToolSupport
+
+/// A reassignment in progress, with plain broker IDs as in plans.
+struct OngoingReassignment: Equatable {
+    /// All brokers, those that are being added and removed included.
+    var replicas: [Int32]
+    var adding: [Int32]
+    var removing: [Int32]
+}
+
+/// The current log directory of a replica, and the directory that it is being moved to.
+struct ReplicaDirectories: Equatable {
+    var current: String?
+    var future: String?
+}
+
+/// The cluster requests of `reassign-partitions` and `rebalance`.
+struct ReassignmentQueries {
+    private let cluster: AdminSession
+
+    /// Whether the session connects to controllers, which support only the reassignment requests.
+    var asksControllers: Bool { cluster.asksControllers }
+
+    init(_ cluster: AdminSession) { self.cluster = cluster }
+
+    /// Returns all reassignments in progress.
+    func ongoing() throws -> [TopicPartition: OngoingReassignment] {
+        try cluster.ask { try await $0.listPartitionReassignments() }.mapValues {
+            OngoingReassignment(
+                replicas: $0.replicas.map(\.rawValue), adding: $0.adding.map(\.rawValue),
+                removing: $0.removing.map(\.rawValue))
+        }
+    }
+
+    /// Returns the replicas of each partition of the topics, skipping topics that do not exist.
+    func replicas(ofTopics topics: [String]) throws -> [TopicPartition: [Int32]] {
+        guard !topics.isEmpty else { return [:] }
+        let known = try cluster.ask { try await $0.describeTopics(topics) }.filter { _, topic in
+            guard case .failure(let error) = topic else { return true }
+            return error.kafkaError != .unknownTopicOrPartition
+        }
+        return try known.whole { "Topic '\($0)'" }.byPartition.mapValues {
+            $0.replicas.map(\.rawValue)
+        }
+    }
+
+    /// Returns the IDs and racks of the cluster's brokers.
+    func brokers() throws -> [(id: Int32, rack: String?)] {
+        try cluster.ask { try await $0.describeCluster().nodes }.map { ($0.id.rawValue, $0.rack) }
+    }
+
+    /// Returns the log directories of the replicas. A replica that no broker reports has no
+    /// directory.
+    func directories(of places: [ReplicaPlace]) throws -> [ReplicaPlace: ReplicaDirectories] {
+        var found = Dictionary(uniqueKeysWithValues: places.map { ($0, ReplicaDirectories()) })
+        for (place, path, replica) in try replicas(at: places) {
+            if replica.isFuture {
+                found[place]?.future = path
+            } else {
+                found[place]?.current = path
+            }
+        }
+        return found
+    }
+
+    /// Returns the size of each replica in bytes, omitting replicas that do not exist yet.
+    func sizes(of places: [ReplicaPlace]) throws -> [ReplicaPlace: Int64] {
+        var sizes: [ReplicaPlace: Int64] = [:]
+        for (place, _, replica) in try replicas(at: places) where !replica.isFuture {
+            sizes[place] = replica.size
+        }
+        return sizes
+    }
+
+    private func replicas(
+        at places: [ReplicaPlace]
+    ) throws -> [(place: ReplicaPlace, directory: String, replica: LogDirDescription.Replica)] {
+        var found: [(place: ReplicaPlace, directory: String, replica: LogDirDescription.Replica)] =
+            []
+        for (broker, places) in Self.byBroker(places) {
+            let id = BrokerID(broker)
+            let partitions = places.map(\.partition)
+            let directories =
+                try cluster.ask {
+                    try await $0.describeLogDirs(of: [id], partitions)
+                }[id]?.get() ?? [:]
+            for (path, directory) in directories.sorted(by: { $0.key < $1.key }) {
+                for (partition, replica) in directory.replicas {
+                    found.append(
+                        (ReplicaPlace(broker: broker, partition: partition), path, replica))
+                }
+            }
+        }
+        return found
+    }
+
+    /// Starts reassignments, or cancels those whose target is `nil`. Returns the rejected
+    /// partitions with their errors.
+    func alter(
+        _ targets: [TopicPartition: [Int32]?], allowsReplicationFactorChange: Bool
+    ) throws -> [(partition: TopicPartition, error: ClientError)] {
+        let wanted = targets.mapValues { replicas in replicas?.map { BrokerID($0) } }
+        return try cluster.ask {
+            try await $0.alterPartitionReassignments(
+                wanted, allowsFactorChange: allowsReplicationFactorChange)
+        }.sorted { $0.key < $1.key }.compactMap { partition, result in
+            guard case .failure(let error) = result else { return nil }
+            return (partition, error)
+        }
+    }
+
+    /// Requests replica moves between log directories and returns those that started. Replicas that
+    /// a broker does not have yet are omitted. Throws for any other error.
+    func move(_ directories: [ReplicaPlace: String]) throws -> [ReplicaPlace] {
+        var started: [ReplicaPlace] = []
+        for (broker, places) in Self.byBroker(Array(directories.keys)) {
+            let moves = Dictionary(
+                places.map { ($0.partition, directories[$0] ?? "") }, uniquingKeysWith: { $1 })
+            let results = try cluster.ask {
+                try await $0.alterReplicaLogDirs(moves, on: BrokerID(broker))
+            }
+            for (partition, result) in results.sorted(by: { $0.key < $1.key }) {
+                let place = ReplicaPlace(broker: broker, partition: partition)
+                switch result {
+                case .success: started.append(place)
+                case .failure(let error) where error.kafkaError == .replicaNotAvailable: break
+                case .failure(let error):
+                    throw Failure("Failed to alter dir for \(place): \(error.cause)")
+                }
+            }
+        }
+        return started.sorted()
+    }
+
+    private static func byBroker(
+        _ places: [ReplicaPlace]
+    ) -> [(broker: Int32, places: [ReplicaPlace])] {
+        Dictionary(grouping: places, by: \.broker).sorted { $0.key < $1.key }
+            .map { ($0.key, $0.value.sorted()) }
+    }
+}

@@ -1,0 +1,221 @@
+import FileTools
+import KafkaConfig
+import ToolSupport
+
+/// The TLS, SASL and quorum settings that the scripts of `bitnami/kafka` derive from variables.
+struct BitnamiImage {
+    /// A config file that is mounted here is used alone, without the variables.
+    static let mountedConfig = "/bitnami/kafka/config/server.properties"
+
+    private typealias Credentials = (user: String, password: String)
+
+    /// Variables that the image evaluates with a shell.
+    private static let unsupported = [
+        "KAFKA_NODE_ID_COMMAND": "KAFKA_CFG_NODE_ID",
+        "KAFKA_BROKER_ID_COMMAND": "KAFKA_CFG_NODE_ID",
+        "KAFKA_CONTROLLER_QUORUM_VOTERS_COMMAND": "KAFKA_CFG_CONTROLLER_QUORUM_VOTERS",
+        "KAFKA_CONTROLLER_QUORUM_BOOTSTRAP_SERVERS_COMMAND":
+            "KAFKA_CFG_CONTROLLER_QUORUM_BOOTSTRAP_SERVERS",
+        "KAFKA_INITIAL_CONTROLLERS_COMMAND": "KAFKA_INITIAL_CONTROLLERS",
+        "KAFKA_EXTRA_FLAGS": "KAFKA_CFG_* variables",
+    ]
+    private static let configFolders = ["/opt/bitnami/kafka/config/", "/bitnami/kafka/config/"]
+
+    private let container: Container
+    /// The configs that the user has set. They override all derived ones.
+    private let given: [String: String]
+
+    /// - Throws: `Failure` for a variable that Martlet does not support.
+    init(_ container: Container, given: [String: String]) throws(Failure) {
+        for (name, other) in Self.unsupported.sorted(by: <) where container[name] != nil {
+            throw Failure("\(name) is not supported.", remedy: "Use \(other) instead.")
+        }
+        self.container = container
+        self.given = given
+    }
+
+    /// Returns the derived configs.
+    func configs() throws(Failure) -> [String: String] {
+        var configs: [String: String] = [:]
+        if given["controller.quorum.voters"] == nil {
+            configs["controller.quorum.bootstrap.servers"] = "localhost:9093"
+        }
+        for (name, securityProtocol) in listeners {
+            let prefix = "listener.name.\(name.lowercased())."
+            if securityProtocol.hasSuffix("SSL") {
+                configs.merge(try tlsConfigs()) { $1 }
+                configs[prefix + "ssl.client.auth"] = container["KAFKA_TLS_\(name)_CLIENT_AUTH"]
+            }
+            if securityProtocol.hasPrefix("SASL") {
+                configs["sasl.enabled.mechanisms"] = mechanisms.joined(separator: ",")
+                for (key, value) in try saslConfigs(of: name) { configs[prefix + key] = value }
+            }
+        }
+        return configs
+    }
+
+    /// Returns the cluster id that the variables name.
+    func clusterID() throws(Failure) -> String? {
+        let older = try value("KAFKA_KRAFT_CLUSTER_ID")
+        return try value("KAFKA_CLUSTER_ID") ?? older
+    }
+
+    /// Returns the options of `storage format` for the initial voters and SCRAM users.
+    func formatOptions(_ node: NodeProperties) throws(Failure) -> [String] {
+        var options: [String] = []
+        if node.isController, node.staticVoters.isEmpty {
+            if let voters = try value("KAFKA_INITIAL_CONTROLLERS") {
+                options = ["--initial-controllers", voters]
+            } else if (given["controller.quorum.bootstrap.servers"] ?? "").commaSeparated.count > 1
+            {
+                // Each controller would otherwise elect itself in a quorum of its own.
+                throw Failure(
+                    "KAFKA_CFG_CONTROLLER_QUORUM_BOOTSTRAP_SERVERS names several controllers.",
+                    remedy: "Set KAFKA_INITIAL_CONTROLLERS too.")
+            } else {
+                options = ["--standalone"]
+            }
+        }
+        guard listeners.contains(where: { $0.securityProtocol.hasPrefix("SASL") }) else {
+            return options
+        }
+        for mechanism in mechanisms where mechanism.hasPrefix("SCRAM") {
+            var users = try clients()
+            if given["sasl.mechanism.inter.broker.protocol"] == mechanism {
+                users += try credentials("INTER_BROKER").map { [$0] } ?? []
+            }
+            if given["sasl.mechanism.controller.protocol"] == mechanism {
+                users += try credentials("CONTROLLER").map { [$0] } ?? []
+            }
+            for (user, password) in users {
+                options += ["--add-scram", "\(mechanism)=[name=\(user),password=\(password)]"]
+            }
+        }
+        return options
+    }
+
+    /// Returns a variable's value, or the contents of the file that `NAME_FILE` names.
+    private func value(_ name: String) throws(Failure) -> String? {
+        guard let path = container[name + "_FILE"] else { return container[name] }
+        return try Container.secret(at: path, namedBy: name + "_FILE")
+    }
+
+    /// The listeners that the node binds or connects to.
+    private var listeners: [(name: String, securityProtocol: String)] {
+        var protocols: [String: String] = [:]
+        for entry in (given["listener.security.protocol.map"] ?? "").uppercased().commaSeparated {
+            let parts = entry.split(separator: ":").map { String($0).trimmed }
+            if parts.count == 2 { protocols[parts[0]] = parts[1] }
+        }
+        let bound = (given["listeners"] ?? "").uppercased().commaSeparated.map {
+            String($0.prefix { $0 != ":" })
+        }
+        return (bound + controllerListeners).map { ($0, protocols[$0] ?? $0) }
+    }
+
+    private var controllerListeners: [String] {
+        (given["controller.listener.names"] ?? "CONTROLLER").uppercased().commaSeparated
+    }
+
+    private var mechanisms: [String] {
+        (given["sasl.enabled.mechanisms"] ?? "PLAIN,SCRAM-SHA-256,SCRAM-SHA-512").commaSeparated
+    }
+
+    private func tlsConfigs() throws(Failure) -> [String: String] {
+        let type = try value("KAFKA_TLS_TYPE")?.uppercased() ?? "JKS"
+        guard type == "JKS" || type == "PEM" else {
+            throw Failure("KAFKA_TLS_TYPE=\(type) is invalid.", remedy: "Use JKS or PEM.")
+        }
+        func file(_ name: String) -> String? {
+            container.firstExisting(Self.configFolders.map { "\($0)certs/kafka.\(name)" })
+        }
+        func contents(_ path: String?) throws(Failure) -> String? {
+            guard let path else { return nil }
+            return try TextFile.read(path)
+        }
+        let password = try value("KAFKA_CERTIFICATE_PASSWORD")
+        let trusted =
+            try value("KAFKA_TLS_TRUSTSTORE_FILE") ?? file("truststore.\(type.lowercased())")
+        guard trusted != nil || given.keys.contains(where: { $0.contains("ssl.truststore.") })
+        else {
+            // The node would otherwise accept the client certificates of every public CA.
+            throw Failure(
+                "A TLS listener needs kafka.truststore.\(type.lowercased()).",
+                remedy: "Mount it in /opt/bitnami/kafka/config/certs, or set "
+                    + "KAFKA_TLS_TRUSTSTORE_FILE.")
+        }
+        var configs = ["ssl.keystore.type": type, "ssl.truststore.type": type]
+        configs["ssl.client.auth"] = try value("KAFKA_TLS_CLIENT_AUTH") ?? "required"
+        configs["ssl.key.password"] = password
+        if type == "PEM" {
+            configs["ssl.keystore.key"] = try contents(file("keystore.key"))
+            configs["ssl.keystore.certificate.chain"] = try contents(file("keystore.pem"))
+            configs["ssl.truststore.certificates"] = try contents(trusted)
+        } else {
+            configs["ssl.keystore.location"] = file("keystore.jks")
+            configs["ssl.truststore.location"] = trusted
+            configs["ssl.keystore.password"] = password
+            configs["ssl.truststore.password"] = password
+        }
+        return configs
+    }
+
+    /// Returns the configs of a SASL listener, without the listener's prefix.
+    private func saslConfigs(of listener: String) throws(Failure) -> [String: String] {
+        var configs: [String: String] = [:]
+        var enabled = mechanisms
+        var users = try clients()
+        var own: Credentials?
+        if controllerListeners.contains(listener) {
+            enabled = (given["sasl.mechanism.controller.protocol"] ?? "").commaSeparated
+            configs["sasl.enabled.mechanisms"] = given["sasl.mechanism.controller.protocol"]
+            users = []
+            own = try credentials("CONTROLLER")
+        } else if listener == given["inter.broker.listener.name"]?.uppercased() ?? "INTERNAL" {
+            own = try credentials("INTER_BROKER")
+        }
+        // A mounted JAAS file replaces the users of the variables.
+        guard container.firstExisting(Self.configFolders.map { $0 + "kafka_jaas.conf" }) == nil
+        else { return configs }
+        func quoted(_ text: String) -> String {
+            "\"\(text.replacing("\\", with: "\\\\").replacing("\"", with: "\\\""))\""
+        }
+        for mechanism in enabled where mechanism == "PLAIN" || mechanism.hasPrefix("SCRAM") {
+            let module = mechanism == "PLAIN" ? "plain.PlainLoginModule" : "scram.ScramLoginModule"
+            var words = ["org.apache.kafka.common.security.\(module) required"]
+            if let own {
+                words += ["username=\(quoted(own.user))", "password=\(quoted(own.password))"]
+            }
+            if mechanism == "PLAIN" {
+                words += (users + (own.map { [$0] } ?? [])).map {
+                    "user_\($0.user)=\(quoted($0.password))"
+                }
+            }
+            configs["\(mechanism.lowercased()).sasl.jaas.config"] =
+                words.joined(separator: " ") + ";"
+        }
+        return configs
+    }
+
+    /// Returns the credentials that nodes use among themselves; nil without a password.
+    private func credentials(_ role: String) throws(Failure) -> Credentials? {
+        guard let password = try value("KAFKA_\(role)_PASSWORD") else { return nil }
+        let fallback = role == "CONTROLLER" ? "controller_user" : "user"
+        return (try value("KAFKA_\(role)_USER") ?? fallback, password)
+    }
+
+    private func clients() throws(Failure) -> [Credentials] {
+        func list(_ name: String, _ olderName: String) throws(Failure) -> [String] {
+            let text = try value(container[olderName] == nil ? name : olderName) ?? ""
+            return text.split { $0 == "," || $0 == ";" || $0.isWhitespace }.map(String.init)
+        }
+        let users = try list("KAFKA_CLIENT_USERS", "KAFKA_BROKER_USER")
+        let passwords = try list("KAFKA_CLIENT_PASSWORDS", "KAFKA_BROKER_PASSWORD")
+        guard users.count == passwords.count else {
+            throw Failure(
+                "KAFKA_CLIENT_USERS has \(users.count) entries, and KAFKA_CLIENT_PASSWORDS has "
+                    + "\(passwords.count).", remedy: "Give one password for each user.")
+        }
+        return zip(users, passwords).map { ($0, $1) }
+    }
+}

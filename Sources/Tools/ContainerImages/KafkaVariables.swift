@@ -1,0 +1,100 @@
+import Foundation
+import KafkaConfig
+import KafkaText
+import ToolSupport
+
+/// The environment variables by which Kafka's container images are configured: `KAFKA_*` for
+/// `apache/kafka` and `confluentinc/cp-kafka`, and `KAFKA_CFG_*` for `bitnami/kafka`.
+package struct KafkaVariables {
+    /// A variable and the config key that it spells.
+    private struct Variable {
+        let name: String
+        let key: String
+        let value: String
+
+        /// Whether a broker has a config of that name.
+        var isKnown: Bool { ConfigKeyKinds([key: value]).unknown.isEmpty }
+    }
+
+    private static let bitnamiPrefix = "KAFKA_CFG_"
+    /// Variables of the JVM and of the images' scripts, which spell no config.
+    private static let notConfigs: Set<String> = [
+        "KAFKA_VERSION", "KAFKA_OPTS", "KAFKA_HEAP_OPTS", "KAFKA_JVM_PERFORMANCE_OPTS",
+        "KAFKA_GC_LOG_OPTS", "KAFKA_LOG4J_OPTS", "KAFKA_LOG4J_ROOT_LOGLEVEL", "KAFKA_LOG4J_LOGGERS",
+        "KAFKA_TOOLS_LOG4J_LOGLEVEL", "KAFKA_JMX_OPTS", "KAFKA_JMX_HOSTNAME", "KAFKA_JMX_PORT",
+        "KAFKA_CLUSTER_ID", "KAFKA_KRAFT_CLUSTER_ID", "KAFKA_SSL_KEYSTORE_FILENAME",
+        "KAFKA_SSL_KEYSTORE_CREDENTIALS", "KAFKA_SSL_KEY_CREDENTIALS",
+        "KAFKA_SSL_TRUSTSTORE_FILENAME", "KAFKA_SSL_TRUSTSTORE_CREDENTIALS",
+    ]
+    /// Bitnami's older names, which do not spell their keys.
+    private static let bitnamiAliases = [
+        "KAFKA_LOGS_DIRS": "log.dirs", "KAFKA_SEGMENT_BYTES": "log.segment.bytes",
+        "KAFKA_MAX_MESSAGE_BYTES": "message.max.bytes",
+    ]
+
+    /// Whether the variables were written for Bitnami's image.
+    let isBitnami: Bool
+    /// Sorted by name.
+    private let variables: [Variable]
+
+    package init(_ environment: [String: String]) {
+        let isBitnami = environment.keys.contains { $0.hasPrefix(Self.bitnamiPrefix) }
+        self.isBitnami = isBitnami
+        variables = environment.sorted { $0.key < $1.key }.compactMap { name, value in
+            if let key = BrokerConfig.key(ofVariable: name, prefix: Self.bitnamiPrefix) {
+                // Bitnami has no spelling for an underscore, and restores these two listener names.
+                let key = key.replacing("sasl.ssl", with: "sasl_ssl")
+                    .replacing("sasl.plaintext", with: "sasl_plaintext")
+                return Variable(name: name, key: key, value: value)
+            }
+            guard !Self.notConfigs.contains(name),
+                let key = BrokerConfig.key(ofVariable: name, prefix: "KAFKA_")
+            else { return nil }
+            guard isBitnami else { return Variable(name: name, key: key, value: value) }
+            // Most of Bitnami's other KAFKA_* variables are for its scripts: see `BitnamiImage`.
+            let variable = Variable(name: name, key: Self.bitnamiAliases[name] ?? key, value: value)
+            return variable.isKnown ? variable : nil
+        }
+    }
+
+    /// The names of the variables that spell a known config key.
+    var knownNames: [String] { variables.filter(\.isKnown).map(\.name) }
+
+    /// The warning of a node that runs outside the image; empty if no variable spells a key.
+    package var warningsIfIgnored: [String] {
+        let names = knownNames
+        guard !names.isEmpty else { return [] }
+        return [
+            "These environment variables apply only in the container image, and have no effect "
+                + "here: \(names.joined(separator: ", ")). Set the keys in the config file or as "
+                + "MARTLET_* variables, or start the node with --container."
+        ]
+    }
+
+    /// Returns the configs that the variables set.
+    ///
+    /// - Throws: `Failure` for a malformed value, or for two variables that disagree about a key.
+    package func entries() throws(Failure) -> [PropertiesFile.Entry] {
+        var entries: [PropertiesFile.Entry] = []
+        var firstByKey: [String: Variable] = [:]
+        for variable in variables {
+            if let first = firstByKey[variable.key], first.value != variable.value {
+                throw Failure(
+                    "\(first.name) and \(variable.name) set \(variable.key) to different values.",
+                    remedy: "Remove one of them.")
+            }
+            firstByKey[variable.key] = variable
+            // The images append KEY=VALUE to a properties file, so backslash escapes and continued
+            // lines apply. Published JAAS values rely on that.
+            do throws(PropertiesError) {
+                entries += try PropertiesFile.parse("\(variable.key)=\(variable.value)")
+            } catch {
+                throw Failure(
+                    "Cannot parse \(variable.name): \(error.reason).",
+                    remedy: "Write the value as in a properties file, with \\\\ for a backslash.")
+            }
+        }
+        // Compose files of controller-only nodes often set this one to an empty string.
+        return entries.filter { $0.key != "advertised.listeners" || !$0.value.isEmpty }
+    }
+}

@@ -1,0 +1,168 @@
+import KafkaText
+import KafkaWire
+import ToolSupport
+
+/// Checks of consumer groups and transactions.
+extension ClusterPicture {
+    func groupsWithoutCommits() -> [Finding] {
+        guard let before else { return [] }
+        return now.groups.compactMap { group in
+            let earlier = before.groups.first { $0.id.hasSameBytes(as: group.id) }
+            guard group.committed.isEmpty, let earlier, earlier.committed.isEmpty else {
+                return nil
+            }
+            // Count the records appended to partitions that were assigned in both samples.
+            let arrived = group.assigned.filter(earlier.assigned.contains).reduce(Int64(0)) {
+                $0 + max(0, (now.partitions[$1]?.end ?? 0) - (before.partitions[$1]?.end ?? .max))
+            }
+            guard arrived > 0 else { return nil }
+            return Finding(
+                subject: "group \(group.id)",
+                cause: "\(Words.count(arrived, "record")) came for its members within \(interval), "
+                    + "and it has never committed an offset",
+                effect: "after a restart its consumers begin where auto.offset.reset says: they "
+                    + "read all again, or miss records",
+                remedy: "set enable.auto.commit=true, or have the consumer commit what it has done",
+                command: nil)
+        }
+    }
+
+    /// Returns the number of records between the committed offset and the log end offset.
+    private func lag(_ group: Group, _ id: TopicPartition, _ moment: Moment) -> Int64? {
+        guard let committed = group.committed[id], let end = moment.partitions[id]?.end else {
+            return nil
+        }
+        return max(0, end - committed)
+    }
+
+    func growingLags() -> [Finding] {
+        guard let before else { return [] }
+        return now.groups.compactMap { group in
+            guard let earlier = before.groups.first(where: { $0.id.hasSameBytes(as: group.id) })
+            else {
+                return nil
+            }
+            var (then, now) = (Int64(0), Int64(0))
+            for (id, committed) in group.committed {
+                guard let recent = ages[id]?.lastMinute, committed < recent,
+                    let old = lag(earlier, id, before), let new = lag(group, id, self.now)
+                else { continue }
+                then += old
+                now += new
+            }
+            guard now > then else { return nil }
+            let describe = "martlet consumer-groups --describe --group \(Words.quoted(group.id)) "
+            return Finding(
+                subject: "group \(group.id)",
+                cause:
+                    "it is over a minute behind, and its lag grew from \(then) to \(now) records "
+                    + "within \(interval)" + (group.hasMembers ? "" : "; it has no members"),
+                effect:
+                    "it works on ever older records, until retention deletes what it has not read",
+                remedy: group.hasMembers
+                    ? "start more consumers, as many as there are partitions; see which partitions "
+                        + "are slow"
+                    : "start its consumers; delete the group if there will be none",
+                command: describe + connection)
+        }
+    }
+
+    func endangeredReaders() -> [Finding] {
+        now.groups.compactMap { group in
+            let endangered = group.committed.keys.filter { isEndangered($0, group) }.sorted()
+            guard let first = endangered.first else { return nil }
+            let topic = topics[first.topic]
+            let limit =
+                topic?.retentionMs.map { "retention.ms=\($0)" }
+                ?? "retention.bytes=\(topic?.retentionBytes ?? 0)"
+            return Finding(
+                subject: "group \(group.id)",
+                cause: "retention (\(limit)) will soon delete records that it has not read, in "
+                    + Words.list(endangered),
+                effect: "it never reads them",
+                remedy: "keep the records for longer until it has caught up",
+                command: alter("topics", first.topic, longerRetention(first.topic)))
+        }
+    }
+
+    private func longerRetention(_ name: String) -> String {
+        let topic = topics[name]
+        let texts = [
+            topic?.retentionMs.map { "retention.ms=\($0.multipliedOrMax(by: 2))" },
+            topic?.retentionBytes.map { "retention.bytes=\($0.multipliedOrMax(by: 2))" },
+        ]
+        return texts.compactMap(\.self).joined(separator: ",")
+    }
+
+    /// Returns whether retention will delete the group's next records before it reads them at its
+    /// current rate.
+    private func isEndangered(_ id: TopicPartition, _ group: Group) -> Bool {
+        guard let committed = group.committed[id], let partition = now.partitions[id],
+            let start = partition.start, let end = partition.end, committed >= start,
+            committed < end, let topic = topics[id.topic]
+        else { return false }
+        let earlier = before?.groups.first { $0.id.hasSameBytes(as: group.id) }?.committed[id]
+        let pace = earlier.map { Double(committed - $0) } ?? 0
+        let window = Double(before.map { now.time - $0.time } ?? 0)
+        if let limit = topic.retentionMs, let safe = ages[id]?.safe, committed < safe {
+            // At most a fifth of the retention time remains to read these records.
+            let needed = pace > 0 ? Double(safe - committed) / pace * window : .infinity
+            if needed > Double(limit) / 5 { return true }
+        }
+        guard let limit = topic.retentionBytes, limit > 0, pace <= 0, end > start else {
+            return false
+        }
+        let bytes = answering.compactMap { broker in
+            broker.directories.values.compactMap { $0.replicas[id] }.max()
+        }.max()
+        let unread = Double(bytes ?? 0) * Double(end - committed) / Double(end - start)
+        return unread > 0.8 * Double(limit)
+    }
+
+    func offsetsOutOfRange() -> [Finding] {
+        now.groups.flatMap { group in
+            group.committed.sorted { $0.key < $1.key }.compactMap { id, committed in
+                guard let start = now.partitions[id]?.start, let end = now.partitions[id]?.end,
+                    committed < start || committed > end
+                else { return nil }
+                let isLate = committed < start
+                return Finding(
+                    subject: "group \(group.id)",
+                    cause: "its committed offset \(committed) in \(id) is "
+                        + (isLate
+                            ? "before the log's start \(start)" : "after the log's end \(end)"),
+                    effect: isLate
+                        ? "\(Words.count(start - committed, "record")) were deleted before it read "
+                            + "them; it goes on where auto.offset.reset says"
+                        : "it goes on where auto.offset.reset says, and may read all again",
+                    remedy: "stop its consumers and set the offset",
+                    command: "martlet consumer-groups --reset-offsets --group "
+                        + "\(Words.quoted(group.id)) --topic \(id.topic):\(id.partition) "
+                        + "--to-\(isLate ? "earliest" : "latest") --execute \(connection)")
+            }
+        }
+    }
+
+    func hangingTransactions() -> [Finding] {
+        transactions.map { found in
+            Finding(
+                subject: "partition \(found.partition)",
+                cause: "the transaction of producer \(found.producerID) is open since offset "
+                    + "\(found.start), for \(Words.duration(now.time - found.lastTimestamp)), and "
+                    + "no coordinator knows of it",
+                effect: "consumers with isolation.level=read_committed stand still there, and "
+                    + "compaction does",
+                remedy: "abort it",
+                command: "martlet transactions abort --topic \(found.partition.topic) --partition "
+                    + "\(found.partition.partition) --start-offset \(found.start) \(connection)")
+        }
+    }
+}
+
+extension Int64 {
+    /// Returns the product, or `.max` on overflow.
+    fileprivate func multipliedOrMax(by factor: Int64) -> Int64 {
+        let (product, overflows) = multipliedReportingOverflow(by: factor)
+        return overflows ? .max : product
+    }
+}

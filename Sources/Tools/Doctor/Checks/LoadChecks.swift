@@ -1,0 +1,111 @@
+import KafkaWire
+import ToolSupport
+
+/// Checks of how load is distributed.
+extension ClusterPicture {
+    /// The maximum ratio of a broker's load to the mean.
+    private static let tolerance = 1.3
+    /// The leader count difference below which skew is ignored.
+    private static let fewLeaders: Int64 = 5
+    /// The record count below which skew may be due to chance.
+    private static let fewRecords: Int64 = 10_000
+
+    /// Returns the most loaded of the brokers that are far above the mean.
+    ///
+    /// - Parameter slack: the amount by which a broker may always exceed the mean.
+    private func overloaded(
+        _ amounts: [Int32: Int64], slack: (Int32) -> Int64
+    ) -> (id: Int32, amount: Int64, mean: Int64)? {
+        guard amounts.count > 1 else { return nil }
+        let mean = amounts.values.reduce(0, +) / Int64(amounts.count)
+        let found = amounts.filter { id, amount in
+            Double(amount) > Double(mean) * Self.tolerance && amount - mean >= slack(id)
+        }
+        return found.max { ($0.value, $1.key) < ($1.value, $0.key) }.map {
+            ($0.key, $0.value, mean)
+        }
+    }
+
+    func leaderSkew() -> [Finding] {
+        let ids = brokers.filter { $0.reach != .isAway }.map(\.id)
+        func counts(_ leader: (Partition) -> Int32?) -> [Int32: Int64] {
+            var counts = Dictionary(uniqueKeysWithValues: ids.map { ($0, Int64(0)) })
+            for id in now.partitions.values.compactMap(leader) { counts[id]? += 1 }
+            return counts
+        }
+        let slack: (Int32) -> Int64 = { _ in Self.fewLeaders }
+        guard let found = overloaded(counts(\.rightfulLeader), slack: slack) else { return [] }
+        let isPlanned = overloaded(counts(\.replicas.first), slack: slack) != nil
+        return [
+            Finding(
+                subject: "broker \(found.id)",
+                cause:
+                    "it leads \(found.amount) partitions, where \(found.mean) would be its share",
+                effect: "it does more of the work than the others",
+                remedy: isPlanned
+                    ? "spread the preferred leaders" : "have the preferred replicas lead again",
+                command: isPlanned
+                    ? "martlet rebalance execute \(connection)"
+                    : "martlet leader-election --election-type preferred --all-topic-partitions "
+                        + connection)
+        ]
+    }
+
+    func byteSkew() -> [Finding] {
+        let holders = answering.filter { !$0.directories.isEmpty }
+        let amounts = Dictionary(uniqueKeysWithValues: holders.map { ($0.id, $0.bytes) })
+        // Ignore differences below 1% of a broker's disk capacity.
+        let slack = Dictionary(
+            uniqueKeysWithValues: holders.map { broker in
+                let sizes = broker.directories.values.map { $0.totalBytes ?? 0 }
+                return (broker.id, max(1 << 20, sizes.reduce(0, +) / 100))
+            })
+        guard holders.count == brokers.count,
+            let found = overloaded(amounts, slack: { slack[$0] ?? 0 })
+        else { return [] }
+        return [
+            Finding(
+                subject: "broker \(found.id)",
+                cause:
+                    "it holds \(Words.bytes(found.amount)), where \(Words.bytes(found.mean)) would "
+                    + "be its share",
+                effect: "its disk is full before the others'",
+                remedy: "even the brokers",
+                command: "martlet rebalance execute \(connection)")
+        ]
+    }
+
+    func hotPartitions() -> [Finding] {
+        Dictionary(grouping: now.partitions, by: \.key.topic).sorted { $0.key < $1.key }
+            .compactMap { name, partitions in
+                guard partitions.count > 1, topics[name]?.isInternal != true else { return nil }
+                let counts = partitions.map { id, partition in
+                    (id: id, records: (partition.end ?? 0) - (partition.start ?? 0))
+                }
+                let total = counts.reduce(0) { $0 + $1.records }
+                guard total >= Self.fewRecords,
+                    let most = counts.max(by: { ($0.records, $1.id) < ($1.records, $0.id) }),
+                    most.records > total / 2,
+                    most.records * Int64(partitions.count) >= 2 * total
+                else { return nil }
+                return Finding(
+                    subject: "topic \(name)",
+                    cause: "\(Words.percent(most.records, of: total)) of its records are in "
+                        + "partition \(most.id.partition) of \(partitions.count)",
+                    effect: "one broker and one consumer do the work of all",
+                    remedy: "look at the keys: more of them, or none, spread the records",
+                    command: "martlet console-consumer --topic \(Words.quoted(name)) --partition "
+                        + "\(most.id.partition) --offset \(max(0, most.records - 20)) "
+                        + "--max-messages 20 --formatter-property print.key=true \(connection)")
+            }
+    }
+}
+
+extension ClusterPicture.Partition {
+    /// The current leader, or the preferred replica if it is out of the ISR and so cannot be
+    /// elected now.
+    fileprivate var rightfulLeader: Int32? {
+        guard let preferred = replicas.first, !inSync.contains(preferred) else { return leader }
+        return preferred
+    }
+}

@@ -1,0 +1,173 @@
+import KafkaWire
+import ToolSupport
+
+/// Checks of topics and their replicas.
+extension ClusterPicture {
+    /// The partitions of each topic, in order.
+    private var partitionsByTopic: [(topic: String, partitions: [(number: Int32, Partition)])] {
+        Dictionary(grouping: now.partitions, by: \.key.topic).sorted { $0.key < $1.key }.map {
+            ($0.key, $0.value.map { ($0.key.partition, $0.value) }.sorted { $0.0 < $1.0 })
+        }
+    }
+
+    func leaderlessPartitions() -> [Finding] {
+        partitionsByTopic.compactMap { topic, partitions in
+            let orphans = partitions.filter { $0.1.leader == nil }
+            guard let first = orphans.first else { return nil }
+            let holders = Set(orphans.flatMap(\.1.replicas)).sorted()
+            return Finding(
+                subject: "topic \(topic)",
+                cause: "\(Words.count(orphans.count, "partition")) of \(partitions.count) "
+                    + "without a leader, the first is \(first.number)",
+                effect: "nobody reads or writes them",
+                remedy: "start the brokers that hold them: \(Words.list(holders))",
+                command: "martlet topics --describe --unavailable-partitions \(connection)")
+        }
+    }
+
+    func minimumsOutOfReach() -> [Finding] {
+        partitionsByTopic.compactMap { name, partitions in
+            let minimum = topics[name]?.minInSyncReplicas ?? 1
+            let fewest = partitions.map(\.1.replicas.count).min() ?? 0
+            guard fewest > 0, minimum > fewest else { return nil }
+            return Finding(
+                subject: "topic \(name)",
+                cause: "min.insync.replicas is \(minimum), and it has "
+                    + Words.count(fewest, "replica"),
+                effect: "writes with acks=all are refused (NOT_ENOUGH_REPLICAS)",
+                remedy: "ask for fewer than there are, or give it more replicas",
+                command: alter("topics", name, "min.insync.replicas=\(max(1, fewest - 1))"))
+        }
+    }
+
+    func singleReplicas() -> [Finding] {
+        guard brokers.count > 1 else { return [] }
+        return partitionsByTopic.compactMap { name, partitions in
+            let single = partitions.filter { $0.1.replicas.count == 1 }
+            guard !single.isEmpty else { return nil }
+            return Finding(
+                subject: "topic \(name)",
+                cause: "\(Words.count(single.count, "partition")) of \(partitions.count) with one "
+                    + "replica",
+                effect: Self.lossEffect(name),
+                remedy: "give it more replicas",
+                command: moreReplicas(name, single))
+        }
+    }
+
+    private static func lossEffect(_ topic: String) -> String {
+        switch topic {
+        case "__consumer_offsets":
+            "while one broker is away, groups can neither read on nor commit; with its disk go "
+                + "their offsets"
+        case "__transaction_state":
+            "while one broker is away, transactional producers stand still"
+        default: "while one broker is away, part of it is; with its disk go the records"
+        }
+    }
+
+    /// Returns a command that adds replicas of these partitions on the brokers following their
+    /// current one.
+    private func moreReplicas(_ topic: String, _ partitions: [(number: Int32, Partition)]) -> String
+    {
+        let ids = brokers.filter { $0.reach != .isAway }.map(\.id)
+        let moved = partitions.map { number, partition in
+            let first = partition.replicas[0]
+            let place = ids.firstIndex(of: first) ?? 0
+            let others = (ids[place...] + ids[..<place]).filter { $0 != first }
+            // Rotate by partition number, to spread the new replicas over all other brokers.
+            let turn = others.isEmpty ? 0 : Int(number) % others.count
+            let replicas = [first] + (others[turn...] + others[..<turn]).prefix(2)
+            return JSON.object([
+                ("topic", .string(topic)), ("partition", .integer(Int64(number))),
+                ("replicas", .array(replicas.map { .integer(Int64($0)) })),
+            ])
+        }
+        let plan = JSON.object([("version", .integer(1)), ("partitions", .array(moved))])
+        return "echo '\(plan.text)' | martlet reassign-partitions --execute "
+            + "--reassignment-json-file /dev/stdin \(connection)"
+    }
+
+    func uncleanElections() -> [Finding] {
+        let key = "unclean.leader.election.enable"
+        let effect =
+            "when no replica in sync is left, one that lacks acknowledged records leads: they "
+            + "are lost"
+        let remedy = "forbid it; elect such a leader by hand when you must"
+        let allowing = answering.filter { $0.settings[key] == "true" }.map(\.id)
+        var findings: [Finding] = []
+        if !allowing.isEmpty {
+            findings.append(
+                Finding(
+                    subject: "cluster", cause: "\(key) is true on \(Words.brokers(allowing))",
+                    effect: effect, remedy: remedy,
+                    command: "martlet configs --alter --entity-type brokers --entity-default "
+                        + "--add-config \(key)=false \(connection)"))
+        }
+        for (name, topic) in topics.sorted(by: { $0.key < $1.key })
+        where topic.allowsUncleanElections {
+            findings.append(
+                Finding(
+                    subject: "topic \(name)", cause: "\(key) is true", effect: effect,
+                    remedy: remedy, command: alter("topics", name, "\(key)=false")))
+        }
+        return findings
+    }
+
+    func laggingReplicas() -> [Finding] {
+        let away = Set(brokers.filter { $0.reach == .isAway }.map(\.id))
+        var behind: [Int32: [TopicPartition]] = [:]
+        for (id, partition) in now.partitions where partition.leader != nil {
+            for replica in partition.replicas
+            where !away.contains(replica) && isStuck(replica, of: id, partition) {
+                behind[replica, default: []].append(id)
+            }
+        }
+        return behind.sorted { $0.key < $1.key }.map { broker, partitions in
+            let missing = partitions.reduce(0) {
+                $0 + (now.partitions[$1]?.missing[broker] ?? 0)
+            }
+            let throttle = throttle(of: broker)
+            return Finding(
+                subject: "broker \(broker)",
+                cause: "\(Words.count(partitions.count, "replica")) out of sync for \(interval) "
+                    + "and more, \(Words.bytes(missing)) behind; \(partitions.sorted()[0]) "
+                    + "among them",
+                effect: "with one more broker away, writes with acks=all may be refused",
+                remedy: throttle.map { "lift its throttle of \($0) bytes/s" }
+                    ?? "its log says why it does not follow",
+                command: throttle.map { _ in
+                    "martlet configs --alter --entity-type brokers --entity-name \(broker) "
+                        + "--delete-config \(Self.throttleKey) \(connection)"
+                })
+        }
+    }
+
+    private static let throttleKey = "follower.replication.throttled.rate"
+
+    /// Returns a broker's follower replication throttle in bytes per second, or `nil` if it is
+    /// unthrottled.
+    private func throttle(of broker: Int32) -> Int64? {
+        let text = brokers.first { $0.id == broker }?.settings[Self.throttleKey]
+        return text.flatMap { Int64($0) }.flatMap { $0 == .max ? nil : $0 }
+    }
+
+    /// Returns whether a replica was out of sync in both samples and reduced its lag by less than a
+    /// tenth.
+    private func isStuck(_ replica: Int32, of id: TopicPartition, _ partition: Partition) -> Bool {
+        guard let earlier = before?.partitions[id], earlier.replicas.contains(replica),
+            !earlier.inSync.contains(replica), !partition.inSync.contains(replica)
+        else { return false }
+        guard let then = earlier.missing[replica], let now = partition.missing[replica], then > 0
+        else {
+            return true
+        }
+        return now > then - then / 10
+    }
+
+    /// Returns the command that sets a config.
+    func alter(_ type: String, _ name: String, _ config: String) -> String {
+        "martlet configs --alter --entity-type \(type) --entity-name \(Words.quoted(name)) "
+            + "--add-config \(config) \(connection)"
+    }
+}

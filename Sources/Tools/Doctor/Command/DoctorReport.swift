@@ -1,0 +1,94 @@
+import ToolSupport
+
+/// The findings of the checks for a `ClusterPicture`, as text and as JSON.
+struct DoctorReport {
+    private let picture: ClusterPicture
+    let findings: [(check: String, finding: Finding)]
+
+    init(_ picture: ClusterPicture, checks: [Check] = Check.all) {
+        self.picture = picture
+        findings = checks.flatMap { check in check.find(picture).map { (check.name, $0) } }
+    }
+
+    /// Returns the names of the checks affected by a gap.
+    private func checks(_ gap: ClusterPicture.Gap) -> [String] {
+        Check.all.filter { $0.source == gap.source }.map(\.name)
+    }
+
+    // MARK: Text
+
+    /// The maximum number of findings printed in full per check.
+    static let shown = 5
+
+    var text: String {
+        var text = ""
+        for (name, some) in byCheck {
+            for finding in some.prefix(Self.shown) { text += block(name, finding) + "\n" }
+            if some.count > Self.shown {
+                text += "\(name): \(some.count - Self.shown) more like these; --json has all\n\n"
+            }
+        }
+        for gap in picture.gaps {
+            let subject = gap.subject.isEmpty ? "" : " of \(gap.subject)"
+            text +=
+                "not checked: \(checks(gap).joined(separator: ", "))\(subject), since "
+                + "\(gap.reason)\n"
+        }
+        let brokers = Words.count(picture.brokers.count, "broker")
+        let topics = Words.count(picture.topics.count, "topic")
+        let groups = Words.count(picture.now.groups.count, "group")
+        let seen = "\(brokers), \(topics), \(groups)"
+        return text + (findings.isEmpty ? "Nothing found" : Words.count(findings.count, "finding"))
+            + " in \(seen).\n"
+    }
+
+    /// The findings grouped by check, in check order.
+    private var byCheck: [(name: String, findings: [Finding])] {
+        var all: [(name: String, findings: [Finding])] = []
+        for (name, finding) in findings {
+            if all.last?.name == name {
+                all[all.count - 1].findings.append(finding)
+            } else {
+                all.append((name, [finding]))
+            }
+        }
+        return all
+    }
+
+    private func block(_ name: String, _ finding: Finding) -> String {
+        var lines = [
+            "\(finding.subject): \(finding.cause) [\(name)]", "  effect: \(finding.effect)",
+            "  remedy: \(finding.remedy)",
+        ]
+        if let command = finding.command { lines.append("    \(command)") }
+        return lines.joined(separator: "\n") + "\n"
+    }
+
+    // MARK: JSON
+
+    var json: JSON {
+        .object([
+            ("healthy", .bool(findings.isEmpty)),
+            ("findings", .array(findings.map { json($0.finding, $0.check) })),
+            (
+                "notChecked",
+                .array(
+                    picture.gaps.map { gap in
+                        .object([
+                            ("checks", .array(checks(gap).map(JSON.string))),
+                            ("subject", .string(gap.subject)), ("reason", .string(gap.reason)),
+                        ])
+                    })
+            ),
+        ])
+    }
+
+    private func json(_ finding: Finding, _ check: String) -> JSON {
+        .object([
+            ("check", .string(check)), ("subject", .string(finding.subject)),
+            ("cause", .string(finding.cause)), ("effect", .string(finding.effect)),
+            ("remedy", .string(finding.remedy)),
+            ("command", finding.command.map(JSON.string) ?? .null),
+        ])
+    }
+}

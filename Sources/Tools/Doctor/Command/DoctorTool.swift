@@ -1,0 +1,52 @@
+import MartletClient
+import ToolSupport
+
+/// `martlet doctor`: diagnoses current and impending problems in a cluster.
+enum DoctorTool: Tool {
+    static let name = "doctor"
+    static let summary =
+        "Look at a cluster for what is wrong or will be, with the cause, the effect and the "
+        + "command that mends it (Martlet only)."
+    /// Exit code 1 means that there are findings.
+    static let failureCode: Int32 = 2
+    static let options: [OptionSpec] =
+        ClientOptions.specs + [
+            MetricsOption.spec,
+            .value(
+                "--seconds", label: "number",
+                help: "Time between two looks, where one does not tell: at lags, at replicas out "
+                    + "of sync.", default: "6"),
+            .json,
+        ]
+
+    static func run(_ invocation: Invocation, _ console: Console) throws -> Int32 {
+        let options = invocation.options
+        let seconds = try options.integer("--seconds", 1...3600) ?? 6
+        let metrics = try MetricsOption.addresses(options)
+        let file = options.value("--command-config")
+        let properties = try file.map { try ClientOptions.properties($0) } ?? [:]
+        // A node that does not respond within this timeout is reported as a finding.
+        let cluster = try AdminSession(options, id: name, timeout: 10_000)
+        defer { cluster.close() }
+        let queries = PictureQueries(
+            session: CautiousSession(cluster), connection: try connection(options),
+            metrics: metrics,
+            usesTLS: properties["security.protocol"]?.uppercased().hasSuffix("SSL") == true,
+            interval: seconds * 1000)
+        let report = DoctorReport(
+            try queries.picture {
+                if console.showsProgress { console.error("Looking again in \(seconds) s ...") }
+            })
+        console.write(options.has("--json") ? report.json.text + "\n" : report.text)
+        return report.findings.isEmpty ? 0 : 1
+    }
+
+    /// Returns the connection options to include in suggested commands.
+    private static func connection(_ options: ParsedOptions) throws(Failure) -> String {
+        let given = ["--bootstrap-server", "--command-config"].compactMap { name in
+            options.value(name).map { "\(name) \(Words.quoted($0))" }
+        }
+        _ = try options.required("--bootstrap-server")
+        return given.joined(separator: " ")
+    }
+}

@@ -1,0 +1,129 @@
+import KafkaConfig
+import KafkaProtocol
+import MartletClient
+import ToolSupport
+
+/// Queries each broker's identity and configuration.
+struct BrokerQueries {
+    let session: CautiousSession
+    let clusterID: String
+
+    /// Probes the brokers at their advertised addresses.
+    func brokers(_ nodes: [ClusterDescription.Node]) -> [ClusterPicture.Broker] {
+        let asked = nodes.filter { !$0.isFenced && HostNames.isKnown($0.address.host) }
+        let resources = asked.map { ConfigResource.broker($0.id) }
+        let configs = session.ask(.settings) {
+            try await $0.describeConfigs(resources, includingSynonyms: true)
+        }
+        return nodes.map { node in
+            var broker = ClusterPicture.Broker(
+                id: node.id.rawValue, address: node.address.description)
+            if node.isFenced {
+                broker.reach = .isAway
+            } else if !asked.contains(node) {
+                broker.reach = .unknownHost
+            } else {
+                switch configs?[.broker(node.id)] {
+                case .success(let entries)?:
+                    broker.reach = whoAnswers(for: node.id)
+                    broker.take(entries)
+                case .failure(let error)?: broker.reach = reach(error, node.id)
+                case nil: break
+                }
+            }
+            return broker
+        }
+    }
+
+    /// Classifies a broker's reachability from the error of a request to its address.
+    private func reach(_ error: ClientError, _ id: BrokerID) -> ClusterPicture.Broker.Reach {
+        switch error {
+        // A broker rejects requests for another broker's configs.
+        case .broker(.invalidRequest, _): return .leadsElsewhere("another broker of the cluster")
+        case .disconnected(let reason): return .refuses(reason)
+        case .timedOut: return .refuses("no answer in time")
+        default:
+            session.note(.settings, "broker \(id)", error.cause)
+            return .answers
+        }
+    }
+
+    /// Checks whether the broker at this ID's address belongs to this cluster.
+    private func whoAnswers(for id: BrokerID) -> ClusterPicture.Broker.Reach {
+        let answer = session.ask(.settings, "broker \(id)") {
+            try await $0.send(DescribeClusterRequest(), to: .broker(id)).response
+        }
+        guard let answer, answer.errorCode == 0, answer.clusterID != clusterID else {
+            return .answers
+        }
+        return .leadsElsewhere("a broker of another cluster, \(answer.clusterID)")
+    }
+}
+
+extension ClusterPicture.Broker {
+    /// Records the broker's configs.
+    fileprivate mutating func take(_ entries: [ConfigEntry]) {
+        for entry in entries { settings[entry.name] = entry.value }
+        // Skip Apache Kafka nodes: they have none of Martlet's keys and implement their own.
+        guard settings["martlet.durability"] != nil else { return }
+        let given = entries.filter { entry in
+            entry.synonyms.contains { $0.name == entry.name && $0.source == .staticBroker }
+        }
+        let kinds = ConfigKeyKinds(
+            Dictionary(given.map { ($0.name, $0.value ?? "") }, uniquingKeysWith: { $1 }))
+        unknownSettings = kinds.unknown
+        idleSettings = kinds.withoutEffect(implemented: ImplementedKeys.all)
+    }
+}
+
+extension NodeMeasures {
+    /// Fetches a broker's metrics over HTTP, from `address` or else from its configured listener.
+    static func ask(
+        _ broker: ClusterPicture.Broker, at address: BrokerAddress?
+    ) throws(MetricsQuery.Refusal) -> NodeMeasures {
+        let address = if let address { address } else { try listener(of: broker) }
+        let begin = Clocks.wall
+        let text = try MetricsQuery.text(address)
+        let measures = NodeMeasures(text, asked: begin...max(begin, Clocks.wall))
+        guard measures.isOf(broker) else {
+            let who = measures.brokerID.map { "broker \($0) at \(measures.address ?? "?")" }
+            throw .init(reason: "\(address) answers for \(who ?? "something else")")
+        }
+        return measures
+    }
+
+    /// Returns the address of a broker's HTTP listener, according to its configs.
+    static func listener(
+        of broker: ClusterPicture.Broker
+    ) throws(MetricsQuery.Refusal) -> BrokerAddress {
+        guard let setting = broker.settings["martlet.admin.listener"] else {
+            throw .init(reason: "it is no node of Martlet")
+        }
+        guard let listener = try? BrokerAddress.list(setting).first,
+            let own = try? BrokerAddress.list(broker.address).first
+        else { throw .init(reason: "it has no HTTP listener (martlet.admin.listener is empty)") }
+        if ["0.0.0.0", "::"].contains(listener.host) {
+            return BrokerAddress(host: own.host, port: listener.port)
+        }
+        let isLoopback =
+            listener.host == "localhost" || listener.host == "::1"
+            || listener.host.hasPrefix("127.")
+        guard !isLoopback || HostNames.isLocal(own.host) else {
+            throw .init(
+                reason: "its HTTP listener \(listener) takes connections of its own machine alone: "
+                    + "run this there, or name a tunnel with --metrics \(broker.id)=HOST:PORT")
+        }
+        return listener
+    }
+
+    /// Returns whether these metrics belong to the broker, and not to another node on the same
+    /// machine.
+    private func isOf(_ broker: ClusterPicture.Broker) -> Bool {
+        let known = [
+            broker.address, broker.settings["listeners"], broker.settings["advertised.listeners"],
+        ]
+        let ports = known.compactMap(\.self).flatMap { $0.split(separator: ",") }
+            .map { $0.split(separator: ":").last }
+        return brokerID == broker.id && ports.contains(address?.split(separator: ":").last)
+    }
+}

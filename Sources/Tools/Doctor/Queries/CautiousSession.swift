@@ -1,0 +1,45 @@
+import MartletClient
+import ToolSupport
+
+/// An admin session that tolerates partial failures: it records each failed query as a gap and
+/// continues.
+final class CautiousSession {
+    let cluster: AdminSession
+    private(set) var gaps: [ClusterPicture.Gap] = []
+
+    init(_ cluster: AdminSession) { self.cluster = cluster }
+
+    /// Records a gap, at most once per source and subject.
+    func note(_ source: ClusterPicture.Source, _ subject: String, _ reason: String) {
+        guard !gaps.contains(where: { $0.source == source && $0.subject == subject }) else {
+            return
+        }
+        gaps.append(.init(source: source, subject: subject, reason: reason))
+    }
+
+    /// Runs `body` with the admin client. On failure, records a gap and returns `nil`.
+    func ask<Value: Sendable>(
+        _ source: ClusterPicture.Source, _ subject: String = "",
+        _ body: @escaping @Sendable (Admin) async throws -> Value
+    ) -> Value? {
+        do { return try cluster.ask(body) } catch {
+            note(source, subject, error.cause)
+            return nil
+        }
+    }
+
+    /// Returns the successful results, and records a gap for each failure.
+    func found<Key: Comparable, Value>(
+        _ source: ClusterPicture.Source, _ results: [Key: Result<Value, ClientError>]?,
+        _ subject: (Key) -> String
+    ) -> [Key: Value] {
+        var found: [Key: Value] = [:]
+        for (key, result) in (results ?? [:]).sorted(by: { $0.key < $1.key }) {
+            switch result {
+            case .success(let value): found[key] = value
+            case .failure(let error): note(source, subject(key), error.cause)
+            }
+        }
+        return found
+    }
+}

@@ -1,0 +1,37 @@
+import MartletClient
+import ToolSupport
+
+/// Queries the high watermark samples of the brokers' HTTP listeners.
+package enum LogTimeQuery {
+    /// Returns when the high watermark passed `offset`, in milliseconds since 1970, if any broker
+    /// knows.
+    ///
+    /// - Parameters:
+    ///   - listeners: HTTP addresses by broker ID, which override the configured ones.
+    ///   - failed: called with the ID of each broker that cannot be queried, and the reason.
+    package static func readableSince(
+        _ partition: TopicPartition, offset: Int64, cluster: AdminSession,
+        listeners: [Int32: BrokerAddress], failed: (Int32, String) -> Void
+    ) -> Int64? {
+        guard let found = try? cluster.ask({ try await $0.describeCluster() }) else { return nil }
+        let brokers = BrokerQueries(
+            session: CautiousSession(cluster), clusterID: found.clusterID
+        ).brokers(found.nodes)
+        let path = "/log-time/\(partition.topic)/\(partition.partition)/\(offset)"
+        for broker in brokers where broker.reach == .answers {
+            do throws(MetricsQuery.Refusal) {
+                let address =
+                    if let known = listeners[broker.id] { known } else {
+                        try NodeMeasures.listener(of: broker)
+                    }
+                let response = try? JSONParser.parse(try MetricsQuery.text(address, path))
+                // The port may belong to another node on the same machine.
+                guard response?["clusterId"]?.stringValue == found.clusterID else { continue }
+                if let time = response?["readableSinceMs"]?.integerValue { return time }
+            } catch {
+                failed(broker.id, error.reason)
+            }
+        }
+        return nil
+    }
+}

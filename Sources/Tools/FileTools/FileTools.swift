@@ -1,0 +1,11 @@
+import ToolSupport
+
+extension ToolGroup {
+    /// The tools that work on local files and need no running node.
+    package static let files = ToolGroup(
+        "Work with local files",
+        [
+            StorageTool.self, SecureTool.self, DumpLogTool.self, MetadataShellTool.self,
+            CheckHistoryTool.self,
+        ])
+}

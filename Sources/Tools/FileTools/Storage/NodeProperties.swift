@@ -1,0 +1,75 @@
+import Foundation
+import KafkaConfig
+import ToolSupport
+
+/// The settings in a node's `server.properties` that `storage` needs.
+package struct NodeProperties: Equatable {
+    var nodeID: Int32
+    /// `broker`, `controller` or both.
+    var roles: [String]
+    /// All log directories, including the metadata directory, sorted.
+    package var directories: [String]
+    /// The directory of the metadata log.
+    package var metadataDirectory: String
+    /// `controller.quorum.voters`: a static quorum.
+    package var staticVoters: String
+    /// The first of `controller.listener.names`.
+    var controllerListener: String
+    /// This controller's address; `nil` if the file does not specify one.
+    var controllerAddress: (host: String, port: UInt16)?
+    /// `unstable.feature.versions.enable`
+    var allowsUnstable: Bool
+
+    package var isController: Bool { roles.contains("controller") }
+
+    package static func == (a: NodeProperties, b: NodeProperties) -> Bool {
+        a.nodeID == b.nodeID && a.roles == b.roles && a.directories == b.directories
+            && a.metadataDirectory == b.metadataDirectory
+    }
+
+    /// Reads the file with environment overrides, as the node does. Throws `Failure` naming a
+    /// missing or invalid key.
+    package init(
+        file: String, environment: [String: String] = ProcessInfo.processInfo.environment
+    ) throws {
+        try self.init(try ProvidedFiles.serverProperties(file, environment), file)
+    }
+
+    /// Parses the properties of the file `name`.
+    package init(_ properties: [String: String], _ name: String) throws(Failure) {
+        func list(_ key: String) -> [String] {
+            (properties[key] ?? "").split(separator: ",").map { String($0).trimmed }
+                .filter { !$0.isEmpty }
+        }
+        let idText = properties["node.id"] ?? properties["broker.id"]
+        guard let nodeID = idText.flatMap({ Int32($0.trimmed) }), nodeID >= 0 else {
+            throw Failure(
+                "\(name) has no usable node.id.", remedy: "Set node.id to a number of 0 or more.")
+        }
+        self.nodeID = nodeID
+        roles = list("process.roles")
+        var found = list("log.dirs")
+        if found.isEmpty { found = list("log.dir") }
+        if found.isEmpty { found = ["/tmp/kafka-logs"] }
+        metadataDirectory = properties["metadata.log.dir"]?.trimmed ?? found[0]
+        directories = Set(found + [metadataDirectory]).sorted()
+        staticVoters = properties["controller.quorum.voters"]?.trimmed ?? ""
+        controllerListener = list("controller.listener.names").first ?? ""
+        allowsUnstable =
+            ConfigSet(properties).value("unstable.feature.versions.enable") == .boolean(true)
+        let prefix = controllerListener.uppercased() + "://"
+        let listeners = list("advertised.listeners") + list("listeners")
+        controllerAddress =
+            listeners.lazy.filter { $0.uppercased().hasPrefix(prefix) }
+            .compactMap { Self.address($0.dropFirst(prefix.count)) }.first
+    }
+
+    private static func address(_ text: Substring) -> (host: String, port: UInt16)? {
+        guard let colon = text.lastIndex(of: ":"),
+            let port = UInt16(text[text.index(after: colon)...])
+        else { return nil }
+        var host = text[..<colon]
+        if host.first == "[", host.last == "]" { host = host.dropFirst().dropLast() }
+        return (host.isEmpty ? "localhost" : String(host), port)
+    }
+}

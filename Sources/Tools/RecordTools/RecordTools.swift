@@ -1,0 +1,11 @@
+import ToolSupport
+
+extension ToolGroup {
+    /// The tools that produce, consume and inspect records.
+    package static let records = ToolGroup(
+        "Produce, consume and inspect records",
+        [
+            ConsoleProducerTool.self, ConsoleConsumerTool.self, ProducerPerformanceTool.self,
+            ConsumerPerformanceTool.self, ReplicaVerificationTool.self, TraceTool.self,
+        ])
+}

@@ -1,0 +1,116 @@
+import CProcessCalls
+import CThreadCalls
+import Foundation
+import HTTPServer
+import KafkaConfig
+import Logging
+import NIOCore
+import ProcessSignals
+import ToolSupport
+
+/// A service that a node runs in a child process, so that no fault in it can stop the broker
+/// (ADR 28). A value holds the service's settings: the node encodes it, and the child runs it.
+package protocol AddOn: Codable, Sendable {
+    /// The child's subcommand, which `ps` shows and `martlet help` does not.
+    static var command: String { get }
+    /// Names the add-on in log messages: `the gateway`.
+    static var name: String { get }
+    /// The add-on's logger, and the prefix of its config keys: `martlet.gateway`.
+    static var label: String { get }
+    /// A child that has run this long resets the restart backoff.
+    static var stableAfter: Duration { get }
+
+    /// Runs in the child. Starts the service, and returns the function that stops it.
+    func start() throws -> @Sendable () async -> Void
+}
+
+/// Everything that the node sends to a child.
+private struct ChildInput<Settings: AddOn>: Codable {
+    var settings: Settings
+    var parent: pid_t
+    var memoryMax: Int
+    var logFormat: String?
+}
+
+extension AddOn {
+    /// The config key of the child's memory limit.
+    package static var memoryKey: String { label + ".memory.max" }
+
+    /// Runs in the node. Starts supervising a child with these settings.
+    ///
+    /// - Parameter listener: a socket for the child to accept connections from.
+    package func supervise(_ config: BrokerConfig, listener: BoundSocket? = nil) throws
+        -> Supervisor
+    {
+        let input = ChildInput(
+            settings: self, parent: getpid(), memoryMax: Int(config.number(Self.memoryKey)),
+            logFormat: config.text("martlet.log.format"))
+        let job = Supervisor.Job(
+            name: Self.name, command: Self.command,
+            input: { Array(try JSONEncoder().encode(input)) },
+            listener: listener, memoryMax: input.memoryMax, memoryKey: Self.memoryKey,
+            stableAfter: Self.stableAfter)
+        return try Supervisor(job, log: Logger(label: Self.label))
+    }
+
+    /// The child's entry point. Returns its exit code.
+    package static func runInChild(_ console: Console) -> Int32 {
+        let input: ChildInput<Self>
+        do {
+            let channel = FileHandle(fileDescriptor: Int32(MT_CHANNEL_DESCRIPTOR))
+            input = try JSONDecoder().decode(
+                ChildInput<Self>.self, from: try channel.readToEnd() ?? Data())
+        } catch {
+            console.error("'martlet \(command)' is started by a node. Run 'martlet server'.")
+            return 1
+        }
+        guard mt_exit_with_parent(input.parent, label) == 0 else {
+            return 1
+        }
+        LoggingSystem.bootstrap(format: input.logFormat)
+        let log = Logger(label: label)
+        yieldToBroker(log)
+        limitMemory(to: input.memoryMax, log)
+        // The watch is never cancelled: Ctrl-C reaches the child too, and the node's SIGTERM that
+        // follows must not interrupt its shutdown.
+        let stopRequested = DispatchSemaphore(value: 0)
+        _ = TerminationWatch { stopRequested.signal() }
+        do {
+            let stop = try input.settings.start()
+            stopRequested.wait()
+            blocking { await stop() }
+            return 0
+        } catch {
+            log.error("\(name) failed to start: \(error)")
+            return 1
+        }
+    }
+
+    /// The supervisor checks the child's memory at intervals. These two measures cover a child that
+    /// allocates faster than that, and a machine or container that runs out of memory first.
+    private static func limitMemory(to bytes: Int, _ log: Logger) {
+        let maxThreads = 4 * System.coreCount + 128
+        let error = mt_limit_memory(UInt64(bytes), UInt64(maxThreads))
+        if error != 0 {
+            let reason = String(cString: strerror(error))
+            log.warning("cannot limit the memory of \(name): \(reason)")
+        }
+        let score = open("/proc/self/oom_score_adj", O_WRONLY | O_CLOEXEC)
+        defer { if score >= 0 { close(score) } }
+        if score < 0 || write(score, "1000", 4) < 0 {
+            let reason = String(cString: strerror(errno))
+            log.warning("cannot make \(name) the first choice of the OOM killer: \(reason)")
+        }
+    }
+}
+
+/// Lowers this process's priority, so that a broker on the same cores is scheduled first (ADR 22).
+/// Call it before other threads are started: they inherit the setting.
+package func yieldToBroker(_ log: Logger) {
+    // Beside a thread that never sleeps, a niceness of 5 leaves a quarter of the core. A thread
+    // that wakes preempts one whose time slice is longer than its own.
+    let error = mt_schedule_thread(5, 10_000_000)
+    guard error != 0 else { return }
+    let reason = String(cString: strerror(error))
+    log.warning("cannot lower the priority of this process: \(reason)")
+}

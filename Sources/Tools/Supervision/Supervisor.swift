@@ -1,0 +1,137 @@
+import ConnectWorkerCore
+import Foundation
+import HTTPServer
+import Logging
+import NIOCore
+
+/// Runs one add-on in a child process, and restarts it with backoff whenever it exits or exceeds
+/// its memory limit (ADR 28). A thread of its own does all the work, so the node never waits for a
+/// child.
+package final class Supervisor: Sendable {
+    /// What to run, and within which limits.
+    struct Job: Sendable {
+        /// Names the add-on in log messages: `the gateway`.
+        var name: String
+        /// The subcommand that runs it.
+        var command: String
+        /// Returns the child's input. It is called for each start.
+        var input: @Sendable () throws -> [UInt8]
+        /// A socket that the child accepts connections from. The first child starts only once a
+        /// client has connected, and clients wait in the socket's backlog during a restart.
+        var listener: BoundSocket?
+        /// Bytes of memory above which the child is killed.
+        var memoryMax: Int
+        /// The config key that sets `memoryMax`.
+        var memoryKey: String
+        /// A child that has run this long resets the backoff.
+        var stableAfter: Duration
+    }
+
+    /// How often a running child's memory is checked, in milliseconds.
+    private static let memoryCheckIntervalMs: Int32 = 100
+    /// The longest delay before a restart, in milliseconds.
+    private static let maxBackoffMs: Int64 = 10_000
+    /// How long a child may take to stop before it is killed, in milliseconds.
+    private static let stopTimeoutMs: Int32 = 45_000
+
+    private let job: Job
+    private let log: Logger
+    /// A pipe. Closing its write end requests the stop.
+    private let stopPipe: (read: Int32, write: Int32)
+    private let finished = DispatchSemaphore(value: 0)
+
+    /// Starts supervising.
+    init(_ job: Job, log: Logger) throws(IOError) {
+        var ends: [Int32] = [-1, -1]
+        guard pipe(&ends) == 0 else { throw IOError(errnoCode: errno, reason: "pipe") }
+        self.job = job
+        self.log = log
+        stopPipe = (ends[0], ends[1])
+        // If the node was started with SIGCHLD ignored, children would leave no exit status.
+        signal(SIGCHLD, SIG_DFL)
+        let thread = Thread { [self] in
+            supervise()
+            close(stopPipe.read)
+            finished.signal()
+        }
+        thread.name = "supervisor"
+        thread.start()
+    }
+
+    /// Stops the children of all `supervisors` at the same time, and returns once they have exited.
+    package static func stop(_ supervisors: [Supervisor]) {
+        for supervisor in supervisors { close(supervisor.stopPipe.write) }
+        for supervisor in supervisors { supervisor.finished.wait() }
+    }
+
+    private func supervise() {
+        if let listener = job.listener?.descriptor {
+            guard wait(for: listener, Int16(POLLIN), timeoutMs: -1) == .ready else { return }
+        }
+        var delays = RetryDelays(longest: Self.maxBackoffMs)
+        var random = SystemRandomNumberGenerator()
+        while true {
+            let start = ContinuousClock.now
+            guard let problem = runChild() else { return }
+            if start.duration(to: .now) >= job.stableAfter { delays.reset() }
+            let delay = delays.delay(using: &random)
+            log.error("\(job.name) \(problem); restarting it in \(delay) ms")
+            guard wait(for: -1, 0, timeoutMs: Int32(delay)) == .timedOut else { return }
+        }
+    }
+
+    /// Runs one child to its end. Returns why it ended, or nil if the node is stopping.
+    private func runChild() -> String? {
+        let child: ChildProcess
+        do {
+            child = try ChildProcess(
+                command: job.command, input: try job.input(), listener: job.listener?.descriptor)
+        } catch { return "could not be started: \(error.reason)" }
+        log.info("started \(job.name) as process \(child.pid)")
+        while true {
+            switch wait(for: child.channel, 0, timeoutMs: Self.memoryCheckIntervalMs) {
+            case .ready:
+                return "\(child.wait())"
+            case .stopRequested:
+                stop(child)
+                return nil
+            case .timedOut:
+                guard let memory = child.memory, memory > job.memoryMax else { continue }
+                child.send(signal: SIGKILL)
+                _ = child.wait()
+                return "was killed because it used \(memory) bytes of memory, more than "
+                    + "\(job.memoryKey)=\(job.memoryMax)"
+            }
+        }
+    }
+
+    private func stop(_ child: ChildProcess) {
+        child.send(signal: SIGTERM)
+        var exit = [pollfd(fd: child.channel, events: 0, revents: 0)]
+        if !Self.poll(&exit, timeoutMs: Self.stopTimeoutMs) {
+            log.error("\(job.name) did not stop within \(Self.stopTimeoutMs) ms; killing it")
+            child.send(signal: SIGKILL)
+        }
+        _ = child.wait()
+    }
+
+    private enum Wakeup { case ready, stopRequested, timedOut }
+
+    /// Waits for `events` or a hang-up on `descriptor`, or for the stop request.
+    private func wait(for descriptor: Int32, _ events: Int16, timeoutMs: Int32) -> Wakeup {
+        var watched = [
+            pollfd(fd: stopPipe.read, events: 0, revents: 0),
+            pollfd(fd: descriptor, events: events, revents: 0),
+        ]
+        guard Self.poll(&watched, timeoutMs: timeoutMs) else { return .timedOut }
+        return watched[0].revents != 0 ? .stopRequested : .ready
+    }
+
+    /// Returns whether a descriptor became ready before the timeout.
+    private static func poll(_ watched: inout [pollfd], timeoutMs: Int32) -> Bool {
+        while true {
+            let count = Glibc.poll(&watched, nfds_t(watched.count), timeoutMs)
+            if count >= 0 { return count > 0 }
+        }
+    }
+}

@@ -1,0 +1,140 @@
+import MartletClient
+
+/// A blocking admin client for tools, which runs one operation at a time.
+package final class AdminSession: Sendable {
+    /// Whether requests are sent to controllers (`--bootstrap-controller`, KIP-919). Node IDs then
+    /// refer to controllers.
+    package let asksControllers: Bool
+    private let admin: Admin
+
+    /// Creates a session for `--bootstrap-server` or, if the tool supports it,
+    /// `--bootstrap-controller`. Applies the settings of `--command-config`, including TLS and
+    /// SASL.
+    ///
+    /// - Parameters:
+    ///   - option: the tool's name for `--bootstrap-server`.
+    ///   - id: the client ID that brokers use for logs and quotas, unless the settings specify one.
+    ///   - timeout: the timeout of each call in milliseconds, which overrides the settings.
+    package convenience init(
+        _ options: ParsedOptions, of option: String = "--bootstrap-server", id: String,
+        timeout: Int? = nil
+    ) throws {
+        let controllers = options.value("--bootstrap-controller")
+        if controllers != nil { try options.forbid("--bootstrap-controller", with: [option]) }
+        let servers: String =
+            if let controllers { controllers } else { try options.required(option) }
+        let properties = try options.value("--command-config").map {
+            try ClientOptions.properties($0)
+        }
+        try self.init(
+            servers: servers, areControllers: controllers != nil, properties ?? [:], id: id,
+            timeout: timeout)
+    }
+
+    /// Creates a session from already parsed option values.
+    package init(
+        servers: String, areControllers: Bool = false, _ properties: [String: String], id: String,
+        timeout: Int? = nil
+    ) throws {
+        var settings = AdminSettings(network: .init(bootstrap: []))
+        settings.network.clientID = id
+        settings.endsUnreachable = true
+        try settings.apply(properties)
+        settings.network.bootstrap = try BrokerAddress.list(servers)
+        settings.network.asksControllers = areControllers
+        if let timeout {
+            settings.apiTimeout = .milliseconds(timeout)
+            settings.network.requestTimeout = min(
+                settings.network.requestTimeout, settings.apiTimeout)
+        }
+        asksControllers = areControllers
+        admin = try Admin(settings)
+    }
+
+    /// Runs `body` with the admin client and blocks until it returns.
+    package func ask<Value: Sendable>(
+        _ body: @escaping @Sendable (Admin) async throws -> Value
+    ) throws -> Value {
+        let admin = admin
+        return try blocking { try await body(admin) }
+    }
+
+    /// Returns the offset of each partition, omitting partitions that have none.
+    ///
+    /// - Throws: `Failure` for the first partition whose lookup fails.
+    package func offsets(
+        _ spec: OffsetSpec, of partitions: [TopicPartition]
+    ) throws -> [TopicPartition: Offset] {
+        let specs = Dictionary(partitions.map { ($0, spec) }, uniquingKeysWith: { $1 })
+        return try ask { try await $0.listOffsets(specs) }
+            .whole { "Partition \($0)" }.compactMapValues(\.offset)
+    }
+
+    /// Returns the partitions of `topics`, or of all topics if it is `nil`.
+    ///
+    /// - Throws: `Failure` for the first topic that cannot be described.
+    package func partitions(
+        of topics: [String]? = nil
+    ) throws -> [TopicPartition: TopicDescription.Partition] {
+        try ask { try await $0.describeTopics(topics) }.whole { "Topic '\($0)'" }.byPartition
+    }
+
+    /// Closes the connections.
+    package func close() {
+        let admin = admin
+        blocking { await admin.close() }
+    }
+}
+
+extension Error {
+    /// The error message for command-line users.
+    package var cause: String { (self as? ClientError)?.words.description ?? "\(self)" }
+}
+
+extension ClientError {
+    /// The error as shown to users: Kafka's message, followed by a remedy if there is one.
+    package var words: Failure {
+        switch self {
+        case .broker(let error, let message):
+            Failure((message ?? error.message) + " (\(error.name))")
+        case .disconnected(let reason):
+            Failure("\(reason).", remedy: "Is a Kafka node running and listening there?")
+        case .timedOut(let what):
+            Failure("Timed out: \(what).", remedy: "Is the cluster overloaded, or away?")
+        default: Failure(description)
+        }
+    }
+
+    /// Whether a retry may soon succeed, because a node is unreachable or leadership has moved.
+    package var isPassing: Bool { isRetriable || kafkaError == .brokerNotAvailable }
+}
+
+extension Dictionary {
+    /// Unwraps all results.
+    ///
+    /// - Throws: `Failure` naming the first key, in sorted order, that has an error.
+    package func whole<Success>(_ name: (Key) -> String) throws(Failure) -> [Key: Success]
+    where Key: Comparable, Value == Result<Success, ClientError> {
+        var found: [Key: Success] = [:]
+        for (key, result) in sorted(by: { $0.key < $1.key }) {
+            switch result {
+            case .success(let value): found[key] = value
+            case .failure(let error): throw Failure("\(name(key)): \(error.cause)")
+            }
+        }
+        return found
+    }
+}
+
+extension [String: TopicDescription] {
+    /// The partitions of all topics.
+    package var byPartition: [TopicPartition: TopicDescription.Partition] {
+        var found: [TopicPartition: TopicDescription.Partition] = [:]
+        for (name, topic) in self {
+            for partition in topic.partitions {
+                found[TopicPartition(topic: name, partition: partition.partition)] = partition
+            }
+        }
+        return found
+    }
+}

@@ -1,0 +1,9 @@
+import MartletClient
+
+extension GroupListing {
+    /// Whether this is a consumer group, using either protocol.
+    package var isOfConsumers: Bool {
+        !["share", "streams"].contains(type.lowercased())
+            && ["", "consumer"].contains(protocolType)
+    }
+}

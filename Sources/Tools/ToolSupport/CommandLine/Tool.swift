@@ -1,0 +1,146 @@
+import ClientCore
+import KafkaText
+
+/// A command-line tool: a subcommand of `martlet`, which can also be run under its Kafka name.
+package protocol Tool: SendableMetatype {
+    /// The subcommand, `topics`.
+    static var name: String { get }
+    /// Names under which Kafka ships the tool, without `.sh`: `kafka-topics`.
+    static var kafkaNames: [String] { get }
+    /// A one-sentence description of the tool.
+    static var summary: String { get }
+    /// The tool's options, other than `--help` and `--version`. They also apply to its verbs.
+    static var options: [OptionSpec] { get }
+    /// Verbs, for tools that have them: `format`, `info`.
+    static var verbs: [Verb] { get }
+    /// Whether arguments that belong to no option are allowed.
+    static var allowsOperands: Bool { get }
+    /// The label of the operands in the help.
+    static var operands: String? { get }
+    /// Whether `@file` expands to the arguments in a file, one per line.
+    static var readsArgumentFiles: Bool { get }
+    /// The exit code for failures. Tools that use 1 to report a result override it.
+    static var failureCode: Int32 { get }
+    /// Runs the tool and returns its exit code, 0 for success. Thrown errors are printed to
+    /// standard error and exit with `failureCode`.
+    static func run(_ invocation: Invocation, _ console: Console) throws -> Int32
+}
+
+/// A verb of a tool, with its own options.
+package struct Verb: Sendable {
+    package let name: String
+    package let summary: String
+    package let options: [OptionSpec]
+
+    /// Creates a verb whose `options` are accepted in addition to the tool's.
+    package init(name: String, summary: String, options: [OptionSpec] = []) {
+        self.name = name
+        self.summary = summary
+        self.options = options
+    }
+}
+
+/// The parsed command line of a tool.
+package struct Invocation {
+    /// The verb, for tools that have verbs; empty for others.
+    package var verb = ""
+    package var options: ParsedOptions
+    /// The whole command line, for messages.
+    package var arguments: [String]
+}
+
+extension Tool {
+    package static var kafkaNames: [String] { [] }
+    package static var verbs: [Verb] { [] }
+    package static var allowsOperands: Bool { false }
+    package static var operands: String? { nil }
+    package static var readsArgumentFiles: Bool { false }
+    package static var failureCode: Int32 { 1 }
+
+    /// Parses the arguments, handles `--help` and `--version`, runs the tool, and reports failures.
+    package static func main(_ arguments: [String], _ console: Console) -> Int32 {
+        defer { console.flush() }
+        do {
+            let arguments = readsArgumentFiles ? try expand(arguments) : arguments
+            if answersItself(arguments, console) { return 0 }
+            return try run(try parse(arguments), console)
+        } catch {
+            return report(error, console)
+        }
+    }
+
+    private static func expand(_ arguments: [String]) throws(Failure) -> [String] {
+        var expanded: [String] = []
+        for argument in arguments {
+            guard argument.hasPrefix("@") else {
+                expanded.append(argument)
+                continue
+            }
+            let text = try TextFile.read(String(argument.dropFirst()))
+            expanded += text.textLines.filter { !$0.isEmpty }.map(String.init)
+        }
+        return expanded
+    }
+
+    private static func answersItself(_ arguments: [String], _ console: Console) -> Bool {
+        if arguments.contains("--help") || arguments == ["-h"] {
+            console.write(Usage.text(of: self, verb: verbs.first { arguments.first == $0.name }))
+            return true
+        }
+        if arguments.contains("--version") {
+            console.print(Version.text)
+            return true
+        }
+        return false
+    }
+
+    private static func parse(_ arguments: [String]) throws(Failure) -> Invocation {
+        var rest = arguments
+        var specs = options
+        var name = ""
+        if !verbs.isEmpty {
+            guard let (place, verb) = try findVerb(rest) else {
+                let known = verbs.map(\.name).joined(separator: ", ")
+                throw .usage("Choose a command: \(known).")
+            }
+            rest.remove(at: place)
+            specs += verb.options
+            name = verb.name
+        } else if arguments.isEmpty && !allowsOperands {
+            throw .usage(summary)
+        }
+        let parsed = try ParsedOptions(
+            rest, specs: specs, allowsOperands: allowsOperands, allowsAbbreviations: !verbs.isEmpty)
+        return Invocation(verb: name, options: parsed, arguments: arguments)
+    }
+
+    /// Finds the verb: the first argument that is neither an option nor an option's value. Options
+    /// shared by all verbs may precede it.
+    private static func findVerb(_ arguments: [String]) throws(Failure) -> (Int, Verb)? {
+        let specs = options + verbs.flatMap(\.options)
+        var place = 0
+        while place < arguments.count {
+            let argument = arguments[place]
+            if !argument.hasPrefix("-") {
+                guard let verb = verbs.first(where: { $0.name == argument }) else {
+                    throw .usage("'\(argument)' is not a command of \(name).")
+                }
+                return (place, verb)
+            }
+            let spec = ParsedOptions.spec(argument, in: specs, true)
+            if case .required = spec?.value { place += 1 }
+            place += 1
+        }
+        return nil
+    }
+
+    private static func report(_ error: any Error, _ console: Console) -> Int32 {
+        let failure = (error as? Failure) ?? (error as? ClientError)?.words ?? Failure("\(error)")
+        console.error(failure.description)
+        if failure.showsUsage {
+            console.error("")
+            console.error(Usage.text(of: self, verb: nil))
+        }
+        return failureCode
+    }
+}

@@ -1,0 +1,26 @@
+/// A regular expression that matches whole topic names, as in Kafka's tools: a comma means "or",
+/// and spaces and surrounding quotes are ignored.
+package struct TopicPattern {
+    private let regex: Regex<AnyRegexOutput>
+
+    /// Throws `Failure` if `text` is not a valid regular expression.
+    package init(_ text: String) throws(Failure) {
+        var pattern = text.filter { $0 != " " }
+        pattern = String(pattern.map { $0 == "," ? "|" : $0 })
+        while let first = pattern.first, first == "\"" || first == "'" { pattern.removeFirst() }
+        while let last = pattern.last, last == "\"" || last == "'" { pattern.removeLast() }
+        do { regex = try Regex("(?:\(pattern))") } catch {
+            throw Failure("'\(text)' is an invalid regular expression: \(error).")
+        }
+    }
+
+    /// Whether the whole name matches.
+    package func matches(_ name: String) -> Bool { (try? regex.wholeMatch(in: name)) != nil }
+}
+
+/// Kafka's internal topics.
+package enum InternalTopics {
+    package static let names: Set = [
+        "__consumer_offsets", "__transaction_state", "__share_group_state",
+    ]
+}

@@ -1,0 +1,70 @@
+import BrokerCore
+import HTTPServer
+import KafkaConfig
+import Logging
+import MartletConnect
+import Supervision
+import ToolSupport
+
+/// A node's Connect worker (`martlet.connect.enabled`).
+struct ConnectAddOn: AddOn {
+    static let command = "node-connect"
+    static let name = "the Connect worker"
+    static let label = "martlet.connect"
+    /// Long, because each restart rebalances the group of workers.
+    static let stableAfter = Duration.seconds(30)
+
+    /// The node's keys that begin with `martlet.connect.`.
+    private var properties: [String: String]
+    /// How the worker's clients connect to the node.
+    private var clientProperties: [String: String] = [:]
+
+    /// Returns nil for a node without a worker.
+    ///
+    /// - Throws: `Failure` for an invalid key under `martlet.connect.`.
+    init?(_ config: BrokerConfig) throws(Failure) {
+        guard config.flag("martlet.connect.enabled") else { return nil }
+        guard config.isBroker else {
+            throw Failure(
+                "martlet.connect.enabled=true needs a broker.",
+                remedy: "Set it on a node whose process.roles has broker.")
+        }
+        properties = config.staticConfigs.texts.filter {
+            $0.key.hasPrefix(Self.label + ".") && $0.key != Self.memoryKey
+        }
+        // An invalid key stops the node's start, instead of failing each start of the child.
+        do throws(ConfigError) { _ = try worker() } catch { throw Failure("\(error)") }
+    }
+
+    /// Starts supervising. If that fails, it logs the reason and returns nil, and the node keeps
+    /// running.
+    ///
+    /// - Parameter listeners: the node's listeners, with their ports.
+    func launch(_ config: BrokerConfig, listeners: [NodeOptions.Listener]) -> Supervisor? {
+        // The worker has no credentials unless the config file gives it some.
+        guard let listener = listeners.first(where: { !config.usesSASL($0) }) ?? listeners.first
+        else { return nil }
+        var addOn = self
+        addOn.clientProperties = config.clientProperties(listener)
+        do { return try addOn.supervise(config) } catch {
+            Logger(label: Self.label).error("cannot start \(Self.name): \(error.reason)")
+            return nil
+        }
+    }
+
+    private func worker() throws(ConfigError) -> NodeWorker {
+        try NodeWorker(
+            node: properties, connectors: StandaloneWorker.connectors + BuiltInConnectors.all,
+            build: Version.text)
+    }
+
+    func start() throws -> @Sendable () async -> Void {
+        let worker = try worker()
+        worker.start(clients: clientProperties) { addresses in
+            let console = Console()
+            console.print("Martlet Connect is at \(addresses.joined(separator: ", "))")
+            console.flush()
+        }
+        return { await worker.stop() }
+    }
+}

@@ -1,0 +1,62 @@
+import MartletConnect
+import ToolSupport
+
+/// `martlet connect-distributed`, `connect-distributed.sh`.
+enum ConnectDistributedTool: Tool {
+    static let name = "connect-distributed"
+    static let kafkaNames = ["connect-distributed"]
+    static let summary = "Run one of several workers that share connectors, as Kafka Connect's."
+    static let operands: String? = "worker.properties"
+    static let allowsOperands = true
+    static let options: [OptionSpec] = [
+        .flag("-daemon", help: "Not supported: use a service manager.", isHidden: true)
+    ]
+
+    static func run(_ invocation: Invocation, _ console: Console) throws -> Int32 {
+        try ConnectLauncher.checkDaemon(invocation)
+        guard let file = invocation.options.operands.first, invocation.options.operands.count == 1
+        else { throw Failure.usage("Give the worker's properties file, and nothing else.") }
+        let properties = try StandaloneWorker.properties(of: file)
+        try blocking {
+            try await DistributedWorker.run(
+                properties: properties,
+                connectors: StandaloneWorker.connectors + BuiltInConnectors.all,
+                build: Version.text, whenReady: ConnectLauncher.tellReady)
+        }
+        return 0
+    }
+}
+
+/// `martlet connect-mirror-maker`, `connect-mirror-maker.sh`.
+enum ConnectMirrorMakerTool: Tool {
+    static let name = "connect-mirror-maker"
+    static let kafkaNames = ["connect-mirror-maker"]
+    static let summary = "Mirror topics and groups between clusters, as MirrorMaker 2."
+    static let operands: String? = "mm2.properties"
+    static let allowsOperands = true
+    static let options: [OptionSpec] = [
+        .value(
+            "--clusters", label: "cluster ...", help: "Only the flows into these clusters.",
+            isRepeatable: true),
+        .flag("-daemon", help: "Not supported: use a service manager.", isHidden: true),
+    ]
+
+    static func run(_ invocation: Invocation, _ console: Console) throws -> Int32 {
+        try ConnectLauncher.checkDaemon(invocation)
+        let operands = invocation.options.operands
+        guard let file = operands.first else {
+            throw Failure.usage("Give the file with the flows.")
+        }
+        // In `--clusters east west`, the second cluster is parsed as an operand.
+        let clusters = invocation.options.values("--clusters") + operands.dropFirst()
+        var program = try MirrorProgram(file: file, clusters: clusters)
+        program.build = Version.text
+        let mirror = program
+        try blocking {
+            try await mirror.run { flows in
+                Console().error("Martlet mirrors \(flows.joined(separator: ", "))")
+            }
+        }
+        return 0
+    }
+}

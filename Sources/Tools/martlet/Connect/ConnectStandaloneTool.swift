@@ -1,0 +1,96 @@
+import MartletConnect
+import ToolSupport
+
+/// `martlet connect-standalone`, `connect-standalone.sh`.
+enum ConnectStandaloneTool: Tool {
+    static let name = "connect-standalone"
+    static let kafkaNames = ["connect-standalone"]
+    static let summary = "Run connectors on this machine, as Kafka Connect's standalone worker."
+    static let operands: String? = "worker.properties [connector.properties ...]"
+    static let allowsOperands = true
+    static let options: [OptionSpec] = [
+        .flag("-daemon", help: "Not supported: use a service manager.", isHidden: true)
+    ]
+
+    static func run(_ invocation: Invocation, _ console: Console) throws -> Int32 {
+        try ConnectLauncher.checkDaemon(invocation)
+        let files = invocation.options.operands
+        guard !files.isEmpty else {
+            throw Failure.usage("Give the worker's properties file, and one for each connector.")
+        }
+        var program = try StandaloneProgram(files, connectors: BuiltInConnectors.all)
+        program.build = Version.text
+        try ConnectLauncher.run(program, console)
+        return 0
+    }
+}
+
+/// `martlet connect run`: one connector in one process.
+enum ConnectTool: Tool {
+    static let name = "connect"
+    static let summary = "Run one connector, without a file for the worker."
+    static let operands: String? = "connector.json"
+    static let allowsOperands = true
+    static let verbs = [
+        Verb(
+            name: "run",
+            summary: "Run the connector of a file, in JSON or properties, until it is stopped or "
+                + "its source ends.")
+    ]
+    static let options: [OptionSpec] = [
+        .value(
+            "--bootstrap-server", label: "host:port[,host:port]",
+            help: "Servers to connect to.", default: "localhost:9092"),
+        .value(
+            "--offsets", label: "file",
+            help: "Where the worker keeps how far a source was read.", default: "connect.offsets"),
+        .value(
+            "--listeners", label: "http://host:port", help: "Addresses of a REST API; none without."
+        ),
+        .value(
+            "--override", label: "key=value",
+            help: "Another property of the worker. May be repeated.", isRepeatable: true),
+    ]
+
+    static func run(_ invocation: Invocation, _ console: Console) throws -> Int32 {
+        let options = invocation.options
+        guard options.operands.count == 1 else {
+            throw Failure.usage("Give the file of one connector, not \(options.operands.count).")
+        }
+        let json = "org.apache.kafka.connect.json.JsonConverter"
+        var properties = [
+            "bootstrap.servers": try options.required("--bootstrap-server"),
+            "offset.storage.file.filename": try options.required("--offsets"),
+            "key.converter": json, "value.converter": json,
+        ]
+        properties["listeners"] = options.value("--listeners")
+        properties.merge(ClientOptions.pairs(options.values("--override"))) { $1 }
+        var program = StandaloneProgram(
+            properties: properties, files: options.operands, connectors: BuiltInConnectors.all)
+        program.build = Version.text
+        program.hasAPI = properties["listeners"] != nil
+        program.endsWithSource = true
+        try ConnectLauncher.run(program, console)
+        return 0
+    }
+}
+
+/// Runs a worker asynchronously while the command blocks.
+enum ConnectLauncher {
+    static func run(_ program: StandaloneProgram, _ console: Console) throws {
+        try blocking { try await program.run(whenReady: tellReady) }
+    }
+
+    static func checkDaemon(_ invocation: Invocation) throws(Failure) {
+        guard invocation.options.has("-daemon") else { return }
+        throw Failure(
+            "-daemon is not supported.", remedy: "Run martlet under systemd, nohup or '&'.")
+    }
+
+    /// Prints the REST API's address to standard error, because standard output may be used by a
+    /// sink.
+    @Sendable static func tellReady(_ addresses: [String]) {
+        let api = addresses.isEmpty ? "" : ": REST API at \(addresses.joined(separator: ", "))"
+        Console().error("Martlet Connect is ready\(api)")
+    }
+}

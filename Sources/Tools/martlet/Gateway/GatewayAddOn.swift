@@ -1,0 +1,102 @@
+import BrokerCore
+import CProcessCalls
+import HTTPServer
+import KafkaConfig
+import Logging
+import MartletGateway
+import RESTCore
+import Supervision
+import ToolSupport
+
+/// A node's gateway (`martlet.gateway.listener`). The node binds the port, and starts the child
+/// when the first client connects.
+struct GatewayAddOn: AddOn {
+    static let command = "node-gateway"
+    static let name = "the gateway"
+    static let label = "martlet.gateway"
+    /// Short, because one client that can crash the gateway must not keep the others waiting.
+    static let stableAfter = Duration.milliseconds(500)
+
+    private var host: String
+    private var port: Int
+    private var isEncrypted: Bool
+    /// Whether to fall back to a free port if `port` is in use.
+    private var acceptsAnyPort: Bool
+    private var allowedOrigins: [String]
+    /// The `ssl.*` keys of an https listener.
+    private var tlsProperties: [String: String] = [:]
+    /// How the gateway's clients connect to the node.
+    private var clientProperties: [String: String] = [:]
+
+    /// Returns nil for a node without a gateway.
+    ///
+    /// - Parameter isDefault: whether the node was started without a config file.
+    /// - Throws: `Failure` for an invalid address.
+    init?(_ config: BrokerConfig, isDefault: Bool) throws(Failure) {
+        let key = "martlet.gateway.listener"
+        let text = config.text(key)
+        var address = HTTPAddress.standard
+        if let text {
+            guard !text.isEmpty else { return nil }
+            do throws(RESTError) { address = try HTTPAddress(text) } catch {
+                throw Failure("Invalid value \(text) for configuration \(key): \(error.message).")
+            }
+        } else if !isDefault {
+            return nil
+        }
+        (host, port, isEncrypted) = (address.host, address.port, address.isEncrypted)
+        acceptsAnyPort = text == nil
+        allowedOrigins = config.listIfSet("martlet.gateway.allowed.origins") ?? []
+    }
+
+    private var address: HTTPAddress {
+        HTTPAddress(host: host, port: port, isEncrypted: isEncrypted)
+    }
+
+    /// Checks the settings, binds the port and starts supervising. If any of that fails, it logs
+    /// the reason and returns nil, and the node keeps running.
+    ///
+    /// - Parameter listeners: the node's listeners, with their ports.
+    func launch(
+        _ config: BrokerConfig, listeners: [NodeOptions.Listener], _ console: Console
+    ) -> Supervisor? {
+        // Prefer a SASL listener, so that the gateway's users authenticate to Kafka as themselves.
+        guard let listener = listeners.first(where: config.usesSASL) ?? listeners.first else {
+            return nil
+        }
+        let log = Logger(label: Self.label)
+        var addOn = self
+        addOn.clientProperties = config.clientProperties(listener)
+        if addOn.isEncrypted {
+            // ssl.client.auth is for Kafka's clients; the gateway's users send a password.
+            addOn.tlsProperties = config.staticConfigs.texts.mapValues(\.trimmed).filter {
+                $0.key.hasPrefix("ssl.") && $0.key != "ssl.client.auth"
+            }
+        }
+        do {
+            try Gateway.validate(try addOn.settings(), log: log)
+            let socket = try Gateway.bind(addOn.address, fallsBack: addOn.acceptsAnyPort)
+            addOn.port = socket.port
+            let supervisor = try addOn.supervise(config, listener: socket)
+            console.print("The REST API is at \(addOn.address.url)")
+            return supervisor
+        } catch {
+            log.error("no REST API: \(error)")
+            return nil
+        }
+    }
+
+    private func settings() throws -> GatewaySettings {
+        var settings = GatewaySettings(address, properties: clientProperties)
+        settings.allowedOrigins = allowedOrigins
+        settings.version = Version.text
+        if isEncrypted { settings.tls = try ListenerTLS { tlsProperties[$0] } }
+        return settings
+    }
+
+    func start() throws -> @Sendable () async -> Void {
+        let socket = BoundSocket(descriptor: Int32(MT_LISTENER_DESCRIPTOR), port: port)
+        let gateway = try Gateway(try settings(), socket: socket, log: Logger(label: Self.label))
+        return { await gateway.stop() }
+    }
+}

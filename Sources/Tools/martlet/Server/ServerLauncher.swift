@@ -1,0 +1,77 @@
+import ClientCore
+import ContainerImages
+import Foundation
+import KafkaConfig
+import Logging
+import MartletServer
+import Supervision
+import ToolSupport
+
+/// Starts the server from the command line.
+enum ServerLauncher {
+    /// Runs a node until it stops, and returns the process's exit code.
+    ///
+    /// SIGTERM and SIGINT shut the node down gracefully; a second signal terminates the process
+    /// immediately. After a fatal failure the node stops itself, with exit code 1.
+    ///
+    /// - Parameter isContainer: whether to apply the variables of Kafka's container images, and to
+    ///   format new log directories as those images do.
+    static func run(
+        config: String?, overrides: [(key: String, value: String)], isContainer: Bool = false,
+        _ console: Console
+    ) throws -> Int32 {
+        // For the children, and before any thread reads the environment. Where Swift's backtracer
+        // is installed, its prompt and its symbol lookup would delay the restart of a crashed
+        // child.
+        setenv("SWIFT_BACKTRACE", "interactive=no,symbolicate=fast,warnings=suppressed", 0)
+        let environment = ProcessInfo.processInfo.environment
+        let file = try config.map { try TextFile.properties($0) }
+        let container =
+            isContainer ? try ContainerSetup(file: file ?? [], environment: environment) : nil
+        let settings = try BrokerConfig(
+            file: container?.entries ?? file, environment: environment,
+            overrides: overrides.map { .init(key: $0.key, value: $0.value) },
+            implemented: ImplementedKeys.all, files: ProvidedFiles())
+        LoggingSystem.bootstrap(format: settings.text("martlet.log.format"))
+        let logger = Logger(label: "martlet")
+        let ignored = container?.warnings ?? KafkaVariables(environment).warningsIfIgnored
+        for warning in ignored + settings.warnings { logger.warning("\(warning)") }
+        let gateway = try GatewayAddOn(settings, isDefault: config == nil)
+        let connect = try ConnectAddOn(settings)
+        try container?.formatLogDirectories(of: settings, console)
+        let signals = StopSignals()
+        let server: Server
+        do {
+            server = try Server.start(
+                ServerConfiguration(
+                    settings, workingDirectory: FileManager.default.currentDirectoryPath),
+                logger: logger, failed: { signals.nodeFailed($0) })
+        } catch {
+            throw Failure("The node did not start: \(error)")
+        }
+        server.whenServing { signals.nodeServes() }
+        var addOns: [Supervisor] = []
+        let failure = signals.wait {
+            console.print("Martlet is ready: \(invitation(to: server))")
+            let rest = gateway?.launch(settings, listeners: server.listeners, console)
+            console.flush()
+            addOns = [rest, connect?.launch(settings, listeners: server.listeners)].compactMap {
+                $0
+            }
+        }
+        if let failure { logger.critical("the node stops: \(failure)") }
+        // The add-ons stop first, because they commit their offsets to this node.
+        Supervisor.stop(addOns)
+        try server.stop()
+        return failure == nil ? 0 : 1
+    }
+}
+
+extension ServerLauncher {
+    private static func invitation(to server: Server) -> String {
+        let addresses = server.listeners.map { "\(BrokerAddress(host: $0.host, port: $0.port))" }
+        return addresses.isEmpty
+            ? "a controller of the metadata quorum"
+            : "connect clients to \(addresses.joined(separator: ", "))"
+    }
+}

@@ -1,0 +1,219 @@
+import KafkaWire
+import Testing
+
+@testable import Doctor
+
+/// Tests that each check, and no other, detects its problem in an otherwise healthy cluster.
+@Suite struct DoctorChecksTests {
+    typealias Picture = ClusterPicture
+
+    private static let orders = TopicPartition(topic: "orders", partition: 0)
+    private static let day: Int64 = 86_400_000
+    private static let now = 1000 * day
+
+    /// Three brokers, a topic of six partitions that a group reads.
+    static let healthy: Picture = {
+        var picture = Picture()
+        picture.brokers = (Int32(1)...3).map { id in
+            var broker = Picture.Broker(id: id, address: "127.0.0.1:\(9092 + id)")
+            broker.settings = [
+                "listeners": "PLAINTEXT://127.0.0.1:9092,CONTROLLER://localhost:9093",
+                "unclean.leader.election.enable": "false", "log.cleaner.backoff.ms": "15000",
+            ]
+            broker.directories["/data"] = .init(totalBytes: 1 << 40, freeBytes: 1 << 39)
+            broker.measures = NodeMeasures(
+                clock: -5...5, openFiles: 100, mostFiles: 1000, devices: ["/data": 1],
+                uncleanableLogs: 0, cleanerAge: 10_000)
+            return broker
+        }
+        picture.topics["orders"] = .init(minInSyncReplicas: 2, retentionMs: 7 * day)
+        picture.now.time = now
+        for number in 0..<Int32(6) {
+            let first = number % 3 + 1
+            let replicas = [first, first % 3 + 1, (first + 1) % 3 + 1]
+            picture.now.partitions[TopicPartition(topic: "orders", partition: number)] = .init(
+                leader: first, replicas: replicas, inSync: replicas, start: 0, end: 5000)
+        }
+        picture.now.groups = [
+            .init(
+                id: "readers", assigned: [orders], hasMembers: true, committed: [orders: 5000])
+        ]
+        picture.now.voters = (1...3).map { .init(id: $0, silentMs: 100) }
+        picture.before = picture.now
+        picture.before?.time -= 6000
+        return picture
+    }()
+
+    struct Plant: Sendable, CustomTestStringConvertible {
+        let check: String
+        let change: @Sendable (inout Picture) -> Void
+        init(_ check: String, _ change: @escaping @Sendable (inout Picture) -> Void) {
+            self.check = check
+            self.change = change
+        }
+        var testDescription: String { check }
+    }
+
+    @Test func aHealthyClusterHasNoFindings() {
+        #expect(DoctorReport(Self.healthy).findings.map(\.check) == [])
+        #expect(
+            DoctorReport(Self.healthy).text == "Nothing found in 3 brokers, 1 topic, 1 group.\n")
+    }
+
+    @Test(arguments: plants) func aPlantIsFoundAlone(_ plant: Plant) {
+        var picture = Self.healthy
+        plant.change(&picture)
+        let findings = DoctorReport(picture).findings
+        #expect(findings.map(\.check) == [plant.check])
+        for (_, finding) in findings {
+            let texts = [finding.subject, finding.cause, finding.effect, finding.remedy]
+            #expect(texts.allSatisfy { !$0.isEmpty })
+        }
+    }
+
+    @Test func eachCheckHasAPlant() {
+        #expect(Set(Self.plants.map(\.check)) == Set(Check.all.map(\.name)))
+        #expect(Set(Check.all.map(\.name)).count == Check.all.count)
+    }
+
+    private static let replicaPlants = [
+        Plant("broker-away") { $0.brokers[2].reach = .isAway },
+        Plant("advertised-address") { $0.brokers[2].reach = .unknownHost },
+        Plant("advertised-address") { $0.brokers[2].reach = .leadsElsewhere("broker 1") },
+        Plant("no-leader") { $0.now.partitions[orders]?.leader = nil },
+        Plant("out-of-sync") {
+            $0.before?.partitions[orders]?.inSync = [1, 2]
+            $0.now.partitions[orders]?.inSync = [1, 2]
+        },
+        Plant("min-insync-replicas") { $0.topics["orders"]?.minInSyncReplicas = 4 },
+        Plant("one-replica") {
+            $0.topics["single"] = .init()
+            $0.now.partitions[TopicPartition(topic: "single", partition: 0)] = .init(
+                leader: 1, replicas: [1], inSync: [1], start: 0, end: 0)
+        },
+        Plant("unclean-elections") { $0.topics["orders"]?.allowsUncleanElections = true },
+        Plant("unclean-elections") {
+            for index in 0..<3 {
+                $0.brokers[index].settings["unclean.leader.election.enable"] = "true"
+            }
+        },
+        Plant("even-voters") { $0.now.voters.append(.init(id: 4, silentMs: 0)) },
+        Plant("voter-away") { $0.now.voters[1].silentMs = 10_001 },
+        Plant("voter-away") {
+            $0.before?.voters[1].silentMs = nil
+            $0.now.voters[1].silentMs = nil
+        },
+    ]
+
+    private static let machinePlants = [
+        Plant("directory-failed") { $0.brokers[0].directories["/data"]?.hasFailed = true },
+        Plant("disk-nearly-full") { $0.brokers[0].directories["/data"]?.freeBytes = 1 << 36 },
+        Plant("shared-disk") { $0.brokers[0].measures?.devices["/other"] = 1 },
+        Plant("file-descriptors") { $0.brokers[0].measures?.openFiles = 701 },
+        Plant("clocks-apart") { $0.brokers[0].measures?.clock = 1006...1016 },
+        Plant("cleaner") { $0.brokers[0].settings["log.cleaner.enable"] = "false" },
+        Plant("cleaner") { $0.brokers[0].measures?.uncleanableLogs = 1 },
+        Plant("cleaner") { $0.brokers[0].measures?.cleanerAge = 3_600_001 },
+        Plant("ignored-setting") { $0.brokers[0].unknownSettings = ["log.retenton.ms"] },
+        Plant("ignored-setting") { $0.brokers[0].idleSettings = ["background.threads"] },
+        Plant("open-listener") {
+            $0.brokers[0].settings["listeners"] = "OUTSIDE://:9092"
+            $0.brokers[0].settings["listener.security.protocol.map"] = "OUTSIDE:PLAINTEXT"
+        },
+        Plant("certificate") { $0.certificates = [.init(address: "a:1", end: now + 29 * day)] },
+    ]
+
+    private static let loadPlants = [
+        Plant("leader-skew") {
+            for number in 6..<Int32(20) {
+                $0.now.partitions[TopicPartition(topic: "orders", partition: number)] = .init(
+                    leader: 1, replicas: [1, 2, 3], inSync: [1, 2, 3], start: 0, end: 5000)
+            }
+        },
+        Plant("byte-skew") { $0.brokers[0].directories["/data"]?.replicas[orders] = 1 << 35 },
+        Plant("hot-partition") { $0.now.partitions[orders]?.start = -50_000 },
+        Plant("never-commits") {
+            $0.before?.groups[0].committed = [:]
+            $0.now.groups[0].committed = [:]
+            $0.now.partitions[orders]?.end = 5001
+        },
+        Plant("lag-grows") {
+            $0.before?.groups[0].committed[orders] = 4000
+            $0.now.groups[0].committed[orders] = 4000
+            $0.now.partitions[orders]?.end = 5001
+            $0.ages[orders] = .init(lastMinute: 4001, safe: 0)
+        },
+        Plant("losing-records") {
+            $0.before?.groups[0].committed[orders] = 4000
+            $0.now.groups[0].committed[orders] = 4000
+            $0.ages[orders] = .init(lastMinute: 4001, safe: 4001)
+        },
+        Plant("offset-out-of-range") { $0.now.partitions[orders]?.start = 5001 },
+        Plant("offset-out-of-range") { $0.now.groups[0].committed[orders] = 5001 },
+        Plant("hanging-transaction") {
+            $0.transactions = [
+                .init(partition: orders, producerID: 7, start: 12, lastTimestamp: now - day)
+            ]
+        },
+    ]
+    static let plants = replicaPlants + machinePlants + loadPlants
+
+    private static let limits = [
+        Plant("out-of-sync") {
+            // The replica is catching up.
+            $0.before?.partitions[orders]?.inSync = [1, 2]
+            $0.before?.partitions[orders]?.missing = [3: 100]
+            $0.now.partitions[orders]?.inSync = [1, 2]
+            $0.now.partitions[orders]?.missing = [3: 90]
+        },
+        Plant("voter-away") { $0.now.voters[1].silentMs = 10_000 },
+        Plant("voter-away") { $0.now.voters[1].silentMs = nil },
+        Plant("file-descriptors") { $0.brokers[0].measures?.openFiles = 700 },
+        Plant("clocks-apart") { $0.brokers[0].measures?.clock = 1005...1015 },
+        Plant("cleaner") { $0.brokers[0].measures?.cleanerAge = 3_600_000 },
+        Plant("certificate") { $0.certificates = [.init(address: "a:1", end: now + 30 * day)] },
+        Plant("losing-records") {
+            // The group reads a thousand records per second and has only one record left that is
+            // close to expiring.
+            $0.before?.groups[0].committed[orders] = 0
+            $0.now.groups[0].committed[orders] = 4000
+            $0.ages[orders] = .init(lastMinute: 4001, safe: 4001)
+        },
+        Plant("lag-grows") {
+            // The group has lagged for less than a minute.
+            $0.before?.groups[0].committed[orders] = 4000
+            $0.now.groups[0].committed[orders] = 4000
+            $0.now.partitions[orders]?.end = 5001
+            $0.ages[orders] = .init(lastMinute: 4000, safe: 0)
+        },
+        Plant("one-replica") { picture in
+            picture.brokers.removeLast(2)
+            for id in picture.now.partitions.keys {
+                picture.now.partitions[id]?.replicas = [1]
+                picture.now.partitions[id]?.inSync = [1]
+                picture.now.partitions[id]?.leader = 1
+            }
+            picture.before = picture.now
+            picture.topics["orders"]?.minInSyncReplicas = 1
+        },
+    ]
+
+    @Test(arguments: [true, false])
+    func whoStandsInIsSkewedOnceAnElectionHelps(_ isBack: Bool) {
+        var picture = Self.healthy
+        for number in 6..<Int32(36) {
+            let first = number % 3 + 1
+            picture.now.partitions[TopicPartition(topic: "orders", partition: number)] = .init(
+                leader: first == 3 ? 1 : first,
+                replicas: [first] + [1, 2, 3].filter { $0 != first },
+                inSync: isBack ? [1, 2, 3] : [1, 2], start: 0, end: 5000)
+        }
+        #expect(picture.leaderSkew().map(\.subject) == (isBack ? ["broker 1"] : []))
+    }
+
+    @Test(arguments: limits) func whatIsAtTheLimitIsHealthy(_ plant: Plant) {
+        var picture = Self.healthy
+        plant.change(&picture)
+        #expect(DoctorReport(picture).findings.map(\.check) == [])
+    }
+}

@@ -1,0 +1,99 @@
+import KafkaWire
+import Testing
+import ToolSupport
+
+@testable import Doctor
+
+/// Tests the output of `doctor` and its parsing of a node's metrics.
+@Suite struct DoctorReportTests {
+    private static let finding = Finding(
+        subject: "topic t", cause: "so it is", effect: "bad", remedy: "do this",
+        command: "martlet x")
+
+    private func report(_ count: Int) -> DoctorReport {
+        var picture = ClusterPicture()
+        picture.gaps = [.init(source: .metrics, subject: "broker 2", reason: "it hung up")]
+        return DoctorReport(
+            picture,
+            checks: [Check("a-check", "") { _ in Array(repeating: Self.finding, count: count) }])
+    }
+
+    @Test func textNamesCauseEffectAndRemedy() {
+        #expect(
+            report(1).text == """
+                topic t: so it is [a-check]
+                  effect: bad
+                  remedy: do this
+                    martlet x
+
+                not checked: shared-disk, file-descriptors, clocks-apart, cleaner of broker 2, \
+                since it hung up
+                1 finding in 0 brokers, 0 topics, 0 groups.
+
+                """)
+    }
+
+    @Test func manyAlikeAreCounted() {
+        #expect(!report(DoctorReport.shown).text.contains("more like these"))
+        #expect(report(DoctorReport.shown + 1).text.contains("a-check: 1 more like these"))
+        #expect(
+            report(DoctorReport.shown + 1).json["findings"]?.elements?.count
+                == DoctorReport.shown + 1)
+    }
+
+    @Test func documentsHaveAllParts() {
+        #expect(
+            report(1).json.text
+                == #"{"healthy":false,"findings":[{"check":"a-check","subject":"topic t","#
+                + #""cause":"so it is","effect":"bad","remedy":"do this","command":"martlet x"}],"#
+                + #""notChecked":[{"checks":["shared-disk","file-descriptors","clocks-apart","#
+                + #""cleaner"],"subject":"broker 2","reason":"it hung up"}]}"#)
+        #expect(report(0).json["healthy"] == .bool(true))
+    }
+
+    @Test func measuresComeFromMetrics() {
+        let text = """
+            # HELP process_open_fds Open file descriptors.
+            process_open_fds 12
+            process_max_fds 1024
+            martlet_time_seconds 100.5
+            kafka_broker_info{id="3",address="host:9092"} 1
+            martlet_log_directory_device{logDirectory="/a \\"b\\\\c\\""} 7
+            kafka_log_logcleanermanager_uncleanable_partitions_count{logDirectory="/a"} 1
+            kafka_log_logcleanermanager_uncleanable_partitions_count{logDirectory="/b"} 2
+            kafka_log_logcleanermanager_time_since_last_run_ms -1
+            other{a="b"} 3
+            """
+        #expect(
+            NodeMeasures(text, asked: 100_000...100_200)
+                == NodeMeasures(
+                    brokerID: 3, address: "host:9092", clock: 300...500, openFiles: 12,
+                    mostFiles: 1024, devices: [#"/a "b\c""#: 7], uncleanableLogs: 3,
+                    cleanerAge: nil))
+        let broken = "process_open_fds\nprocess_max_fds{a=\"b 1\nprocess_max_fds{} x"
+        #expect(NodeMeasures(broken, asked: 0...0) == NodeMeasures())
+    }
+
+    @Test func listenersOpenToANetwork() {
+        func open(_ listeners: String) -> [String] {
+            ListenerText.all([
+                "listeners": listeners,
+                "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT, INSIDE:PLAINTEXT,OUT:SSL",
+            ]).filter { !$0.isLocal && $0.securityProtocol == "PLAINTEXT" }.map(\.text)
+        }
+        #expect(
+            open("PLAINTEXT://127.0.0.1:1,INSIDE://localhost:2,OUT://:3,inside://[::1]:4") == [])
+        #expect(
+            open("PLAINTEXT://:1, inside://10.0.0.1:2") == [
+                "PLAINTEXT://:1", "inside://10.0.0.1:2",
+            ])
+    }
+
+    @Test func wordsForPeople() {
+        #expect(Words.list([1, 2, 3]) == "1, 2 and 3" && Words.list([Int]()) == "")
+        #expect(Words.list(Array(1...9)) == "1, 2, 3, 4, 5, 6, 7 and 2 more")
+        #expect(Words.bytes(999) == "999 bytes" && Words.bytes(1_250_000) == "1.3 MB")
+        #expect(Words.duration(119_999) == "119 s" && Words.duration(7_200_000) == "2 h")
+        #expect(Words.quoted("a b'c") == #"'a b'\''c'"# && Words.quoted("a-b:9") == "a-b:9")
+    }
+}

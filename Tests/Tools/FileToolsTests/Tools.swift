@@ -1,0 +1,6 @@
+import ToolSupport
+
+@testable import FileTools
+
+/// The command table that these tests run.
+let tools = ToolList([.files])

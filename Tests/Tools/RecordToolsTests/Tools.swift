@@ -1,0 +1,6 @@
+import ToolSupport
+
+@testable import RecordTools
+
+/// The command table that these tests run.
+let tools = ToolList([.records])

@@ -1,0 +1,45 @@
+import Foundation
+import KafkaRecords
+import Testing
+
+@testable import ToolSupport
+
+@Suite struct DateFormatTests {
+    /// 2024-07-03 07:16:40.007 in Newfoundland, in summer.
+    private func text(_ pattern: String, hour: Int32 = 7) throws -> String {
+        var time = tm()
+        (time.tm_year, time.tm_mon, time.tm_mday) = (124, 6, 3)
+        (time.tm_hour, time.tm_min, time.tm_sec) = (hour, 16, 40)
+        (time.tm_wday, time.tm_yday, time.tm_gmtoff) = (3, 184, -9000)
+        return try DateFormat(pattern).text(time, milliseconds: 7)
+    }
+
+    /// The expected strings are the output of Java 17.
+    @Test(arguments: [
+        ("yyyy-MM-dd'T'HH:mm:ss.SSSXXX", "2024-07-03T07:16:40.007-02:30"),
+        ("EEE, d MMM yyyy h:mm a Z", "Wed, 3 Jul 2024 7:16 AM -0230"),
+        (
+            "''yy'o''clock' EEEE MMMM D F u k K X XX",
+            "'24o'clock Wednesday July 185 1 3 7 7 -02 -0230"
+        ),
+        ("G y M MM S SS", "AD 2024 7 07 7 07"),
+        ("yyyy-MM-dd HH:mm:ss:SSS", "2024-07-03 07:16:40:007"),
+        ("", ""), ("HH 'Uhr'", "07 Uhr"),
+    ])
+    func asJavaWritesIt(pattern: String, expected: String) throws {
+        #expect(try text(pattern) == expected)
+    }
+
+    @Test func midnightAndNoon() throws {
+        #expect(try text("H k K h a", hour: 0) == "0 24 0 12 AM")
+        #expect(try text("H k K h a", hour: 12) == "12 12 0 12 PM")
+    }
+
+    @Test(arguments: [
+        ("q", "'q'"), ("YYYY", "'YYYY'"), ("ww", "'ww'"), ("XXXX", "'XXXX'"), ("'a", "quote"),
+    ])
+    func whatIsNotSupportedIsNamed(pattern: String, name: String) {
+        let failure = #expect(throws: Failure.self) { try DateFormat(pattern) }
+        #expect(failure?.message.contains(name) == true)
+    }
+}
