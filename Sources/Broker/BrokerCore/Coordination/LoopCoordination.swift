@@ -5,30 +5,97 @@ import LogStorage
 import Replication
 
 /// The event loop's interface to coordinator shards.
-extension BrokerLoop {
-    /// Runs a coordinator operation for a request. The state machine responds through the `Caller`.
-    ///
-    /// - Parameters:
-    ///   - found: the shard, or the error if the request has none.
-    ///   - check: the check that the log applies to transactional records.
-    ///   - failed: builds the response for an operation that did not run or was lost.
+extension BrokerLoop: CoordinatorServices {
     func coordinate<Machine>(
         _ found: Result<ShardCell<Machine>, KafkaError>, _ context: RequestContext,
-        check: TransactionCheck = .none, failed: (KafkaError) -> any KafkaMessage,
+        check: TransactionCheck, failed: (KafkaError) -> any KafkaMessage,
         _ operation: (Machine, Caller, Moment) -> Void
     ) {
         let cell: ShardCell<Machine>
         switch found {
         case .success(let shard): cell = shard
-        case .failure(let error): return answer(failed(error), to: context)
+        case .failure(let error): return respond(failed(error), to: context)
         }
-        let ticket = newTicket()
-        delay(PendingRequest(context: context, kind: .elsewhere), ticket: ticket, deadline: nil)
+        let ticket = suspend(context)
         let refusal = cell.run(on: self, now: context.now, check: check) { machine, now in
-            operation(machine, Caller(ticket), now)
+            operation(machine, ticket, now)
         }
         if let refusal { completed(ticket, message: failed(refusal), now: context.now) }
     }
+
+    func gather<Machine>(
+        _ context: RequestContext, _ parts: [GatheredPart<Machine>],
+        merge: @escaping ([any KafkaMessage]) -> any KafkaMessage
+    ) {
+        guard !parts.isEmpty else { return respond(merge([]), to: context) }
+        let results = ScatterGather(count: parts.count, merge: merge)
+        for (index, part) in parts.enumerated() {
+            let ticket = delayed.add(context, kind: .part(results, index))
+            let refusal =
+                switch part.cell {
+                case .success(let cell):
+                    cell.run(on: self, now: context.now) { machine, now in
+                        part.operation(machine, ticket, now)
+                    }
+                case .failure(let error): error
+                }
+            if let refusal { completed(ticket, message: part.failed(refusal), now: context.now) }
+        }
+    }
+
+    func join(
+        _ addition: PartitionAddition, verifyOnly: Bool, now: ClockReading,
+        then: @escaping ([TopicPartition: KafkaError], ClockReading) -> Void
+    ) {
+        guard !addition.transactionalID.isEmpty else {
+            return then(addition.partitions.mapped { _ in .invalidRequest }, now)
+        }
+        consult(
+            view.transactionShard(of: addition.transactionalID), now: now,
+            failed: { JoinAnswer.message(.failure($0)) },
+            { machine, caller, moment in
+                if verifyOnly {
+                    machine.verifyPartitions(addition, Respondent(caller, JoinAnswer.message))
+                } else {
+                    machine.addPartitions(
+                        addition, Respondent(caller) { JoinAnswer.message($0.map { [:] }) }, moment
+                    )
+                }
+            },
+            then: { message, now in
+                guard let answer = message as? AddPartitionsToTxnResponse else {
+                    preconditionFailure("a transaction coordinator answered with another message")
+                }
+                then(answer.errors(for: addition.partitions), now)
+            })
+    }
+
+    func joinAnywhere(
+        _ addition: PartitionAddition, verifyOnly: Bool, now: ClockReading,
+        then: @escaping ([TopicPartition: KafkaError], ClockReading) -> Void
+    ) {
+        // Decide by leadership, not by the presence of a shard: a former leader keeps an idle
+        // shard.
+        guard view.remoteCoordinator(ofTransaction: addition.transactionalID) != nil else {
+            return join(addition, verifyOnly: verifyOnly, now: now, then: then)
+        }
+        let patience = addition.waits ? view.transactionSettings.additionPatienceMs : 0
+        RemoteJoin(
+            addition, verifyOnly: verifyOnly, until: now.deadline(afterMs: patience), done: then
+        ).resume(on: self, now: now)
+    }
+
+    func write(
+        _ marker: CoordinatorMarker, to partitions: [TopicPartition], now: ClockReading,
+        then: @escaping ([TopicPartition: KafkaError], ClockReading) -> Void
+    ) {
+        let write = MarkerWrite(
+            marker, deadline: now.deadline(afterMs: view.transactionSettings.markerTimeoutMs),
+            done: then)
+        write.start(partitions, on: self, now: now)
+    }
+
+    // MARK: Operations of the loop itself
 
     /// Runs a coordinator operation on behalf of this loop and passes the state machine's response
     /// to `then`.
@@ -39,10 +106,9 @@ extension BrokerLoop {
         then: @escaping (any KafkaMessage, ClockReading) -> Void
     ) {
         guard let cell else { return then(failed(.notCoordinator), now) }
-        let ticket = newTicket()
-        continuations[ticket.request] = then
+        let ticket = delayed.add(continuation: then)
         let refusal = cell.run(on: self, now: now) { machine, moment in
-            operation(machine, Caller(ticket), moment)
+            operation(machine, ticket, moment)
         }
         if let refusal { completed(ticket, message: failed(refusal), now: now) }
     }
@@ -53,8 +119,7 @@ extension BrokerLoop {
         _ work: ControllerWork,
         then: @escaping (any KafkaMessage, ClockReading) -> Void
     ) {
-        let ticket = newTicket()
-        continuations[ticket.request] = then
+        let ticket = delayed.add(continuation: then)
         emit(.controller(ControllerJob(ticket: ticket, work: work)))
     }
 
@@ -78,8 +143,8 @@ extension BrokerLoop {
 
     /// Resumes `shard` here once the high watermark of its partition reaches `required`.
     func resume<Machine>(_ shard: ShardCell<Machine>, whenCommitted required: Offset) {
-        let ticket = newTicket()
-        resumptions[ticket.request] = shard
+        let ticket = delayed.newTicket()
+        delayed.resume(shard, whenWoken: ticket)
         let isThere = shard.partition.locked { replica in
             if replica.highWatermark >= required { return true }
             // If this node is no longer the leader, the shard is about to be unloaded, which
@@ -94,11 +159,22 @@ extension BrokerLoop {
 
     /// Resumes `shard` here at an instant (monotonic ms).
     func resume<Machine>(_ shard: ShardCell<Machine>, atMs instant: Int64) {
-        let ticket = newTicket()
-        resumptions[ticket.request] = shard
-        deadlines.add(ticket.request, at: instant * 1_000_000)
+        delayed.resume(shard, at: instant * 1_000_000)
     }
 
     /// Runs a task handed over by the controller or by the load of a coordinator's log.
     public func run(_ task: CoordinatorTask, now: ClockReading) { task.run(self, now) }
+}
+
+/// Encodes the coordinator's result as the response that a remote broker would send.
+private enum JoinAnswer {
+    @Sendable static func message(
+        _ result: Result<[TopicPartition: KafkaError], KafkaError>
+    ) -> any KafkaMessage {
+        switch result {
+        case .success(let errors):
+            AddPartitionsToTxnResponse(resultsByTransaction: [.init(topicResults: .init(errors))])
+        case .failure(let error): AddPartitionsToTxnResponse(errorCode: error.rawValue)
+        }
+    }
 }

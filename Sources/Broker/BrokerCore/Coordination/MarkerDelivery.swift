@@ -16,7 +16,10 @@ private enum MarkerDestination {
     case nobody
 }
 
-extension BrokerLoop {
+/// Routes transaction markers to the leaders of their partitions.
+private struct MarkerSender {
+    unowned let loop: BrokerLoop
+
     /// Writes the markers that a coordinator requested. `then` receives an error or `none` for each
     /// partition, in one or several calls.
     func deliver(
@@ -41,18 +44,56 @@ extension BrokerLoop {
             transactionVersion: order.version)
         if !results.isEmpty || there.isEmpty && here.isEmpty { then(results, now) }
         // Report each broker's results separately, so that a slow broker does not delay the others.
-        if !here.isEmpty { write(marker, to: here, now: now, then: then) }
+        if !here.isEmpty { loop.write(marker, to: here, now: now, then: then) }
         for (broker, partitions) in there.sorted(by: { $0.key < $1.key }) {
             send(marker, to: partitions, of: broker, now: now, then: then)
         }
     }
 
     private func destination(of partition: TopicPartition) -> MarkerDestination {
-        guard let image = view.image.topics[partition.topic]?[partition.partition] else {
+        guard let image = loop.view.image.topics[partition.topic]?[partition.partition] else {
             return .gone
         }
-        if image.leader == view.settings.nodeID.rawValue { return .here }
-        return view.remote(image.leader) == nil ? .nobody : .there(image.leader)
+        if image.leader == loop.view.settings.nodeID.rawValue { return .here }
+        return loop.view.remote(image.leader) == nil ? .nobody : .there(image.leader)
+    }
+
+    /// Sends a marker to another broker for partitions that it leads. `then` receives an error or
+    /// `none` for each partition.
+    private func send(
+        _ marker: CoordinatorMarker, to partitions: [TopicPartition], of broker: Int32,
+        now: ClockReading,
+        then: @escaping ([TopicPartition: KafkaError], ClockReading) -> Void
+    ) {
+        loop.markerOutbox.add(.init(marker: marker, partitions: partitions, done: then), to: broker)
+        sendMarkers(to: broker, now)
+    }
+
+    private func sendMarkers(to broker: Int32, _ now: ClockReading) {
+        while let items = loop.markerOutbox.next(for: broker) {
+            guard let endpoint = loop.view.remote(broker) else {
+                finish(items, of: broker, nil, now)
+                continue
+            }
+            loop.ask(
+                BrokerID(broker), at: endpoint, lane: .markers,
+                WriteTxnMarkersRequest(markers: items.map(\.wire)),
+                timeoutMs: loop.view.transactionSettings.markerTimeoutMs
+            ) { outcome, now in
+                finish(
+                    items, of: broker, try? outcome.decoded(WriteTxnMarkersResponse.self).get(),
+                    now)
+                sendMarkers(to: broker, now)
+            }
+        }
+    }
+
+    private func finish(
+        _ items: [MarkerOutbox.Item], of broker: Int32, _ answer: WriteTxnMarkersResponse?,
+        _ now: ClockReading
+    ) {
+        loop.markerOutbox.finished(for: broker)
+        for item in items { item.done(item.results(in: answer), now) }
     }
 }
 
@@ -67,7 +108,7 @@ extension TransactionMachine: HostedMachine {
     ) {
         switch command {
         case .writeMarkers(let order):
-            loop.deliver(order, now: now) { results, now in
+            MarkerSender(loop: loop).deliver(order, now: now) { results, now in
                 _ = cell.run(on: loop, now: now) { $0.markersWritten(order, results, $1) }
             }
         case .allocateProducerID:

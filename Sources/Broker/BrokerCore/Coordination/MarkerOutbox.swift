@@ -46,48 +46,9 @@ struct MarkerOutbox {
     }
 }
 
-extension BrokerLoop {
-    /// Sends a marker to another broker for partitions that it leads. `then` receives an error or
-    /// `none` for each partition.
-    func send(
-        _ marker: CoordinatorMarker, to partitions: [TopicPartition], of broker: Int32,
-        now: ClockReading,
-        then: @escaping ([TopicPartition: KafkaError], ClockReading) -> Void
-    ) {
-        markerOutbox.add(.init(marker: marker, partitions: partitions, done: then), to: broker)
-        sendMarkers(to: broker, now)
-    }
-
-    private func sendMarkers(to broker: Int32, _ now: ClockReading) {
-        while let items = markerOutbox.next(for: broker) {
-            guard let endpoint = view.remote(broker) else {
-                finish(items, of: broker, nil, now)
-                continue
-            }
-            ask(
-                BrokerID(broker), at: endpoint, lane: .markers,
-                WriteTxnMarkersRequest(markers: items.map(\.wire)),
-                timeoutMs: view.transactionSettings.markerTimeoutMs
-            ) { [unowned self] outcome, now in
-                finish(
-                    items, of: broker, try? outcome.decoded(WriteTxnMarkersResponse.self).get(),
-                    now)
-                sendMarkers(to: broker, now)
-            }
-        }
-    }
-
-    private func finish(
-        _ items: [MarkerOutbox.Item], of broker: Int32, _ answer: WriteTxnMarkersResponse?,
-        _ now: ClockReading
-    ) {
-        markerOutbox.finished(for: broker)
-        for item in items { item.done(item.results(in: answer), now) }
-    }
-}
-
 extension MarkerOutbox.Item {
-    fileprivate var wire: WriteTxnMarkersRequest.WritableTxnMarker {
+    /// The item as an entry of a WriteTxnMarkers request.
+    var wire: WriteTxnMarkersRequest.WritableTxnMarker {
         .init(
             producerID: marker.producerID.rawValue, producerEpoch: marker.producerEpoch,
             transactionResult: marker.marker.isCommit,
@@ -99,7 +60,7 @@ extension MarkerOutbox.Item {
 
     /// Returns the broker's result for each partition. A partition missing from the response gets a
     /// retriable error.
-    fileprivate func results(in answer: WriteTxnMarkersResponse?) -> [TopicPartition: KafkaError] {
+    func results(in answer: WriteTxnMarkersResponse?) -> [TopicPartition: KafkaError] {
         var results = partitions.mapped { _ in .networkException }
         for written in answer?.markers ?? [] where written.producerID == marker.producerID.rawValue
         {

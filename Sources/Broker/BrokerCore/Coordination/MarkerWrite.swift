@@ -5,25 +5,11 @@ import KafkaWire
 import LogStorage
 import Replication
 
-extension BrokerLoop {
-    /// Writes a marker to partitions that this node leads. `then` receives an error or `none` for
-    /// each partition once the marker is replicated as for `acks=all`.
-    func write(
-        _ marker: CoordinatorMarker, to partitions: [TopicPartition], now: ClockReading,
-        then: @escaping ([TopicPartition: KafkaError], ClockReading) -> Void
-    ) {
-        let write = MarkerWrite(
-            marker, deadline: now.deadline(afterMs: view.transactionSettings.markerTimeoutMs),
-            done: then)
-        write.start(partitions, on: self, now: now)
-    }
-}
-
 /// An in-progress write of one transaction marker to partitions of this node.
 ///
 /// A marker for `__consumer_offsets` goes through the partition's group shard, which then commits
 /// or discards the transaction's offsets. Other partitions are appended to directly.
-private final class MarkerWrite: Resumable {
+final class MarkerWrite: Resumable {
     /// A partition that has appended the marker but not yet replicated it.
     private struct Wait {
         let partition: TopicPartition
@@ -40,7 +26,7 @@ private final class MarkerWrite: Resumable {
     /// distributed.
     private var outstanding = 1
     private var results: [TopicPartition: KafkaError] = [:]
-    private var alarm: UInt64?
+    private var alarm: WaitTicket?
 
     init(
         _ marker: CoordinatorMarker, deadline: Int64,
@@ -51,6 +37,7 @@ private final class MarkerWrite: Resumable {
         self.done = done
     }
 
+    /// Appends the marker to each partition and waits for its replication.
     func start(_ partitions: [TopicPartition], on loop: BrokerLoop, now: ClockReading) {
         for partition in partitions {
             guard let cell = loop.view.topic(named: partition.topic)?[partition.partition] else {
@@ -64,7 +51,7 @@ private final class MarkerWrite: Resumable {
             }
         }
         outstanding -= 1
-        if !waits.isEmpty { setAlarm(on: loop) }
+        if !waits.isEmpty { alarm = loop.delayed.resume(self, at: deadline) }
         settle(on: loop, now)
     }
 
@@ -83,8 +70,8 @@ private final class MarkerWrite: Resumable {
         {
         case .failure(let error): results[partition] = error
         case .success(let offset):
-            let ticket = loop.newTicket()
-            loop.resumptions[ticket.request] = self
+            let ticket = loop.delayed.newTicket()
+            loop.delayed.resume(self, whenWoken: ticket)
             waits.append(
                 Wait(partition: partition, cell: cell, required: offset + 1, ticket: ticket))
             cell.locked { replica in
@@ -134,23 +121,16 @@ private final class MarkerWrite: Resumable {
 
     // MARK: Waiting
 
-    private func setAlarm(on loop: BrokerLoop) {
-        let ticket = loop.newTicket()
-        alarm = ticket.request
-        loop.resumptions[ticket.request] = self
-        loop.deadlines.add(ticket.request, at: deadline)
-    }
-
     private func settle(on loop: BrokerLoop, _ now: ClockReading) {
         waits.removeAll { wait in
             guard let result = result(of: wait, now) else { return false }
             results[wait.partition] = result
-            loop.resumptions[wait.ticket.request] = nil
+            loop.delayed.removeOperation(wait.ticket)
             return true
         }
         guard waits.isEmpty, outstanding == 0, let done else { return }
         self.done = nil
-        if let alarm { loop.resumptions[alarm] = nil }
+        if let alarm { loop.delayed.removeOperation(alarm) }
         done(results, now)
     }
 

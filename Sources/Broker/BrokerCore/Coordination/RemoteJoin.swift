@@ -2,31 +2,11 @@ import Coordinators
 import KafkaProtocol
 import KafkaWire
 
-extension BrokerLoop {
-    /// Adds partitions of this broker to a transaction, or verifies that they belong to it, through
-    /// the local or remote transaction coordinator. `then` receives an error or `none` for each
-    /// partition.
-    func joinAnywhere(
-        _ addition: PartitionAddition, verifyOnly: Bool, now: ClockReading,
-        then: @escaping ([TopicPartition: KafkaError], ClockReading) -> Void
-    ) {
-        // Decide by leadership, not by the presence of a shard: a former leader keeps an idle
-        // shard.
-        guard view.remoteCoordinator(ofTransaction: addition.transactionalID) != nil else {
-            return join(addition, verifyOnly: verifyOnly, now: now, then: then)
-        }
-        let patience = addition.waits ? view.transactionSettings.additionPatienceMs : 0
-        RemoteJoin(
-            addition, verifyOnly: verifyOnly, until: now.deadline(afterMs: patience), done: then
-        ).resume(on: self, now: now)
-    }
-}
-
 /// One request to a transaction coordinator on another broker (AddPartitionsToTxn 4 and later).
 ///
 /// If the coordinator reports that the previous transaction is not yet complete, the request is
 /// retried for a limited time (KIP-890), which is all that the client could do.
-private final class RemoteJoin: Resumable {
+final class RemoteJoin: Resumable {
     private let addition: PartitionAddition
     private let verifyOnly: Bool
     /// The deadline for waiting for the previous transaction (monotonic ns).
@@ -82,11 +62,48 @@ private final class RemoteJoin: Resumable {
         let again = now.deadline(afterMs: Self.retryMs)
         if errors.values.contains(.concurrentTransactions), again <= deadline {
             sometimes(.partitionJoinRetried)
-            let ticket = loop.newTicket()
-            loop.resumptions[ticket.request] = self
-            loop.deadlines.add(ticket.request, at: again)
+            loop.delayed.resume(self, at: again)
         } else {
             done(errors, now)
+        }
+    }
+}
+
+extension AddPartitionsToTxnResponse {
+    /// Returns an error or `none` for each partition of the request's single transaction.
+    func errors(for partitions: [TopicPartition]) -> [TopicPartition: KafkaError] {
+        let all = KafkaError(rawValue: errorCode) ?? .unknownServerError
+        var errors = partitions.mapped { _ in all }
+        for topic in resultsByTransaction.flatMap(\.topicResults) {
+            for result in topic.resultsByPartition {
+                let partition = TopicPartition(topic: topic.name, partition: result.partitionIndex)
+                errors[partition] =
+                    KafkaError(rawValue: result.partitionErrorCode) ?? .unknownServerError
+            }
+        }
+        return errors
+    }
+}
+
+extension [TopicPartition] {
+    /// Maps each partition to an error.
+    func mapped(_ error: (TopicPartition) -> KafkaError) -> [TopicPartition: KafkaError] {
+        Dictionary(map { ($0, error($0)) }) { first, _ in first }
+    }
+}
+
+extension [AddPartitionsToTxnResponse.AddPartitionsToTxnTopicResult] {
+    /// Groups the results by topic.
+    init(_ errors: [TopicPartition: KafkaError]) {
+        self = errors.keys.byTopic.map { topic in
+            .init(
+                name: topic.topic,
+                resultsByPartition: topic.partitions.map {
+                    let partition = TopicPartition(topic: topic.topic, partition: $0)
+                    return .init(
+                        partitionIndex: $0,
+                        partitionErrorCode: (errors[partition] ?? .none).rawValue)
+                })
         }
     }
 }

@@ -17,12 +17,6 @@ protocol HostedMachine: CoordinatorMachine {
         _ command: Command, of cell: ShardCell<Self>, on loop: BrokerLoop, now: ClockReading)
 }
 
-/// An operation that waits on an event loop for a high watermark or a deadline.
-protocol Resumable: AnyObject {
-    /// Performs the work that is now possible or due, and waits again for the rest.
-    func resume(on loop: BrokerLoop, now: ClockReading)
-}
-
 /// One coordinator shard of this node, protected by a lock that the shell provides.
 ///
 /// Any event loop with a request for the shard takes the lock, runs the machine, appends to the
@@ -126,7 +120,7 @@ final class ShardCell<Machine: HostedMachine>: Resumable, @unchecked Sendable {
     private func deliver(_ outcome: Outcome, on loop: BrokerLoop, _ now: ClockReading) {
         loop.follow(outcome.log)
         for (caller, message) in outcome.output.replies {
-            loop.deliver(message, to: caller.ticket, now: now)
+            loop.deliver(message, to: caller, now: now)
         }
         if let required = outcome.required { loop.resume(self, whenCommitted: required) }
         if let deadline = outcome.arm { loop.resume(self, atMs: deadline) }
@@ -174,11 +168,6 @@ final class ShardCell<Machine: HostedMachine>: Resumable, @unchecked Sendable {
         }
         deliver(outcome, on: loop, now)
     }
-}
-
-extension Caller {
-    init(_ ticket: WaitTicket) { self.init(loop: ticket.loop, request: ticket.request) }
-    var ticket: WaitTicket { WaitTicket(loop: loop, request: request) }
 }
 
 extension ClockReading {

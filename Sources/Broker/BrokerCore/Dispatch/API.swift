@@ -30,7 +30,7 @@ struct API: Sendable {
         self.isDecidedByController = isDecidedByController
         self.access = access
         handle = { loop, frame, start, context throws(RequestError) in
-            let request = try loop.decode(Request.self, frame.bytes, from: start, context)
+            let request = try Request.decode(frame.bytes, from: start, context)
             try answer(loop, request, context)
         }
     }
@@ -50,10 +50,10 @@ struct API: Sendable {
         self.isDecidedByController = isDecidedByController
         access = .cluster(operations)
         handle = { loop, frame, start, context throws(RequestError) in
-            let request = try loop.decode(Request.self, frame.bytes, from: start, context)
+            let request = try Request.decode(frame.bytes, from: start, context)
             let isForwarded = isDecidedByController && loop.forwards(context)
             if !isForwarded, let error = loop.clusterRefusal(context) {
-                return loop.answer(request.refusal(error), to: context)
+                return loop.respond(request.refusal(error), to: context)
             }
             try answer(loop, request, context)
         }
@@ -150,4 +150,20 @@ extension API {
 
     /// Whether brokers forward client requests for this API to the active controller.
     var isForwarded: Bool { isDecidedByController && isServed(on: .broker) }
+}
+
+extension KafkaRequest {
+    /// Decodes the request body. Trailing bytes are ignored, as in Kafka: librdkafka 2 sends three
+    /// after some Metadata requests.
+    fileprivate static func decode(
+        _ frame: RawSpan, from start: Int, _ context: RequestContext
+    ) throws(RequestError) -> Self {
+        do throws(WireError) {
+            let body = frame.extracting(start..<frame.byteCount)
+            var reader = WireReader(body)
+            return try Self(from: &reader, version: context.apiVersion)
+        } catch {
+            throw .badBody(context.apiKey, context.apiVersion, error)
+        }
+    }
 }

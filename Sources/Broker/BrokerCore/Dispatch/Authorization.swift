@@ -101,26 +101,6 @@ extension BrokerLoop {
         if let cells { lastTopic = (cells.name, cells.id, cells.partitions) }
         return FoundTopic(cells: cells)
     }
-
-    /// Authorizes `operation` on a group and returns the shard that coordinates it.
-    func groupShard(
-        of group: String, for operation: ACLOperation, _ context: RequestContext
-    ) -> Result<ShardCell<GroupMachine>, KafkaError> {
-        guard allows(operation, .group, group, context) else {
-            return .failure(.groupAuthorizationFailed)
-        }
-        return view.groupShard(of: group).map { .success($0) } ?? .failure(.notCoordinator)
-    }
-
-    /// Authorizes `operation` on a transactional id and returns the shard that coordinates it.
-    func transactionShard(
-        of id: String, for operation: ACLOperation, _ context: RequestContext
-    ) -> Result<ShardCell<TransactionMachine>, KafkaError> {
-        guard allows(operation, .transactionalID, id, context) else {
-            return .failure(.transactionalIDAuthorizationFailed)
-        }
-        return view.transactionShard(of: id).map { .success($0) } ?? .failure(.notCoordinator)
-    }
 }
 
 /// The result of a topic lookup: the topic's local partitions, or the error that denies access to

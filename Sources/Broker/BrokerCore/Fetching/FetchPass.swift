@@ -5,7 +5,7 @@ import LogStorage
 import Replication
 
 /// One pass of a fetch over its partitions.
-extension BrokerLoop {
+extension FetchHandler {
     /// Reads the session's partitions within the request's byte budget. In a watched session, only
     /// stirred partitions are read.
     ///
@@ -15,10 +15,10 @@ extension BrokerLoop {
         _ state: PendingFetch, _ context: RequestContext, awaiting ticket: WaitTicket? = nil
     ) -> FetchFindings {
         let session = state.session
-        let watch = state.keepsSession ? watches[session.id] : nil
-        let places = watch?.takeStirred(on: self) ?? session.inOrder
+        let watch = loop.fetchSessions.watch(of: state)
+        let places = watch?.takeStirred(&loop.delayed) ?? session.inOrder
         var findings = FetchFindings(
-            of: state, reading: places.count, mostBytes: view.settings.fetchMaxBytes)
+            of: state, reading: places.count, mostBytes: loop.view.settings.fetchMaxBytes)
         var topic = FoundTopic.forbidden
         state.unsynced = []
         if ticket != nil, watch == nil { state.waitingOn.reserveCapacity(places.count) }
@@ -31,10 +31,10 @@ extension BrokerLoop {
                 let error = topic.refusal ?? refusal(of: interest, context)
                 countFailedFetch(error, interest, context)
                 findings.add(.failed(error), for: interest, at: place)
-                watch?.stir(place, on: self)
+                watch?.stir(place, &loop.delayed)
                 continue
             }
-            let watcher = watch?.ticket(for: place, in: cell, on: self)
+            let watcher = watch?.ticket(for: place, in: cell, &loop.delayed)
             let replica = cell.enter()
             let fetch = read(
                 interest, from: replica, in: cell, state, findings.bounds(interest), context)
@@ -42,7 +42,7 @@ extension BrokerLoop {
             let mayWait = ticket != nil && !findings.isEnough
             if let watcher {
                 let isQuiet = !isNews && replica.isQuiet(interest, for: state.reader)
-                if !isQuiet { watch?.stir(place, on: self) }
+                if !isQuiet { watch?.stir(place, &loop.delayed) }
                 if isQuiet || mayWait { register(watcher, with: replica, in: cell, state.reader) }
             } else if let ticket, mayWait {
                 state.waitingOn.append(cell)
@@ -56,9 +56,19 @@ extension BrokerLoop {
     }
 
     private func refusal(of interest: FetchInterest, _ context: RequestContext) -> KafkaError {
-        view.refusal(
+        loop.view.refusal(
             id: interest.topicID, name: interest.topic, version: context.apiVersion,
             interest.partition)
+    }
+
+    /// Counts a failed fetch from a partition. The caller must hold no cell lock.
+    private func countFailedFetch(
+        _ error: KafkaError, _ interest: FetchInterest, _ context: RequestContext
+    ) {
+        loop.meter.failed(context.times.kind, error: error.rawValue)
+        let topic = loop.view.topic(
+            id: interest.topicID, name: interest.topic, version: context.apiVersion)
+        loop.traffic.countFailedFetch(in: topic?[interest.partition])
     }
 
     /// Reads one partition. The caller holds the lock of `cell`.
@@ -66,7 +76,7 @@ extension BrokerLoop {
         _ interest: FetchInterest, from replica: PartitionReplica, in cell: PartitionCell,
         _ state: PendingFetch, _ bounds: FetchBounds, _ context: RequestContext
     ) -> PartitionFetch {
-        countFetchRequest(in: cell)
+        loop.traffic.countFetchRequest(in: cell)
         do {
             switch state.reader {
             case .consumer(let readCommitted, let mayReadFollower):
@@ -101,7 +111,7 @@ extension BrokerLoop {
             }
         } catch {
             if case .io(let cause) = error {
-                emit(.directoryFailed(path: cell.logDirectory, cause))
+                loop.emit(.directoryFailed(path: cell.logDirectory, cause))
             }
             return .failed(error.kafkaError)
         }
@@ -111,11 +121,11 @@ extension BrokerLoop {
         _ interest: FetchInterest, _ state: PendingFetch, _ context: RequestContext
     ) -> FoundTopic {
         guard state.reader.isReplica else {
-            return topic(id: interest.topicID, name: interest.topic, for: .read, context)
+            return loop.topic(id: interest.topicID, name: interest.topic, for: .read, context)
         }
         if state.isForbidden { return .forbidden }
         return FoundTopic(
-            cells: view.topic(
+            cells: loop.view.topic(
                 id: interest.topicID, name: interest.topic, version: context.apiVersion))
     }
 
@@ -126,6 +136,6 @@ extension BrokerLoop {
     ) {
         guard !reader.isReplica else { return replica.awaitAppend(ticket: ticket) }
         replica.awaitData(ticket: ticket)
-        requestFlush(replica, cell)
+        loop.requestFlush(replica, cell)
     }
 }

@@ -43,7 +43,7 @@ final class PendingFetch {
 
     /// Longest wait for the sync of acknowledged records, in ms.
     var mostMsForSync: Int64 {
-        min(max(Self.graceMs, Int64(request.maxWaitMs)), BrokerLoop.mostMsUntilReadable)
+        min(max(Self.graceMs, Int64(request.maxWaitMs)), ReadableWait.maxWaitMs)
     }
 
     /// Whether the fetch waits long enough to be woken for a record that was acknowledged before

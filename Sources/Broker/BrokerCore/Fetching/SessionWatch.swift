@@ -39,19 +39,19 @@ final class SessionWatch {
     func viewChanged() { hasNewView = true }
 
     /// Stirs the partitions that a new request names, and those that are due for the sweep.
-    func requested(_ named: [FetchInterest], on loop: BrokerLoop, now: Int64) {
+    ///
+    /// - Parameter maxLagMs: `replica.lag.time.max.ms`.
+    func requested(_ named: [FetchInterest], maxLagMs: Int64, now: Int64, _ delayed: inout DelayedRequests) {
         isUsed = true
         guard !hasNewView else {
             (hasNewView, sweptUntil) = (false, now)
-            for place in session.inOrder { stir(place, on: loop) }
+            for place in session.inOrder { stir(place, &delayed) }
             return
         }
         for interest in named {
-            if let place = session.place(of: interest.key) { stir(place, on: loop) }
+            if let place = session.place(of: interest.key) { stir(place, &delayed) }
         }
-        let periodMs =
-            reader.isReplica
-            ? loop.view.settings.replication.maxLagMs / Self.sweepsPerLag : Self.consumerSweepMs
+        let periodMs = reader.isReplica ? maxLagMs / Self.sweepsPerLag : Self.consumerSweepMs
         sweep(every: periodMs, now: now)
     }
 
@@ -66,7 +66,7 @@ final class SessionWatch {
         }
     }
 
-    func stir(_ place: FetchSession.Place, on loop: BrokerLoop) { stir(at(place, on: loop)) }
+    func stir(_ place: FetchSession.Place, _ delayed: inout DelayedRequests) { stir(at(place, &delayed)) }
 
     fileprivate func stir(_ partition: WatchedPartition) {
         guard !partition.isStirred else { return }
@@ -78,7 +78,7 @@ final class SessionWatch {
 
     /// Returns the partitions that a pass must read, in serving order, and marks all partitions as
     /// quiet.
-    func takeStirred(on loop: BrokerLoop) -> [FetchSession.Place] {
+    func takeStirred(_ delayed: inout DelayedRequests) -> [FetchSession.Place] {
         var places: [FetchSession.Place] = []
         places.reserveCapacity(stirred.count)
         for partition in stirred {
@@ -86,7 +86,7 @@ final class SessionWatch {
             if session.has(partition.place) {
                 places.append(partition.place)
             } else {
-                partition.leave(on: loop)
+                partition.leave(&delayed)
             }
         }
         stirred.clear()
@@ -96,26 +96,26 @@ final class SessionWatch {
 
     /// Returns the ticket to register with the partition's replica. The caller must hold no lock.
     func ticket(
-        for place: FetchSession.Place, in cell: PartitionCell, on loop: BrokerLoop
+        for place: FetchSession.Place, in cell: PartitionCell, _ delayed: inout DelayedRequests
     ) -> WaitTicket {
-        let partition = at(place, on: loop)
+        let partition = at(place, &delayed)
         if partition.cell !== cell {
-            partition.leave(on: loop)
+            partition.leave(&delayed)
             partition.cell = cell
-            loop.resumptions[partition.ticket.request] = partition
+            delayed.resume(partition, whenWoken: partition.ticket)
         }
         return partition.ticket
     }
 
     /// Cancels all registrations.
-    func end(on loop: BrokerLoop) {
-        for partition in partitions { partition?.leave(on: loop) }
+    func end(_ delayed: inout DelayedRequests) {
+        for partition in partitions { partition?.leave(&delayed) }
     }
 
-    private func at(_ place: FetchSession.Place, on loop: BrokerLoop) -> WatchedPartition {
+    private func at(_ place: FetchSession.Place, _ delayed: inout DelayedRequests) -> WatchedPartition {
         while partitions.count <= place.slot { partitions.append(nil) }
         if let known = partitions[place.slot] { return known }
-        let partition = WatchedPartition(place, of: self, ticket: loop.newTicket())
+        let partition = WatchedPartition(place, of: self, ticket: delayed.newTicket())
         partitions[place.slot] = partition
         return partition
     }
@@ -139,51 +139,15 @@ private final class WatchedPartition: Resumable {
     /// The session's fetch resumes after all wakes delivered with this one, so that one response
     /// carries the records of all those partitions.
     func resume(on loop: BrokerLoop, now: ClockReading) {
-        leave(on: loop)
+        leave(&loop.delayed)
         watch.stir(self)
-        if let poll = loop.sessionPolls[watch.session.id] { loop.emit(.wake([poll])) }
+        if let poll = loop.fetchSessions.poll(of: watch.session.id) { loop.emit(.wake([poll])) }
     }
 
-    func leave(on loop: BrokerLoop) {
+    func leave(_ delayed: inout DelayedRequests) {
         guard let cell else { return }
         self.cell = nil
         cell.locked { $0.cancelAwaitData(ticket: ticket) }
-        loop.resumptions[ticket.request] = nil
-    }
-}
-
-extension BrokerLoop {
-    /// A watch ends after this many ms without a request from its reader.
-    static let watchIdleMs: Int64 = 30_000
-
-    /// Starts, updates or ends the watch of the fetch's session. The session has no delayed fetch
-    /// at this point.
-    func watch(_ state: PendingFetch, naming named: [FetchInterest], now: ClockReading) {
-        guard state.keepsSession else { return }
-        let id = state.session.id
-        let isWatched = state.reader.isReplica ? !state.isForbidden : state.waitsForWakes
-        if let watch = watches[id], !isWatched || watch.reader != state.reader { endWatch(of: id) }
-        guard isWatched else { return }
-        let watch = watches[id] ?? beginWatch(state, now: now)
-        watch.requested(named, on: self, now: now.monotonicNs)
-    }
-
-    func endWatch(of session: Int32) { watches.removeValue(forKey: session)?.end(on: self) }
-
-    private func beginWatch(_ state: PendingFetch, now: ClockReading) -> SessionWatch {
-        let watch = SessionWatch(state.session, state.reader)
-        watches[state.session.id] = watch
-        endWhenIdle(watch, now: now)
-        return watch
-    }
-
-    private func endWhenIdle(_ watch: SessionWatch, now: ClockReading) {
-        let id = watch.session.id
-        after(Self.watchIdleMs, now: now) { [weak watch] loop, now in
-            guard let watch, loop.watches[id] === watch else { return }
-            guard watch.isUsed || loop.sessionPolls[id] != nil else { return loop.endWatch(of: id) }
-            watch.isUsed = false
-            loop.endWhenIdle(watch, now: now)
-        }
+        delayed.removeOperation(ticket)
     }
 }

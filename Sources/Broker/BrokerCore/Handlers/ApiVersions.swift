@@ -3,30 +3,32 @@ import KafkaText
 import KafkaWire
 
 extension API {
-    static let apiVersions = API(ApiVersionsRequest.self, needs: .open) { $0.apiVersions($1, $2) }
+    static let apiVersions = API(ApiVersionsRequest.self, needs: .open) { ApiVersionsHandler(loop: $0).apiVersions($1, $2) }
 }
 
 /// ApiVersions (key 18): the APIs that this node serves and the cluster's feature levels (KIP-35,
 /// KIP-584).
-extension BrokerLoop {
+struct ApiVersionsHandler {
+    unowned let loop: BrokerLoop
+
     func apiVersions(_ request: ApiVersionsRequest, _ context: RequestContext) {
         if context.apiVersion >= 3 {
             guard Self.isClientName(request.clientSoftwareName),
                 Self.isClientName(request.clientSoftwareVersion),
                 context.apiVersion < 5 || (request.clusterID == nil) == (request.nodeID == -1)
             else {
-                return answer(
+                return loop.respond(
                     ApiVersionsResponse(errorCode: KafkaError.invalidRequest.rawValue),
                     to: context)
             }
-            connections.setSoftware(
+            loop.connections.setSoftware(
                 of: context.connection, name: request.clientSoftwareName,
                 version: request.clientSoftwareVersion)
         }
         if let error = misrouted(request, context) {
-            return answer(ApiVersionsResponse(errorCode: error.rawValue), to: context)
+            return loop.respond(ApiVersionsResponse(errorCode: error.rawValue), to: context)
         }
-        answer(
+        loop.respond(
             apiVersionsResponse(version: context.apiVersion, on: context.serves), to: context)
     }
 
@@ -34,7 +36,7 @@ extension BrokerLoop {
         var response = ApiVersionsResponse()
         // If the telemetry APIs are not advertised, clients neither push metrics nor poll for
         // subscriptions every few minutes.
-        let isLeftOut = view.settings.wantsClientMetrics ? [] : API.telemetry.map(\.key)
+        let isLeftOut = loop.view.settings.wantsClientMetrics ? [] : API.telemetry.map(\.key)
         let served = API.served(on: listeners).map(\.key).filter { !isLeftOut.contains($0) }
         response.apiKeys = served.map { key in
             // librdkafka treats a broker that does not advertise Produce version 0 as too old
@@ -44,13 +46,13 @@ extension BrokerLoop {
                 apiKey: key.rawValue, minVersion: lowest, maxVersion: key.validVersions.upperBound)
         }
         guard version >= 3 else { return response }
-        response.supportedFeatures = view.settings.supportedFeatures.filter {
+        response.supportedFeatures = loop.view.settings.supportedFeatures.filter {
             version >= 4 || $0.minimum > 0
         }.map { .init(name: $0.name, minVersion: $0.minimum, maxVersion: $0.maximum) }
-        response.finalizedFeatures = view.finalizedFeatures.map {
+        response.finalizedFeatures = loop.view.finalizedFeatures.map {
             .init(name: $0.name, maxVersionLevel: $0.level, minVersionLevel: $0.level)
         }
-        response.finalizedFeaturesEpoch = view.featuresEpoch
+        response.finalizedFeaturesEpoch = loop.view.featuresEpoch
         return response
     }
 
@@ -60,8 +62,8 @@ extension BrokerLoop {
     {
         guard context.apiVersion >= 5, let cluster = request.clusterID else { return nil }
         let isHere =
-            cluster.hasSameBytes(as: view.settings.clusterID)
-            && request.nodeID == view.settings.nodeID.rawValue
+            cluster.hasSameBytes(as: loop.view.settings.clusterID)
+            && request.nodeID == loop.view.settings.nodeID.rawValue
         return isHere ? nil : .rebootstrapRequired
     }
 

@@ -4,7 +4,7 @@ import KafkaWire
 
 extension API {
     static let envelope = API(EnvelopeRequest.self, needsOfCluster: .clusterAction) {
-        loop, request, context throws(RequestError) in try loop.open(request, context)
+        loop, request, context throws(RequestError) in try EnvelopeHandler(loop: loop).open(request, context)
     }
 }
 
@@ -12,11 +12,13 @@ extension EnvelopeRequest: RefusableRequest {}
 extension EnvelopeResponse: WholeResponse {}
 
 /// Envelope (key 58): a client request that a broker forwards to the active controller (KIP-590).
-extension BrokerLoop {
+private struct EnvelopeHandler {
+    unowned let loop: BrokerLoop
+
     /// Handles the request inside an envelope. Its response is wrapped in an envelope too.
     func open(_ request: EnvelopeRequest, _ context: RequestContext) throws(RequestError) {
-        guard view.activeController == .here else {
-            return answer(
+        guard loop.view.activeController == .here else {
+            return loop.respond(
                 EnvelopeResponse(errorCode: KafkaError.notController.rawValue), to: context)
         }
         var data = request.requestData
@@ -24,7 +26,7 @@ extension BrokerLoop {
         // Bytes have no padding, and every bit pattern is valid.
         var frame = unsafe bytes.mutableBytes
         guard let requester = Requester(of: request) else {
-            return answer(
+            return loop.respond(
                 request.refusal(.principalDeserializationFailure), to: context)
         }
         let api: API
@@ -33,10 +35,10 @@ extension BrokerLoop {
         do throws(WireError) {
             (api, inner, start) = try unwrap(frame.bytes, context, of: requester)
         } catch {
-            return answer(
+            return loop.respond(
                 EnvelopeResponse(errorCode: KafkaError.invalidRequest.rawValue), to: context)
         }
-        try api.handle(self, &frame, start, inner)
+        try api.handle(loop, &frame, start, inner)
     }
 
     private func unwrap(

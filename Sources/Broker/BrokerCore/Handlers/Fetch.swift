@@ -13,11 +13,11 @@ extension API {
         if context.serves.contains(.controller) {
             guard loop.view.allows(.clusterAction, context) else {
                 let error = KafkaError.clusterAuthorizationFailed
-                return loop.answer(FetchResponse(errorCode: error.rawValue), to: context)
+                return loop.respond(FetchResponse(errorCode: error.rawValue), to: context)
             }
             loop.toQuorum(.fetch(request), context)
         } else {
-            loop.fetch(request, context)
+            FetchHandler(loop: loop).fetch(request, context)
         }
     }
 }
@@ -25,14 +25,16 @@ extension API {
 /// Fetch (key 1): returns records from the requested offsets up to the high watermark, the last
 /// stable offset (for `read_committed`) or the log end offset (for a follower). Waits up to
 /// `maxWaitMs` for `minBytes`.
-extension BrokerLoop {
+struct FetchHandler {
+    let loop: BrokerLoop
+
     func fetch(_ request: FetchRequest, _ context: RequestContext) {
-        endPoll(of: request.sessionID, now: context.now)
+        expirePoll(of: request.sessionID)
         let named = interests(of: request)
-        let opened = openSession(request, naming: named, context)
+        let opened = loop.fetchSessions.open(request, naming: named, context, using: &loop.random, &loop.delayed)
         guard case .success(let session) = opened else {
             if case .failure(let error) = opened {
-                answer(FetchResponse(errorCode: error.rawValue), to: context)
+                loop.respond(FetchResponse(errorCode: error.rawValue), to: context)
             }
             return
         }
@@ -42,20 +44,20 @@ extension BrokerLoop {
             reader: FetchReader(request, version: context.apiVersion))
         var context = context
         if state.reader.isReplica {
-            state.isForbidden = !allows(
+            state.isForbidden = !loop.allows(
                 .clusterAction, .cluster, ACLResource.clusterName, context)
-            meter.reclassify(&context.times, as: .followerFetch)
+            loop.meter.reclassify(&context.times, as: .followerFetch)
         }
-        watch(state, naming: named, now: context.now)
-        if !state.reader.isReplica, let limit = limit(.fetch, context) {
+        loop.fetchSessions.updateWatch(for: state, now: context.now, &loop.delayed)?.requested(named, maxLagMs: loop.view.settings.replication.maxLagMs, now: context.now.monotonicNs, &loop.delayed)
+        if !state.reader.isReplica, let limit = loop.limit(.fetch, context) {
             state.limit = limit
-            state.throttleMs = rest(limit, context)
+            state.throttleMs = loop.mute(limit, context)
             // A response with data holds at least one batch, so a throttled response must hold
             // none.
             state.quotaBytes = state.throttleMs > 0 ? 0 : limit.burst
-            if state.throttleMs > 0 { return answer(state, readAll(state, context), context) }
+            if state.throttleMs > 0 { return sendResponse(state, readAll(state, context), context) }
         }
-        attempt(state, context, newTicket())
+        attempt(state, context, loop.delayed.newTicket())
     }
 
     /// Responds if enough data is available, otherwise delays the fetch.
@@ -66,21 +68,31 @@ extension BrokerLoop {
         if !state.unsynced.isEmpty, !state.hasAwaitedSync {
             state.cancel(ticket)
             state.hasAwaitedSync = true
-            return whenReadable(
+            return loop.whenReadable(
                 state.unsynced, .awaited, mostMs: state.mostMsForSync, now: context.now
-            ) { $0.attempt(state, context, ticket) }
+            ) { FetchHandler(loop: $0).attempt(state, context, ticket) }
         }
         if found.isEnough || maxWaitMs <= 0 {
             state.cancel(ticket)
-            return answer(state, found, context)
+            return sendResponse(state, found, context)
         }
-        if state.keepsSession { sessionPolls[state.session.id] = ticket }
-        delay(
+        loop.fetchSessions.startPoll(state, ticket)
+        loop.delayed.add(
             PendingRequest(context: context, kind: .fetch(state)), ticket: ticket,
             deadline: context.now.deadline(afterMs: Int64(maxWaitMs)))
     }
 
-    func retryFetch(
+    /// Completes the session's delayed fetch when the client sends a new one. The client now wants
+    /// different data, and the earlier fetch must not delay it.
+    private func expirePoll(of session: Int32) {
+        guard let ticket = loop.fetchSessions.takePoll(of: session), let waiting = loop.delayed[ticket],
+            case .fetch(let state) = waiting.kind
+        else { return }
+        retry(state, waiting.context, ticket: ticket, expired: true)
+    }
+
+    /// Reads again for a delayed fetch that was woken or has expired, and responds if it can.
+    func retry(
         _ state: PendingFetch, _ context: RequestContext, ticket: WaitTicket, expired: Bool
     ) {
         guard !state.isWarming else { return }
@@ -89,9 +101,9 @@ extension BrokerLoop {
         guard found.cold.isEmpty else { return warm(found.cold, state, context, ticket) }
         guard expired || found.isEnough else { return }
         state.cancel(ticket)
-        pending[ticket] = nil
-        endSessionPoll(state, ticket)
-        answer(state, found, context)
+        loop.delayed.remove(ticket)
+        loop.fetchSessions.endPoll(state, ticket)
+        sendResponse(state, found, context)
     }
 
     // MARK: Uncached data
@@ -103,67 +115,19 @@ extension BrokerLoop {
         state.cancel(ticket)
         state.isWarming = true
         state.warmings += 1
-        delay(PendingRequest(context: context, kind: .fetch(state)), ticket: ticket, deadline: nil)
-        emit(.warm(cold, ticket))
+        loop.delayed.add(PendingRequest(context: context, kind: .fetch(state)), ticket: ticket, deadline: nil)
+        loop.emit(.warm(cold, ticket))
     }
 
     /// Resumes a fetch after its prefetch has finished. If the prefetch failed, the next read
     /// detects the error.
-    public func warmed(_ ticket: WaitTicket) {
-        guard let request = pending[ticket], case .fetch(let state) = request.kind,
+    func warmed(_ ticket: WaitTicket) {
+        guard let request = loop.delayed[ticket], case .fetch(let state) = request.kind,
             state.isWarming
         else { return }
         state.isWarming = false
-        pending[ticket] = nil
+        loop.delayed.remove(ticket)
         attempt(state, request.context, ticket)
-    }
-
-    // MARK: Sessions (KIP-227)
-
-    private typealias Opened = (session: FetchSession, isIncremental: Bool, keeps: Bool)
-
-    private func openSession(
-        _ request: FetchRequest, naming added: [FetchInterest], _ context: RequestContext
-    ) -> Result<Opened, KafkaError> {
-        let usesIDs = context.apiVersion >= 13
-        let now = context.now.monotonicNs / 1_000_000
-        switch (request.sessionID, request.sessionEpoch) {
-        case (let id, -1):
-            endSession(id)
-            return .success((FetchSession.sessionless(added, usesTopicIDs: usesIDs), false, false))
-        case (let id, 0):
-            endSession(id)
-            guard !added.isEmpty, let session = newSession(usesIDs, now) else {
-                let session = FetchSession.sessionless(added, usesTopicIDs: usesIDs)
-                return .success((session, false, false))
-            }
-            session.update(with: added, forgetting: [])
-            return .success((session, false, true))
-        case (let id, let epoch):
-            return sessions.resume(id: id, epoch: epoch, usesTopicIDs: usesIDs, now: now).map {
-                session in
-                session.update(with: added, forgetting: forgotten(by: request))
-                guard !session.isEmpty else {
-                    // The session has no partitions left, so it ends with this response.
-                    endSession(id)
-                    return (.sessionless([], usesTopicIDs: usesIDs), false, false)
-                }
-                return (session, true, true)
-            }
-        }
-    }
-
-    private func endSession(_ id: Int32) {
-        guard id != 0 else { return }
-        sessions.remove(id: id)
-        endWatch(of: id)
-    }
-
-    private func newSession(_ usesTopicIDs: Bool, _ now: Int64) -> FetchSession? {
-        let session = sessions.create(usesTopicIDs: usesTopicIDs, now: now, using: &random)
-        // An evicted session with the same id may have left a watch behind.
-        if let session { endWatch(of: session.id) }
-        return session
     }
 
     private func interests(of request: FetchRequest) -> [FetchInterest] {
@@ -183,30 +147,22 @@ extension BrokerLoop {
         return interests
     }
 
-    private func forgotten(by request: FetchRequest) -> [FetchInterest.Key] {
-        request.forgottenTopicsData.flatMap { topic in
-            topic.partitions.map {
-                FetchInterest.Key(topicID: topic.topicID, topic: topic.topic, partition: $0)
-            }
-        }
-    }
-
     // MARK: Responses
 
-    private func answer(
+    private func sendResponse(
         _ state: PendingFetch, _ findings: FetchFindings, _ context: RequestContext
     ) {
         if state.reader.isReplica { countThrottled(findings, now: context.now) }
-        countSent(findings, toFollower: state.reader.isReplica)
+        loop.traffic.countSent(findings, toFollower: state.reader.isReplica)
         if let limit = state.limit {
             limit.bucket.use(findings.bytes, rate: limit.rate, now: context.now)
         }
         var built = FetchAnswer(
             session: state.session, told: findings.told, version: context.apiVersion,
-            hints: LeaderHints(view, listener: context.listener))
+            hints: LeaderHints(loop.view, listener: context.listener))
         let throttleMs = max(state.throttleMs, context.throttleMs)
-        answer(
-            context, partitions: findings.told.count, slices: findings.served.compactMap(\.slice)
+        loop.respond(
+            to: context, partitions: findings.told.count, slices: findings.served.compactMap(\.slice)
         ) { writer throws(WireError) in
             try built.encode(to: &writer, throttleMs: throttleMs)
         }

@@ -13,17 +13,19 @@ extension API {
         FindCoordinatorRequest.self,
         needs: .named(
             (.describe, .group), (.describe, .transactionalID), (.clusterAction, .cluster))
-    ) { $0.findCoordinator($1, $2) }
+    ) { FindCoordinatorHandler(loop: $0).findCoordinator($1, $2) }
 }
 
 /// FindCoordinator (key 10): returns the leader of the partition to which a group or transactional
 /// id maps. The coordinator topics are created on the first lookup. While there are fewer brokers
 /// than configured replicas, the response is COORDINATOR_NOT_AVAILABLE, as in Kafka, and clients
 /// retry.
-extension BrokerLoop {
+private struct FindCoordinatorHandler {
+    unowned let loop: any RequestServices
+
     func findCoordinator(_ request: FindCoordinatorRequest, _ context: RequestContext) {
         guard let topic = InternalTopic(keyType: request.keyType) else {
-            return answer(
+            return loop.respond(
                 refusal(
                     request, context, .invalidRequest,
                     "there are no coordinators of type "
@@ -31,14 +33,14 @@ extension BrokerLoop {
         }
         let asked = keys(of: request, context)
         let resource: ACLResource = topic == .groups ? .group : .transactionalID
-        let refused = asked.filter { !allows(.describe, resource, $0, context) }
+        let refused = asked.filter { !loop.allows(.describe, resource, $0, context) }
         let search = CoordinatorSearch(
             topic: topic, keys: asked, refused: UTF8Set(refused), refusal: resource.refusal,
             context: context)
-        guard view.image.topics[topic.name] == nil, refused.count < asked.count else {
-            return answer(search.response(view.cluster(for: context)), to: context)
+        guard loop.view.image.topics[topic.name] == nil, refused.count < asked.count else {
+            return loop.respond(search.response(loop.view.cluster(for: context)), to: context)
         }
-        let creation = CreateTopicsRequest(topics: [view.controller.creation(of: topic)])
+        let creation = CreateTopicsRequest(topics: [loop.view.controller.creation(of: topic)])
         let work = ControllerWork.createTopics(creation) { created, controller in
             let error = created.topics.first.map { KafkaError(code: $0.errorCode) }
             guard error == .topicAlreadyExists || error == KafkaError.none else {
@@ -52,7 +54,7 @@ extension BrokerLoop {
                     image: controller.image, listener: context.listener,
                     clusterID: controller.settings.clusterID))
         }
-        onController(context, work)
+        loop.onController(context, work)
     }
 }
 

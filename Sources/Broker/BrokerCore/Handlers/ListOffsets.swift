@@ -5,7 +5,7 @@ import Replication
 
 extension API {
     static let listOffsets = API(ListOffsetsRequest.self, needs: .named((.describe, .topic))) {
-        $0.listOffsets($1, $2)
+        ListOffsetsHandler(loop: $0).listOffsets($1, $2)
     }
 }
 
@@ -18,47 +18,29 @@ extension API {
 ///
 /// As in Apache Kafka, the result includes records that the client wrote with `acks=1` before the
 /// request.
-extension BrokerLoop {
+private struct ListOffsetsHandler {
+    unowned let loop: any RequestServices
+
     func listOffsets(_ request: ListOffsetsRequest, _ context: RequestContext) {
         let lookups = request.topics.map { topic in
             OffsetLookup(
-                topic: topic, found: self.topic(named: topic.name, for: .describe, context),
-                view: view, readCommitted: request.isolationLevel == 1,
+                topic: topic, found: loop.topic(named: topic.name, for: .describe, context),
+                view: loop.view, readCommitted: request.isolationLevel == 1,
                 isReplica: request.replicaID >= 0, version: context.apiVersion)
         }
         let readsLog = lookups.contains { $0.readsLog }
-        whenReadable(
-            lookups.flatMap(\.endsAsked), .required, mostMs: Self.mostMsUntilReadable,
+        loop.whenReadable(
+            lookups.flatMap(\.endsAsked), .required, mostMs: ReadableWait.maxWaitMs,
             now: context.now
         ) { loop in
             guard readsLog else {
-                return loop.answer(
+                return loop.respond(
                     ListOffsetsResponse(topics: lookups.map { $0.answer() }), to: context)
             }
             loop.inBackground(context) {
                 BackgroundResult(message: ListOffsetsResponse(topics: lookups.map { $0.answer() }))
             }
         }
-    }
-
-    /// Runs `work` on the I/O threads on behalf of this loop and passes its message to `then`.
-    func inBackground(
-        _ work: @escaping @Sendable () -> BackgroundResult,
-        then: @escaping (any KafkaMessage, ClockReading) -> Void
-    ) {
-        let ticket = newTicket()
-        continuations[ticket.request] = then
-        emit(.background(BackgroundJob(ticket: ticket, run: work)))
-    }
-
-    /// Runs `work` on the I/O threads and responds with its result.
-    func inBackground(
-        _ context: RequestContext, _ work: @escaping @Sendable () -> BackgroundResult
-    ) {
-        let ticket = newTicket()
-        delay(
-            PendingRequest(context: context, kind: .elsewhere), ticket: ticket, deadline: nil)
-        emit(.background(BackgroundJob(ticket: ticket, run: work)))
     }
 }
 

@@ -10,18 +10,20 @@ extension API {
     static let metadata = API(
         MetadataRequest.self,
         needs: .named((.describe, .topic), (.create, .topic), (.create, .cluster))
-    ) { $0.metadata($1, $2) }
+    ) { MetadataHandler(loop: $0).metadata($1, $2) }
 }
 
 /// Metadata (key 3): brokers, topics and leaders. May auto-create the requested topics.
-extension BrokerLoop {
+private struct MetadataHandler {
+    unowned let loop: any RequestServices
+
     func metadata(_ request: MetadataRequest, _ context: RequestContext) {
-        let view = self.view
+        let view = loop.view
         let cluster = view.cluster(for: context)
         var missing =
             view.settings.autoCreateTopics
             ? cluster.topicsToCreate(for: request).filter {
-                allows(.describe, .topic, $0, context, isAsked: false)
+                loop.allows(.describe, .topic, $0, context, isAsked: false)
             } : []
         var refused = missing.isEmpty ? [] : uncreatable(missing, context)
         missing.removeAll(where: refused.contains)
@@ -30,15 +32,15 @@ extension BrokerLoop {
                 request, version: context.apiVersion, lingering: view.lingeringBrokers
             ) {
                 !refused.contains($0)
-                    && allows(.describe, .topic, $0, context, isAsked: request.topics != nil)
+                    && loop.allows(.describe, .topic, $0, context, isAsked: request.topics != nil)
             }
             response.authorize(request, view, context)
-            return answer(response, to: context)
+            return loop.respond(response, to: context)
         }
         // A request that can create topics names its topics explicitly.
         refused.formUnion(
             (request.topics ?? []).compactMap(\.name).filter {
-                !allows(.describe, .topic, $0, context)
+                !loop.allows(.describe, .topic, $0, context)
             })
         let creation = Self.creation(of: missing, view.controller)
         let work = ControllerWork.createTopics(creation) { [refused] created, controller in
@@ -53,14 +55,14 @@ extension BrokerLoop {
             response.authorize(request, view, context)
             return response
         }
-        onController(context, work)
+        loop.onController(context, work)
     }
 
     /// Returns the topics that the client may not create.
     private func uncreatable(_ names: [String], _ context: RequestContext) -> UTF8Set {
-        let mayCreateAll = allows(
+        let mayCreateAll = loop.allows(
             .create, .cluster, ACLResource.clusterName, context, isAsked: false)
-        return mayCreateAll ? [] : UTF8Set(names.filter { !allows(.create, .topic, $0, context) })
+        return mayCreateAll ? [] : UTF8Set(names.filter { !loop.allows(.create, .topic, $0, context) })
     }
 
     /// Builds a request that creates topics with the broker's defaults, and coordinator topics with

@@ -8,26 +8,28 @@ extension API {
     static let offsetForLeaderEpoch = API(
         OffsetForLeaderEpochRequest.self,
         needs: .named((.clusterAction, .cluster), (.describe, .topic))
-    ) { $0.offsetForLeaderEpoch($1, $2) }
+    ) { OffsetForLeaderEpochHandler(loop: $0).offsetForLeaderEpoch($1, $2) }
 }
 
 /// OffsetForLeaderEpoch (key 23): where an epoch ends in the leader's log (KIP-101, KIP-320).
-extension BrokerLoop {
+private struct OffsetForLeaderEpochHandler {
+    unowned let loop: any RequestServices
+
     func offsetForLeaderEpoch(_ request: OffsetForLeaderEpochRequest, _ context: RequestContext) {
-        let isForCluster = allows(
+        let isForCluster = loop.allows(
             .clusterAction, .cluster, ACLResource.clusterName, context, isAsked: false)
         let topics = request.topics.map { topic in
             let found =
                 isForCluster
-                ? FoundTopic(cells: view.topic(named: topic.topic))
-                : self.topic(named: topic.topic, for: .describe, context)
+                ? FoundTopic(cells: loop.view.topic(named: topic.topic))
+                : loop.topic(named: topic.topic, for: .describe, context)
             return OffsetForLeaderEpochResponse.OffsetForLeaderTopicResult(
                 topic: topic.topic,
                 partitions: topic.partitions.map {
                     endOffset($0, found, topic.topic)
                 })
         }
-        answer(OffsetForLeaderEpochResponse(topics: topics), to: context)
+        loop.respond(OffsetForLeaderEpochResponse(topics: topics), to: context)
     }
 
     private func endOffset(
@@ -38,7 +40,7 @@ extension BrokerLoop {
         response.leaderEpoch = -1
         response.endOffset = -1
         guard let cell = found[asked.partition] else {
-            let error = found.refusal ?? view.refusal(named: topic, asked.partition)
+            let error = found.refusal ?? loop.view.refusal(named: topic, asked.partition)
             response.errorCode = error.rawValue
             return response
         }

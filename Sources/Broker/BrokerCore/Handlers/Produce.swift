@@ -1,3 +1,4 @@
+import BrokerMetrics
 import KafkaProtocol
 import KafkaRecords
 import KafkaWire
@@ -9,7 +10,7 @@ extension API {
     static let produce = API(
         inPlace: .produce, needs: .named((.write, .topic), (.write, .transactionalID))
     ) { loop, frame, start, context throws(RequestError) in
-        try loop.produce(&frame, bodyStart: start, context)
+        try ProduceHandler(loop: loop).produce(&frame, bodyStart: start, context)
     }
 }
 
@@ -17,22 +18,24 @@ extension API {
 ///
 /// `acks=0` gets no response, `acks=1` gets it after the write, and `acks=-1` once the high
 /// watermark has passed the batches, which in `flushed` mode means that they are on disk.
-extension BrokerLoop {
+struct ProduceHandler {
+    let loop: BrokerLoop
+
     func produce(
         _ frame: inout MutableRawSpan, bodyStart: Int, _ context: RequestContext
     ) throws(RequestError) {
-        let exchange = spareExchanges.take()
+        let exchange = loop.spareExchanges.take()
         do {
             try exchange.read(
                 frame.bytes, from: bodyStart, version: context.apiVersion,
-                likely: lastTopic?.name ?? "")
+                likely: loop.lastTopic?.name ?? "")
         } catch {
             throw .badBody(.produce, context.apiVersion, error)
         }
         guard exchange.isTransactional else { return produceNow(exchange, &frame, context) }
         // ACLs are checked against the transactional id, so it must not be empty.
         guard let id = exchange.transactionalID, !id.isEmpty,
-            allows(.write, .transactionalID, id, context)
+            loop.allows(.write, .transactionalID, id, context)
         else { return refuse(exchange, .transactionalIDAuthorizationFailed, context) }
         produceInTransaction(exchange, &frame, context)
     }
@@ -42,9 +45,9 @@ extension BrokerLoop {
         _ exchange: ProduceExchange, _ frame: inout MutableRawSpan, _ context: RequestContext,
         _ admission: ProduceAdmission? = nil
     ) {
-        let ticket = newTicket()
+        let ticket = loop.delayed.newTicket()
         for topic in exchange.topics {
-            let found = self.topic(id: topic.id, name: topic.name, for: .write, context)
+            let found = loop.topic(id: topic.id, name: topic.name, for: .write, context)
             for place in topic.partitions {
                 if found.refusal == nil, let refusal = admission?.refusals[place] {
                     exchange.fail(place, refusal.error, refusal.message)
@@ -54,10 +57,10 @@ extension BrokerLoop {
                 guard let cell = found[partition.index] else {
                     let error =
                         found.refusal
-                        ?? view.refusal(
+                        ?? loop.view.refusal(
                             id: topic.id, name: topic.name, version: context.apiVersion,
                             partition.index)
-                    countRefusal(error, in: nil)
+                    countFailure(error, in: nil)
                     exchange.fail(place, error)
                     continue
                 }
@@ -72,9 +75,9 @@ extension BrokerLoop {
                 }
             }
         }
-        exchange.throttleMs = max(context.throttleMs, throttle(frame.byteCount, .produce, context))
+        exchange.throttleMs = max(context.throttleMs, loop.throttle(frame.byteCount, .produce, context))
         guard exchange.isWaiting else { return finishProduce(exchange, context) }
-        delay(
+        loop.delayed.add(
             PendingRequest(context: context, kind: .produce(exchange)), ticket: ticket,
             deadline: context.now.deadline(afterMs: Int64(exchange.timeoutMs)))
     }
@@ -114,7 +117,7 @@ extension BrokerLoop {
         _ batches: inout MutableRawSpan, to cell: PartitionCell, _ exchange: ProduceExchange,
         _ place: Int, _ check: TransactionCheck, _ ticket: WaitTicket, _ context: RequestContext
     ) throws(ProduceRefusal) {
-        let (acks, durability) = (exchange.acks, view.settings.durability)
+        let (acks, durability) = (exchange.acks, loop.view.settings.durability)
         let replica = cell.enter()
         defer { cell.leave() }
         guard let epoch = replica.leaderEpoch else { throw .error(replica.refusal) }
@@ -132,15 +135,15 @@ extension BrokerLoop {
         do {
             info = try log.append(
                 &batches, origin: .client, leaderEpoch: epoch, now: context.now.wallMs,
-                check: check, mayDeferWrite: awaitsSync || joinedWrites.isOpen)
+                check: check, mayDeferWrite: awaitsSync || loop.joinedWrites.isOpen)
         } catch {
             throw .log(error)
         }
-        if !awaitsSync, log.hasDeferredWrite { joinedWrites.add(cell, of: context.connection) }
-        countProduced(info, bytes: bytes, in: cell)
+        if !awaitsSync, log.hasDeferredWrite { loop.joinedWrites.add(cell, of: context.connection) }
+        loop.traffic.countProduced(info, bytes: bytes, in: cell)
         exchange.succeed(place, info, logStartOffset: log.logStartOffset)
         let wakes = replica.appended(durability: durability)
-        if !wakes.isEmpty { emit(.wake(wakes)) }
+        if !wakes.isEmpty { loop.emit(.wake(wakes)) }
         if acks == -1 {
             let end = info.lastOffset + 1
             guard replica.highWatermark < end else { return }
@@ -149,14 +152,7 @@ extension BrokerLoop {
         } else {
             replica.acknowledgedAtOnce(durability: durability)
         }
-        requestFlush(replica, cell)
-    }
-
-    /// Requests a flush, as urgently as the partition's waiters need it.
-    func requestFlush(_ replica: PartitionReplica, _ cell: PartitionCell) {
-        let urgency = replica.takeFlushRequest(
-            durability: view.settings.durability, mostBytes: limits.flushPace.intervalBytes)
-        if let urgency { emit(.flush(cell, urgency)) }
+        loop.requestFlush(replica, cell)
     }
 
     /// Records a partition's failure. The caller must not hold the lock of `cell`.
@@ -164,7 +160,7 @@ extension BrokerLoop {
         _ exchange: ProduceExchange, _ place: Int, in cell: PartitionCell, _ refusal: ProduceRefusal
     ) {
         func fail(_ error: KafkaError, _ message: String?, _ records: [RecordRejection] = []) {
-            countRefusal(error, in: cell)
+            countFailure(error, in: cell)
             exchange.fail(place, error, message, records)
         }
         switch refusal {
@@ -174,42 +170,42 @@ extension BrokerLoop {
             fail(error, "\(records.count) records of the batch are refused", records)
         case .log(.io(let cause)):
             sometimes(.produceMeetsBadDisk)
-            emit(.directoryFailed(path: cell.logDirectory, cause))
+            loop.emit(.directoryFailed(path: cell.logDirectory, cause))
             fail(.kafkaStorageError, "the log directory failed: \(cause.message)")
         }
+    }
+
+    /// Counts a rejected append. The caller must not hold the lock of `cell`.
+    private func countFailure(_ error: KafkaError, in cell: PartitionCell?) {
+        loop.meter.failed(RequestKind(apiKey: APIKey.produce.rawValue), error: error.rawValue)
+        loop.traffic.countFailedProduce(in: cell)
     }
 
     /// Sends the response. With `acks=0`, a failure can only be signalled by closing the
     /// connection, as Kafka does.
     func finishProduce(_ exchange: ProduceExchange, _ context: RequestContext) {
         if exchange.acks != 0 {
-            var hints = LeaderHints(view, listener: context.listener)
+            var hints = LeaderHints(loop.view, listener: context.listener)
             let version = context.apiVersion
-            answer(context, partitions: exchange.partitions.count) { writer throws(WireError) in
+            loop.respond(to: context, partitions: exchange.partitions.count) { writer throws(WireError) in
                 try exchange.encode(to: &writer, version: version, hints: &hints)
             }
         } else if let error = exchange.firstError {
-            close(context.connection, "produce with acks=0 failed: \(error.name)")
+            loop.close(context.connection, "produce with acks=0 failed: \(error.name)")
         } else {
-            finish(context, with: nil)
+            loop.finish(context, with: nil)
         }
-        spareExchanges.keep(exchange)
+        loop.spareExchanges.keep(exchange)
     }
 
-    func retryProduce(
+    /// Responds to a delayed request once none of its partitions is waiting.
+    func retry(
         _ exchange: ProduceExchange, _ context: RequestContext, ticket: WaitTicket, expired: Bool
     ) {
         exchange.settle(ticket: ticket, expired: expired)
         guard !exchange.isWaiting else { return }
-        pending[ticket] = nil
+        loop.delayed.remove(ticket)
         finishProduce(exchange, context)
-    }
-}
-
-extension PartitionReplica {
-    /// The error to return while this replica cannot serve clients.
-    var refusal: KafkaError {
-        if case .offline = role { .kafkaStorageError } else { .notLeaderOrFollower }
     }
 }
 

@@ -6,28 +6,30 @@ import KafkaWire
 extension API {
     static let getTelemetrySubscriptions = API(
         GetTelemetrySubscriptionsRequest.self, needs: .open
-    ) { $0.telemetrySubscription($1, $2) }
+    ) { TelemetryHandler(loop: $0).telemetrySubscription($1, $2) }
     static let pushTelemetry = API(PushTelemetryRequest.self, needs: .open) {
-        $0.pushTelemetry($1, $2)
+        TelemetryHandler(loop: $0).pushTelemetry($1, $2)
     }
 }
 
 /// GetTelemetrySubscriptions (71) and PushTelemetry (72): clients push their own metrics to the
 /// cluster (KIP-714), and the node exposes them with its metrics.
-extension BrokerLoop {
+private struct TelemetryHandler {
+    unowned let loop: BrokerLoop
+
     func telemetrySubscription(
         _ request: GetTelemetrySubscriptionsRequest, _ context: RequestContext
     ) {
         let id =
             request.clientInstanceID == .zero
-            ? KafkaUUID.random(using: &random) : request.clientInstanceID
-        let subscription = telemetrySubscription(of: id, context)
-        let error = telemetryClients.ask(id, for: subscription, now: context.now.monotonicMs)
+            ? KafkaUUID.random(using: &loop.random) : request.clientInstanceID
+        let subscription = self.subscription(of: id, context)
+        let error = loop.telemetry.subscribe(id, to: subscription, now: context.now.monotonicMs)
         guard error == .none else {
-            return answer(
+            return loop.respond(
                 GetTelemetrySubscriptionsResponse(errorCode: error.rawValue), to: context)
         }
-        answer(
+        loop.respond(
             GetTelemetrySubscriptionsResponse(
                 clientInstanceID: id, subscriptionID: subscription.id(for: id),
                 acceptedCompressionTypes: CompressionIDs.preferred,
@@ -39,17 +41,17 @@ extension BrokerLoop {
 
     func pushTelemetry(_ request: PushTelemetryRequest, _ context: RequestContext) {
         let id = request.clientInstanceID
-        let subscription = telemetrySubscription(of: id, context)
+        let subscription = self.subscription(of: id, context)
         let limit = telemetryMaxBytes
-        let error = telemetryClients.push(
+        let error = loop.telemetry.push(
             request, subscription, maxBytes: limit, now: context.now.monotonicMs)
         guard error == .none, !request.metrics.isEmpty || request.terminating else {
-            return answer(PushTelemetryResponse(errorCode: error.rawValue), to: context)
+            return loop.respond(PushTelemetryResponse(errorCode: error.rawValue), to: context)
         }
         let labels = [
             ("client_id", context.clientID ?? ""), ("client_source_address", context.clientAddress),
         ]
-        inBackground(context) {
+        loop.inBackground(context) {
             var result = BackgroundResult(message: PushTelemetryResponse())
             do {
                 result.clientMetrics = ClientPush(
@@ -64,22 +66,19 @@ extension BrokerLoop {
     }
 
     /// Returns the client's current subscription.
-    private func telemetrySubscription(
+    private func subscription(
         of id: KafkaUUID, _ context: RequestContext
     ) -> TelemetrySubscription {
-        if telemetrySubscriptions?.imageOffset != view.imageOffset {
-            telemetrySubscriptions = TelemetrySubscriptions(view)
-        }
-        let software = connections[context.connection]?.software
+        let software = loop.connections[context.connection]?.software
         let client = TelemetryClientTraits(
             instanceID: id, clientID: context.clientID ?? "", softwareName: software?.name ?? "",
             softwareVersion: software?.version ?? "", address: context.clientAddress)
-        return telemetrySubscriptions?.subscription(for: client) ?? TelemetrySubscription()
+        return loop.telemetry.subscription(for: client, in: loop.view)
     }
 
     /// `telemetry.max.bytes`: the maximum size of a push, both as received and after decompression.
     private var telemetryMaxBytes: Int {
-        Int(clamping: view.controller.brokerConfigs.number("telemetry.max.bytes"))
+        Int(clamping: loop.view.controller.brokerConfigs.number("loop.telemetry.max.bytes"))
     }
 }
 

@@ -1,16 +1,4 @@
-import BrokerMetrics
 import KafkaProtocol
-
-extension BrokerLoop {
-    /// Counts a response's top-level error. Produce and Fetch, which are performance-critical and
-    /// have per-partition errors, count their own.
-    func countError(in message: some KafkaMessage, to context: RequestContext) {
-        guard context.apiKey != .produce, context.apiKey != .fetch,
-            let code = (message as? any CodedAnswer)?.errorCode, code != 0
-        else { return }
-        meter.failed(context.times.kind, error: code)
-    }
-}
 
 /// A response with a top-level error code.
 protocol CodedAnswer {

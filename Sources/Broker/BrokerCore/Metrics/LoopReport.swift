@@ -34,24 +34,19 @@ public struct LoopReport: Sendable {
 }
 
 extension BrokerLoop {
-    /// Whether any timed request has been delayed since the last clock reading.
-    var hasParked: Bool { !parked.isEmpty }
-
     /// Whether the shell must read the clock before the next request of the same socket read.
-    public var wantsInstant: Bool { hasParked || meter.wantsInstant || charge != nil }
+    public var wantsInstant: Bool { delayed.needsClockReading || meter.wantsInstant || quotas.isCharging }
 
     /// Whether the shell must call `worked`, and `sent` if there is anything to send.
-    public var isTiming: Bool { hasParked || meter.isWaiting || charge != nil }
+    public var isTiming: Bool { delayed.needsClockReading || meter.isWaiting || quotas.isCharging }
 
     /// Records that work on the last request has ended; responses may be about to be sent.
     ///
     /// - Parameter now: monotonic, in ns.
     public func worked(until now: Int64) {
         meter.read(now: now)
-        if charge != nil { endCharge(now) }
-        while let request = parked.popLast() {
-            if request.context.times.parked == 0 { request.context.times.parked = now }
-        }
+        if quotas.isCharging { quotas.stopCharging(now: now) }
+        delayed.recordWaitStart(now)
     }
 
     /// Records that the sockets have accepted the responses handed to them.
@@ -64,18 +59,11 @@ extension BrokerLoop {
     /// - Parameter now: monotonic, in ns.
     public func report(now: Int64) -> LoopReport {
         meter.turn(now: now)
-        var report = LoopReport(index: index, metrics: meter.metrics, traffic: traffic)
-        report.fetchSessions = sessions.count
-        report.evictedFetchSessions = sessions.evictions
-        report.replicaLag = fetchers.values.map(\.lag).max() ?? 0
+        var report = LoopReport(index: index, metrics: meter.metrics, traffic: traffic.total)
+        fetchSessions.count(into: &report)
+        report.replicaLag = fetchers.maxLag
         report.connections = connections.kinds
-        for request in pending.values {
-            switch request.kind {
-            case .produce: report.delayedProduces += 1
-            case .fetch: report.delayedFetches += 1
-            case .elsewhere, .part: report.delayedOthers += 1
-            }
-        }
+        delayed.count(into: &report)
         return report
     }
 }

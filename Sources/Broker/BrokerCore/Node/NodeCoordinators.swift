@@ -107,7 +107,7 @@ final class NodeCoordinators {
     }
 
     private func complete(_ replies: [(caller: Caller, message: any KafkaMessage)]) {
-        effects.completions += replies.map { ($0.caller.ticket, $0.message) }
+        effects.completions += replies.map { ($0.caller, $0.message) }
     }
 }
 

@@ -21,6 +21,23 @@ extension BrokerLoop {
             }, refused: { request.refusal($0) })
     }
 
+    /// Routes client requests to the leader of the metadata quorum, and all others to this node's
+    /// member.
+    func toQuorum(_ message: QuorumMessage, _ context: RequestContext) {
+        let here = { (context: RequestContext) in
+            ControllerWork.quorum(message, version: context.apiVersion)
+        }
+        switch message {
+        case .describeQuorum(let request):
+            toController(request, context, here: here) { request.refusal($0) }
+        case .addRaftVoter(let request):
+            toController(request, context, here: here) { request.refusal($0) }
+        case .removeRaftVoter(let request):
+            toController(request, context, here: here) { request.refusal($0) }
+        default: onController(context, here(context))
+        }
+    }
+
     /// Returns whether a request for the active controller must be forwarded to another node.
     ///
     /// A request received on a controller listener is meant for this node; its sender locates the
@@ -31,8 +48,7 @@ extension BrokerLoop {
 
     /// Hands a request to the node's controller thread, which responds to it.
     func onController(_ context: RequestContext, _ work: ControllerWork) {
-        let ticket = newTicket()
-        delay(PendingRequest(context: context, kind: .elsewhere), ticket: ticket, deadline: nil)
+        let ticket = suspend(context)
         emit(.controller(ControllerJob(ticket: ticket, work: work)))
     }
 
@@ -47,10 +63,9 @@ extension BrokerLoop {
         do throws(WireError) {
             envelope = try EnvelopeRequest(forwarding: request, context)
         } catch {
-            return answer(refused(.unknownServerError), to: context)
+            return respond(refused(.unknownServerError), to: context)
         }
-        let ticket = newTicket()
-        delay(PendingRequest(context: context, kind: .elsewhere), ticket: ticket, deadline: nil)
+        let ticket = suspend(context)
         let timeoutMs = view.requestTimeoutMs
         Forwarding(
             envelope, context, ticket, deadline: context.now.deadline(afterMs: timeoutMs),
@@ -99,16 +114,16 @@ private final class Forwarding: Resumable {
     /// Sends the request to the current active controller.
     func resume(on loop: BrokerLoop, now: ClockReading) {
         // The client may have disconnected.
-        guard loop.pending[ticket] != nil else { return }
+        guard loop.isSuspended(ticket) else { return }
         let leftMs = (deadline - now.monotonicNs) / 1_000_000
         guard leftMs > 0 else {
             return loop.completed(ticket, message: refused(.requestTimedOut), now: now)
         }
         switch loop.view.activeController {
         case .here:
-            loop.pending[ticket] = nil
+            loop.delayed.remove(ticket)
             if let error = loop.clusterRefusal(context) {
-                return loop.answer(refused(error), to: context)
+                return loop.respond(refused(error), to: context)
             }
             loop.onController(context, here(context.at(now)))
         case .unknown: later(on: loop, now)
@@ -122,13 +137,11 @@ private final class Forwarding: Resumable {
 
     private func later(on loop: BrokerLoop, _ now: ClockReading) {
         sometimes(.controllerAwaited)
-        let again = loop.newTicket()
-        loop.resumptions[again.request] = self
-        loop.deadlines.add(again.request, at: now.deadline(afterMs: Self.retryMs))
+        loop.delayed.resume(self, at: now.deadline(afterMs: Self.retryMs))
     }
 
     private func take(_ outcome: PeerOutcome, on loop: BrokerLoop, _ now: ClockReading) {
-        guard loop.pending[ticket] != nil else { return }
+        guard loop.isSuspended(ticket) else { return }
         switch outcome.decoded(EnvelopeResponse.self) {
         case .failure(.refused), .failure(.unreachable), .failure(.closed): later(on: loop, now)
         case .failure(.timedOut):
@@ -144,8 +157,8 @@ private final class Forwarding: Resumable {
             else {
                 return loop.completed(ticket, message: refused(.unknownServerError), now: now)
             }
-            loop.pending[ticket] = nil
-            loop.restAsTold(by: bytes, context)
+            loop.delayed.remove(ticket)
+            loop.muteIfThrottled(by: bytes, context)
             loop.finish(context, with: OutgoingResponse(encoded: bytes))
         }
     }

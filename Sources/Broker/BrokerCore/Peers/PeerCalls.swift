@@ -17,27 +17,6 @@ struct PeerCalls<Continuation> {
     mutating func take(_ id: UInt64) -> Continuation? { waiting.removeValue(forKey: id) }
 }
 
-extension BrokerLoop {
-    /// Sends a request to another node; `then` gets its outcome, on this loop.
-    func ask<Request: KafkaRequest>(
-        _ node: BrokerID, at endpoint: PeerEndpoint, lane: PeerLane = .control,
-        _ message: Request, versions: ClosedRange<Int16>? = nil, timeoutMs: Int64,
-        then: @escaping (PeerOutcome, ClockReading) -> Void
-    ) {
-        let id = peerCalls.add(then)
-        emit(
-            .peer(
-                PeerRequest(
-                    id: id, to: endpoint, node: node, lane: lane, message: message,
-                    versions: versions, timeoutMs: timeoutMs)))
-    }
-
-    /// Delivers the outcome of a request to another node.
-    public func peerAnswered(_ id: UInt64, _ outcome: PeerOutcome, now: ClockReading) {
-        peerCalls.take(id)?(outcome, now)
-    }
-}
-
 extension NodeController {
     /// Sends a request to another node; `then` gets its outcome, on the controller's thread.
     func ask<Request: KafkaRequest>(

@@ -103,7 +103,7 @@ final class ReplicaFetcher: Resumable {
     /// Reads the partition's fetch position from its log, once the log is on disk.
     private func locate(_ key: ReplicaKey, on loop: BrokerLoop) {
         guard var partition = partitions[key] else { return }
-        let ticket = syncTicket ?? loop.newTicket()
+        let ticket = syncTicket ?? loop.delayed.newTicket()
         let replica = partition.cell.enter()
         guard replica.follows(id.leader, in: partition.epoch) else {
             partition.cell.leave()
@@ -119,7 +119,7 @@ final class ReplicaFetcher: Resumable {
             loop.requestFlush(replica, partition.cell)
             unsynced.append(key)
             syncTicket = ticket
-            loop.resumptions[ticket.request] = self
+            loop.delayed.resume(self, whenWoken: ticket)
         }
         partition.cell.leave()
         partitions[key] = partition
@@ -141,7 +141,7 @@ final class ReplicaFetcher: Resumable {
             if unsynced.isEmpty { syncTicket = nil }
             for key in synced where partitions[key]?.phase == .syncing { locate(key, on: loop) }
         }
-        if let syncTicket { loop.resumptions[syncTicket.request] = self }
+        if let syncTicket { loop.delayed.resume(self, whenWoken: syncTicket) }
         endPauses(by: now, on: loop)
         step(on: loop)
     }
@@ -165,7 +165,7 @@ final class ReplicaFetcher: Resumable {
     private func endRests(at instant: Int64, on loop: BrokerLoop) {
         guard instant < restsEnd else { return }
         restsEnd = instant
-        loop.wake(self, at: instant)
+        loop.delayed.resume(self, at: instant)
     }
 
     /// Sends a fetch request if there is a partition to fetch and nothing to wait for.
@@ -228,7 +228,7 @@ final class ReplicaFetcher: Resumable {
         on loop: BrokerLoop
     ) {
         outstanding -= 1
-        guard loop.fetchers[id] === self else { return }
+        guard loop.fetchers.isCurrent(self) else { return }
         guard generation == session.generation else { return step(on: loop) }
         let body: [UInt8]
         let response: FetchResponse
@@ -281,7 +281,7 @@ final class ReplicaFetcher: Resumable {
                         ))))
         }
         restUntil = instant
-        loop.wake(self, at: instant)
+        loop.delayed.resume(self, at: instant)
     }
 
     private func pauseMs(_ failures: Int, on loop: BrokerLoop) -> Int64 {
@@ -389,7 +389,7 @@ final class ReplicaFetcher: Resumable {
         do {
             if case .inFrame(let range) = data.records, !range.isEmpty {
                 try replica.appendAsFollower(body.extracting(range), epoch: partition.epoch)
-                loop.traffic.replicationBytesIn += range.count
+                loop.traffic.countReplicated(bytes: range.count)
             }
             let wakes = try replica.learn(
                 highWatermark: Offset(data.highWatermark),

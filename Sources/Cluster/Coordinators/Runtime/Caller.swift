@@ -1,15 +1,7 @@
-/// Identifies a request that awaits a coordinator by its event loop and its number on that loop.
-///
-/// A caller can safely outlive its request, because a loop ignores unknown numbers.
-public struct Caller: Hashable, Sendable {
-    public var loop: Int32
-    public var request: UInt64
+public import Replication
 
-    public init(loop: Int32, request: UInt64) {
-        self.loop = loop
-        self.request = request
-    }
-}
+/// The request that awaits a coordinator's response.
+public typealias Caller = WaitTicket
 
 /// The time of an event, according to the shell's clocks.
 public struct Moment: Equatable, Sendable {

@@ -30,7 +30,7 @@ import Testing
     private func rest() throws {
         try cluster.run(until: { try histories.allSatisfy { try $0.isWhole() } })
         let end = cluster.nowMs + 21_000
-        try cluster.run(until: { try cluster.nowMs > end && leader().sessionPolls.count == 2 })
+        try cluster.run(until: { try cluster.nowMs > end && leader().fetchSessions.pollCount == 2 })
     }
 
     private func replicate(to partition: Int) throws {
@@ -124,8 +124,8 @@ import Testing
         #expect(try registrations() == Array(repeating: 2, count: Int(Self.partitions)))
         for id: Int32 in [2, 3] { try cluster.kill(id, powerCut: false) }
         try cluster.run(
-            until: { try leader().watches.isEmpty }, within: 3 * BrokerLoop.watchIdleMs)
+            until: { try leader().fetchSessions.watchCount == 0 }, within: 3 * FetchSessions.watchIdleMs)
         #expect(try registrations() == Array(repeating: 0, count: Int(Self.partitions)))
-        #expect(try leader().resumptions.isEmpty)
+        #expect(try leader().delayed.isEmpty)
     }
 }

@@ -48,22 +48,3 @@ extension RemoveRaftVoterRequest: RefusableRequest {}
 extension RemoveRaftVoterResponse: WholeResponse {}
 extension UpdateRaftVoterRequest: RefusableRequest {}
 extension UpdateRaftVoterResponse: WholeResponse {}
-
-extension BrokerLoop {
-    /// Routes client requests to the leader of the metadata quorum, and all others to this node's
-    /// member.
-    func toQuorum(_ message: QuorumMessage, _ context: RequestContext) {
-        let here = { (context: RequestContext) in
-            ControllerWork.quorum(message, version: context.apiVersion)
-        }
-        switch message {
-        case .describeQuorum(let request):
-            toController(request, context, here: here) { request.refusal($0) }
-        case .addRaftVoter(let request):
-            toController(request, context, here: here) { request.refusal($0) }
-        case .removeRaftVoter(let request):
-            toController(request, context, here: here) { request.refusal($0) }
-        default: onController(context, here(context))
-        }
-    }
-}

@@ -4,32 +4,34 @@ import KafkaWire
 
 extension API {
     static let joinGroup = API(JoinGroupRequest.self, needs: .named((.read, .group))) {
-        $0.joinGroup($1, $2)
+        ClassicGroupHandler(loop: $0).joinGroup($1, $2)
     }
     static let syncGroup = API(SyncGroupRequest.self, needs: .named((.read, .group))) {
-        $0.syncGroup($1, $2)
+        ClassicGroupHandler(loop: $0).syncGroup($1, $2)
     }
     static let heartbeat = API(HeartbeatRequest.self, needs: .named((.read, .group))) {
-        $0.heartbeat($1, $2)
+        ClassicGroupHandler(loop: $0).heartbeat($1, $2)
     }
     static let leaveGroup = API(LeaveGroupRequest.self, needs: .named((.read, .group))) {
-        $0.leaveGroup($1, $2)
+        ClassicGroupHandler(loop: $0).leaveGroup($1, $2)
     }
 }
 
 /// JoinGroup, SyncGroup, Heartbeat and LeaveGroup (keys 11 to 14): membership in a classic group.
-extension BrokerLoop {
+private struct ClassicGroupHandler {
+    unowned let loop: any CoordinatorServices
+
     func joinGroup(_ request: JoinGroupRequest, _ context: RequestContext) {
-        coordinate(groupShard(of: request.groupID, for: .read, context), context) {
+        loop.coordinate(loop.groupShard(of: request.groupID, for: .read, context), context) {
             JoinGroupResponse(errorCode: $0.rawValue, memberID: request.memberID)
                 .fitting(context.apiVersion)
         } _: { machine, caller, now in
-            machine.joinGroup(request, from: GroupClient(context, view), caller, now)
+            machine.joinGroup(request, from: GroupClient(context, loop.view), caller, now)
         }
     }
 
     func syncGroup(_ request: SyncGroupRequest, _ context: RequestContext) {
-        coordinate(groupShard(of: request.groupID, for: .read, context), context) {
+        loop.coordinate(loop.groupShard(of: request.groupID, for: .read, context), context) {
             SyncGroupResponse(errorCode: $0.rawValue)
         } _: { machine, caller, now in
             machine.syncGroup(request, version: context.apiVersion, caller, now)
@@ -37,7 +39,7 @@ extension BrokerLoop {
     }
 
     func heartbeat(_ request: HeartbeatRequest, _ context: RequestContext) {
-        coordinate(groupShard(of: request.groupID, for: .read, context), context) {
+        loop.coordinate(loop.groupShard(of: request.groupID, for: .read, context), context) {
             // A member need not leave because its coordinator has just moved.
             HeartbeatResponse(errorCode: $0 == .coordinatorLoadInProgress ? 0 : $0.rawValue)
         } _: { machine, caller, now in
@@ -46,7 +48,7 @@ extension BrokerLoop {
     }
 
     func leaveGroup(_ request: LeaveGroupRequest, _ context: RequestContext) {
-        coordinate(groupShard(of: request.groupID, for: .read, context), context) {
+        loop.coordinate(loop.groupShard(of: request.groupID, for: .read, context), context) {
             LeaveGroupResponse(errorCode: $0.rawValue)
         } _: { machine, caller, now in
             machine.leaveGroup(request, version: context.apiVersion, caller, now)

@@ -7,43 +7,45 @@ import KafkaWire
 extension API {
     static let consumerGroupHeartbeat = API(
         ConsumerGroupHeartbeatRequest.self, needs: .named((.read, .group), (.describe, .topic))
-    ) { $0.consumerGroupHeartbeat($1, $2) }
+    ) { ConsumerGroupHandler(loop: $0).consumerGroupHeartbeat($1, $2) }
     static let consumerGroupDescribe = API(
         ConsumerGroupDescribeRequest.self, needs: .named((.describe, .group), (.describe, .topic))
-    ) { $0.consumerGroupDescribe($1, $2) }
+    ) { ConsumerGroupHandler(loop: $0).consumerGroupDescribe($1, $2) }
 }
 
 /// ConsumerGroupHeartbeat and ConsumerGroupDescribe (keys 68 and 69): groups of the consumer
 /// protocol (KIP-848).
-extension BrokerLoop {
+private struct ConsumerGroupHandler {
+    unowned let loop: any CoordinatorServices
+
     func consumerGroupHeartbeat(
         _ request: ConsumerGroupHeartbeatRequest, _ context: RequestContext
     ) {
         func refusal(_ error: KafkaError) -> any KafkaMessage {
             ConsumerGroupHeartbeatResponse(errorCode: error.rawValue)
         }
-        guard view.groupEnvironment.hasConsumerGroups else {
-            return answer(refusal(.unsupportedVersion), to: context)
+        guard loop.view.groupEnvironment.hasConsumerGroups else {
+            return loop.respond(refusal(.unsupportedVersion), to: context)
         }
-        let shard = groupShard(of: request.groupID, for: .read, context)
+        let shard = loop.groupShard(of: request.groupID, for: .read, context)
         if case .success = shard, let names = request.subscribedTopicNames,
-            !names.allSatisfy({ allows(.describe, .topic, $0, context) })
+            !names.allSatisfy({ loop.allows(.describe, .topic, $0, context) })
         {
-            return answer(refusal(.topicAuthorizationFailed), to: context)
+            return loop.respond(refusal(.topicAuthorizationFailed), to: context)
         }
-        coordinate(shard, context, failed: refusal) { machine, caller, now in
-            machine.consumerHeartbeat(request, from: GroupClient(context, view), caller, now)
+        loop.coordinate(shard, context, failed: refusal) { machine, caller, now in
+            machine.consumerHeartbeat(request, from: GroupClient(context, loop.view), caller, now)
         }
     }
 
     func consumerGroupDescribe(
         _ request: ConsumerGroupDescribeRequest, _ context: RequestContext
     ) {
-        let isServed = view.groupEnvironment.hasConsumerGroups
+        let isServed = loop.view.groupEnvironment.hasConsumerGroups
         let parts = request.groupIDs.map { group in
             GatheredPart<GroupMachine>(
                 cell: isServed
-                    ? groupShard(of: group, for: .describe, context) : .failure(.unsupportedVersion)
+                    ? loop.groupShard(of: group, for: .describe, context) : .failure(.unsupportedVersion)
             ) {
                 ConsumerGroupDescribeResponse.refusal($0, of: group)
             } operation: { machine, caller, _ in
@@ -51,7 +53,7 @@ extension BrokerLoop {
             }
         }
         let tellsOperations = request.includeAuthorizedOperations
-        gather(context, parts) { [view] parts in
+        loop.gather(context, parts) { [view = loop.view] parts in
             var groups = parts.flatMap { ($0 as? ConsumerGroupDescribeResponse)?.groups ?? [] }
             for index in groups.indices where groups[index].errorCode == 0 {
                 let names = UTF8Set(groups[index].topicNames)

@@ -8,21 +8,23 @@ extension API {
     /// DESCRIBE permission on the cluster allows listing all groups.
     static let listGroups = API(
         ListGroupsRequest.self, needs: .named((.describe, .cluster), (.describe, .group))
-    ) { $0.listGroups($1, $2) }
+    ) { GroupAdminHandler(loop: $0).listGroups($1, $2) }
     static let describeGroups = API(DescribeGroupsRequest.self, needs: .named((.describe, .group)))
     {
-        $0.describeGroups($1, $2)
+        GroupAdminHandler(loop: $0).describeGroups($1, $2)
     }
     static let deleteGroups = API(DeleteGroupsRequest.self, needs: .named((.delete, .group))) {
-        $0.deleteGroups($1, $2)
+        GroupAdminHandler(loop: $0).deleteGroups($1, $2)
     }
 }
 
 /// ListGroups, DescribeGroups and DeleteGroups (keys 16, 15 and 42): the groups that this broker
 /// coordinates, over all of its shards.
-extension BrokerLoop {
+private struct GroupAdminHandler {
+    unowned let loop: any CoordinatorServices
+
     func listGroups(_ request: ListGroupsRequest, _ context: RequestContext) {
-        let cells = view.coordinators.groups.sorted { $0.key < $1.key }.map(\.value)
+        let cells = loop.view.coordinators.groups.sorted { $0.key < $1.key }.map(\.value)
         let parts = cells.map { cell in
             GatheredPart<GroupMachine>(cell: .success(cell)) {
                 // Groups that another broker coordinates are listed by that broker.
@@ -31,8 +33,8 @@ extension BrokerLoop {
                 machine.listGroups(request, caller)
             }
         }
-        let seesAll = allows(.describe, .cluster, ACLResource.clusterName, context, isAsked: false)
-        gather(context, parts) { [view] parts in
+        let seesAll = loop.allows(.describe, .cluster, ACLResource.clusterName, context, isAsked: false)
+        loop.gather(context, parts) { [view = loop.view] parts in
             let lists = parts.compactMap { $0 as? ListGroupsResponse }
             if let failed = lists.first(where: { $0.errorCode != 0 }) {
                 return ListGroupsResponse(errorCode: failed.errorCode)
@@ -47,14 +49,14 @@ extension BrokerLoop {
     func describeGroups(_ request: DescribeGroupsRequest, _ context: RequestContext) {
         let version = context.apiVersion
         let parts = request.groups.map { group in
-            GatheredPart<GroupMachine>(cell: groupShard(of: group, for: .describe, context)) {
+            GatheredPart<GroupMachine>(cell: loop.groupShard(of: group, for: .describe, context)) {
                 DescribeGroupsResponse.refusal($0, of: group)
             } operation: { machine, caller, _ in
                 machine.describeGroup(group, version: version, caller)
             }
         }
         let tellsOperations = version >= 3 && request.includeAuthorizedOperations
-        gather(context, parts) { [view] parts in
+        loop.gather(context, parts) { [view = loop.view] parts in
             var groups = parts.flatMap { ($0 as? DescribeGroupsResponse)?.groups ?? [] }
             if tellsOperations {
                 for index in groups.indices where groups[index].errorCode == 0 {
@@ -70,13 +72,13 @@ extension BrokerLoop {
         var seen: UTF8Set = []
         let groups = request.groupsNames.filter { seen.insert($0).inserted }
         let parts = groups.map { group in
-            GatheredPart<GroupMachine>(cell: groupShard(of: group, for: .delete, context)) {
+            GatheredPart<GroupMachine>(cell: loop.groupShard(of: group, for: .delete, context)) {
                 DeleteGroupsResponse.result($0, of: group)
             } operation: { machine, caller, _ in
                 machine.deleteGroup(group, caller)
             }
         }
-        gather(context, parts) { parts in
+        loop.gather(context, parts) { parts in
             DeleteGroupsResponse(
                 results: parts.flatMap { ($0 as? DeleteGroupsResponse)?.results ?? [] })
         }

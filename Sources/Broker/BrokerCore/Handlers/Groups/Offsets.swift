@@ -5,22 +5,24 @@ import KafkaWire
 extension API {
     static let offsetCommit = API(
         OffsetCommitRequest.self, needs: .named((.read, .group), (.read, .topic))
-    ) { $0.offsetCommit($1, $2) }
+    ) { GroupOffsetsHandler(loop: $0).offsetCommit($1, $2) }
     static let offsetFetch = API(
         OffsetFetchRequest.self, needs: .named((.describe, .group), (.describe, .topic))
-    ) { $0.offsetFetch($1, $2) }
+    ) { GroupOffsetsHandler(loop: $0).offsetFetch($1, $2) }
     static let offsetDelete = API(
         OffsetDeleteRequest.self, needs: .named((.delete, .group), (.read, .topic))
-    ) { $0.offsetDelete($1, $2) }
+    ) { GroupOffsetsHandler(loop: $0).offsetDelete($1, $2) }
 }
 
 /// OffsetCommit, OffsetFetch and OffsetDelete (keys 8, 9 and 47).
-extension BrokerLoop {
+private struct GroupOffsetsHandler {
+    unowned let loop: any CoordinatorServices
+
     func offsetCommit(_ request: OffsetCommitRequest, _ context: RequestContext) {
         let version = context.apiVersion
-        coordinate(groupShard(of: request.groupID, for: .read, context), context) {
+        loop.coordinate(loop.groupShard(of: request.groupID, for: .read, context), context) {
             request.refusal($0, version: version)
-        } _: { [view] machine, caller, now in
+        } _: { [view = loop.view] machine, caller, now in
             machine.commitOffsets(request, version: version, caller, now) {
                 view.allows(.read, .topic, $0, context)
             }
@@ -33,16 +35,16 @@ extension BrokerLoop {
         let groups = version >= 8 ? request.groups : [request.onlyGroup]
         let parts = groups.map { group in
             GatheredPart<GroupMachine>(
-                cell: groupShard(of: group.groupID, for: .describe, context)
+                cell: loop.groupShard(of: group.groupID, for: .describe, context)
             ) {
                 OffsetFetchResponse(groups: [group.refusal($0)])
-            } operation: { [view] machine, caller, _ in
+            } operation: { [view = loop.view] machine, caller, _ in
                 machine.fetchOffsets(
                     group, requireStable: request.requireStable, version: version, caller
                 ) { view.allows(.describe, .topic, $0, context, isAsked: group.topics != nil) }
             }
         }
-        gather(context, parts) { parts in
+        loop.gather(context, parts) { parts in
             let found = parts.flatMap { ($0 as? OffsetFetchResponse)?.groups ?? [] }
             guard version < 8, let only = found.first else {
                 return OffsetFetchResponse(groups: found)
@@ -53,11 +55,11 @@ extension BrokerLoop {
 
     func offsetDelete(_ request: OffsetDeleteRequest, _ context: RequestContext) {
         guard !request.groupID.isEmpty else {
-            return answer(
+            return loop.respond(
                 OffsetDeleteResponse(errorCode: KafkaError.invalidGroupID.rawValue), to: context)
         }
-        let shard = groupShard(of: request.groupID, for: .delete, context)
-        let isReadable = request.topics.contains { allows(.read, .topic, $0.name, context) }
+        let shard = loop.groupShard(of: request.groupID, for: .delete, context)
+        let isReadable = request.topics.contains { loop.allows(.read, .topic, $0.name, context) }
         if case .success = shard, !isReadable, !request.topics.isEmpty {
             let error = KafkaError.topicAuthorizationFailed.rawValue
             let topics = request.topics.map { topic in
@@ -67,11 +69,11 @@ extension BrokerLoop {
                         .init(partitionIndex: $0.partitionIndex, errorCode: error)
                     })
             }
-            return answer(OffsetDeleteResponse(topics: topics), to: context)
+            return loop.respond(OffsetDeleteResponse(topics: topics), to: context)
         }
-        coordinate(shard, context) {
+        loop.coordinate(shard, context) {
             OffsetDeleteResponse(errorCode: $0.rawValue)
-        } _: { [view] machine, caller, _ in
+        } _: { [view = loop.view] machine, caller, _ in
             machine.deleteOffsets(request, caller) { view.allows(.read, .topic, $0, context) }
         }
     }

@@ -10,42 +10,44 @@ extension API {
         StreamsGroupHeartbeatRequest.self,
         needs: .named(
             (.read, .group), (.describe, .topic), (.create, .topic), (.create, .cluster))
-    ) { $0.streamsGroupHeartbeat($1, $2) }
+    ) { StreamsGroupHandler(loop: $0).streamsGroupHeartbeat($1, $2) }
     static let streamsGroupDescribe = API(
         StreamsGroupDescribeRequest.self, needs: .named((.describe, .group), (.describe, .topic))
-    ) { $0.streamsGroupDescribe($1, $2) }
+    ) { StreamsGroupHandler(loop: $0).streamsGroupDescribe($1, $2) }
     static let streamsGroupTopologyDescriptionUpdate = API(
         StreamsGroupTopologyDescriptionUpdateRequest.self, needs: .named((.read, .group))
-    ) { $0.streamsGroupTopologyDescriptionUpdate($1, $2) }
+    ) { StreamsGroupHandler(loop: $0).streamsGroupTopologyDescriptionUpdate($1, $2) }
 }
 
 /// StreamsGroupHeartbeat, StreamsGroupDescribe and StreamsGroupTopologyDescriptionUpdate (keys 88,
 /// 89 and 93): groups of streams applications (KIP-1071, KIP-1331).
-extension BrokerLoop {
+private struct StreamsGroupHandler {
+    unowned let loop: any CoordinatorServices
+
     func streamsGroupHeartbeat(
         _ request: StreamsGroupHeartbeatRequest, _ context: RequestContext
     ) {
         func refusal(_ error: KafkaError) -> any KafkaMessage {
             StreamsGroupHeartbeatResponse(errorCode: error.rawValue)
         }
-        guard view.groupEnvironment.hasStreamsGroups else {
-            return answer(refusal(.unsupportedVersion), to: context)
+        guard loop.view.groupEnvironment.hasStreamsGroups else {
+            return loop.respond(refusal(.unsupportedVersion), to: context)
         }
-        let shard = groupShard(of: request.groupID, for: .read, context)
+        let shard = loop.groupShard(of: request.groupID, for: .read, context)
         if case .success = shard, let topology = request.topology {
             let names = topology.topicNames
             if let fault = Self.fault(in: names) {
-                return answer(
+                return loop.respond(
                     StreamsGroupHeartbeatResponse(
                         errorCode: KafkaError.streamsInvalidTopology.rawValue, errorMessage: fault),
                     to: context)
             }
-            guard names.allSatisfy({ allows(.describe, .topic, $0, context) }) else {
-                return answer(refusal(.topicAuthorizationFailed), to: context)
+            guard names.allSatisfy({ loop.allows(.describe, .topic, $0, context) }) else {
+                return loop.respond(refusal(.topicAuthorizationFailed), to: context)
             }
         }
-        coordinate(shard, context, failed: refusal) { machine, caller, now in
-            machine.streamsHeartbeat(request, from: GroupClient(context, view), caller, now)
+        loop.coordinate(shard, context, failed: refusal) { machine, caller, now in
+            machine.streamsHeartbeat(request, from: GroupClient(context, loop.view), caller, now)
         }
     }
 
@@ -61,11 +63,11 @@ extension BrokerLoop {
     }
 
     func streamsGroupDescribe(_ request: StreamsGroupDescribeRequest, _ context: RequestContext) {
-        let isServed = view.groupEnvironment.hasStreamsGroups
+        let isServed = loop.view.groupEnvironment.hasStreamsGroups
         let parts = request.groupIDs.map { group in
             GatheredPart<GroupMachine>(
                 cell: isServed
-                    ? groupShard(of: group, for: .describe, context) : .failure(.unsupportedVersion)
+                    ? loop.groupShard(of: group, for: .describe, context) : .failure(.unsupportedVersion)
             ) {
                 StreamsGroupDescribeResponse.refusal($0, of: group)
             } operation: { machine, caller, _ in
@@ -73,7 +75,7 @@ extension BrokerLoop {
             }
         }
         let tellsOperations = request.includeAuthorizedOperations
-        gather(context, parts) { [view] parts in
+        loop.gather(context, parts) { [view = loop.view] parts in
             var groups = parts.flatMap { ($0 as? StreamsGroupDescribeResponse)?.groups ?? [] }
             for index in groups.indices where groups[index].errorCode == 0 {
                 let names = groups[index].topology?.topicNames ?? []
@@ -97,9 +99,9 @@ extension BrokerLoop {
     func streamsGroupTopologyDescriptionUpdate(
         _ request: StreamsGroupTopologyDescriptionUpdateRequest, _ context: RequestContext
     ) {
-        let mayRead = allows(.read, .group, request.groupID, context)
+        let mayRead = loop.allows(.read, .group, request.groupID, context)
         let error = mayRead ? KafkaError.unsupportedVersion : .groupAuthorizationFailed
-        answer(
+        loop.respond(
             StreamsGroupTopologyDescriptionUpdateResponse(errorCode: error.rawValue), to: context)
     }
 }

@@ -6,19 +6,21 @@ import Replication
 extension API {
     static let describeProducers = API(
         DescribeProducersRequest.self, needs: .named((.read, .topic))
-    ) { $0.describeProducers($1, $2) }
+    ) { DescribeProducersHandler(loop: $0).describeProducers($1, $2) }
 }
 
 /// DescribeProducers (key 61): a partition's active idempotent and transactional producers
 /// (KIP-664).
-extension BrokerLoop {
+private struct DescribeProducersHandler {
+    unowned let loop: any RequestServices
+
     func describeProducers(_ request: DescribeProducersRequest, _ context: RequestContext) {
         let topics = request.topics.map { topic in
             DescribeProducersResponse.TopicResponse(
                 name: topic.name,
                 partitions: topic.partitionIndexes.map { producers(topic.name, $0, context) })
         }
-        answer(DescribeProducersResponse(topics: topics), to: context)
+        loop.respond(DescribeProducersResponse(topics: topics), to: context)
     }
 
     private func producers(
@@ -30,9 +32,9 @@ extension BrokerLoop {
             response.errorMessage = flaw
             return response
         }
-        let found = self.topic(named: topic, for: .read, context)
+        let found = loop.topic(named: topic, for: .read, context)
         guard let cell = found[number] else {
-            response.errorCode = (found.refusal ?? view.refusal(named: topic, number)).rawValue
+            response.errorCode = (found.refusal ?? loop.view.refusal(named: topic, number)).rawValue
             return response
         }
         let replica = cell.enter()

@@ -4,18 +4,20 @@ import KafkaWire
 
 extension API {
     static let endTxn = API(EndTxnRequest.self, needs: .named((.write, .transactionalID))) {
-        $0.endTxn($1, $2)
+        EndTxnHandler(loop: $0).endTxn($1, $2)
     }
 }
 
 /// EndTxn (key 26): commits or aborts a transaction. The response is sent once the outcome is
 /// durable; the markers are written afterwards.
-extension BrokerLoop {
+private struct EndTxnHandler {
+    unowned let loop: any CoordinatorServices
+
     func endTxn(_ request: EndTxnRequest, _ context: RequestContext) {
         let id = request.transactionalID
-        guard !id.isEmpty else { return answer(failure(.invalidRequest), to: context) }
+        guard !id.isEmpty else { return loop.respond(failure(.invalidRequest), to: context) }
         let version = context.apiVersion
-        coordinate(transactionShard(of: id, for: .write, context), context, failed: failure) {
+        loop.coordinate(loop.transactionShard(of: id, for: .write, context), context, failed: failure) {
             machine, caller, now in
             machine.endTransaction(
                 TransactionOutcome(

@@ -11,7 +11,7 @@ extension API {
         needs: .named(
             (.write, .transactionalID), (.twoPhaseCommit, .transactionalID),
             (.idempotentWrite, .cluster), (.write, .topic))
-    ) { $0.initProducerID($1, $2) }
+    ) { InitProducerIDHandler(loop: $0).initProducerID($1, $2) }
 }
 
 /// InitProducerId (key 22): returns a new producer id for an idempotent producer, or the producer
@@ -19,18 +19,20 @@ extension API {
 ///
 /// Two-phase commit (KIP-939, version 6) is not final in Kafka and is not implemented, so that
 /// version is not advertised.
-extension BrokerLoop {
+private struct InitProducerIDHandler {
+    unowned let loop: any CoordinatorServices
+
     func initProducerID(_ request: InitProducerIDRequest, _ context: RequestContext) {
         let expected = ProducerIdentity(
             id: ProducerID(request.producerID), epoch: request.producerEpoch)
         guard (expected.id == .none) == (expected.epoch == -1) else {
-            return answer(failure(.invalidRequest), to: context)
+            return loop.respond(failure(.invalidRequest), to: context)
         }
         guard let id = request.transactionalID else {
             guard mayWriteSomething(context) else {
-                return answer(failure(.clusterAuthorizationFailed), to: context)
+                return loop.respond(failure(.clusterAuthorizationFailed), to: context)
             }
-            return onController(
+            return loop.onController(
                 context,
                 .producerID { result in
                     switch result {
@@ -40,9 +42,9 @@ extension BrokerLoop {
                     }
                 })
         }
-        guard !id.isEmpty else { return answer(failure(.invalidRequest), to: context) }
+        guard !id.isEmpty else { return loop.respond(failure(.invalidRequest), to: context) }
         let version = context.apiVersion
-        coordinate(transactionShard(of: id, for: .write, context), context, failed: failure) {
+        loop.coordinate(loop.transactionShard(of: id, for: .write, context), context, failed: failure) {
             machine, caller, now in
             machine.initProducerID(
                 InitTransactionalID(
@@ -58,15 +60,13 @@ extension BrokerLoop {
                 }, now)
         }
     }
-}
 
-extension BrokerLoop {
     /// Returns whether a client may write idempotently. This used to require its own ACL; since
     /// KIP-679, WRITE on any topic is enough.
     private func mayWriteSomething(_ context: RequestContext) -> Bool {
         let cluster = ACLResource.clusterName
-        return allows(.idempotentWrite, .cluster, cluster, context, isAsked: false)
-            || view.authorizer?.allowsAny(.write, .topic, by: context.requester) ?? true
+        return loop.allows(.idempotentWrite, .cluster, cluster, context, isAsked: false)
+            || loop.view.authorizer?.allowsAny(.write, .topic, by: context.requester) ?? true
     }
 }
 

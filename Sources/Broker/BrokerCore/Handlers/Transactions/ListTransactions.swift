@@ -6,24 +6,26 @@ extension API {
     static let describeTransactions = API(
         DescribeTransactionsRequest.self,
         needs: .named((.describe, .transactionalID), (.describe, .topic))
-    ) { $0.describeTransactions($1, $2) }
+    ) { TransactionAdminHandler(loop: $0).describeTransactions($1, $2) }
     static let listTransactions = API(
         ListTransactionsRequest.self, needs: .named((.describe, .transactionalID))
-    ) { $0.listTransactions($1, $2) }
+    ) { TransactionAdminHandler(loop: $0).listTransactions($1, $2) }
 }
 
 /// DescribeTransactions (key 65) and ListTransactions (key 66): KIP-664, KIP-994, KIP-1152.
-extension BrokerLoop {
+private struct TransactionAdminHandler {
+    unowned let loop: any CoordinatorServices
+
     func describeTransactions(_ request: DescribeTransactionsRequest, _ context: RequestContext) {
         let parts = request.transactionalIDs.map { id in
             GatheredPart(
-                cell: transactionShard(of: id, for: .describe, context),
+                cell: loop.transactionShard(of: id, for: .describe, context),
                 failed: { description(of: id, .failure($0)) },
                 operation: { (machine: TransactionMachine, caller, _) in
                     machine.describe(id, Respondent(caller) { description(of: id, $0) })
                 })
         }
-        gather(context, parts) { [view] answers in
+        loop.gather(context, parts) { [view = loop.view] answers in
             var states = answers.flatMap {
                 ($0 as? DescribeTransactionsResponse)?.transactionStates ?? []
             }
@@ -38,7 +40,7 @@ extension BrokerLoop {
 
     func listTransactions(_ request: ListTransactionsRequest, _ context: RequestContext) {
         guard let pattern = TransactionalIDPattern(request.transactionalIDPattern) else {
-            return answer(
+            return loop.respond(
                 ListTransactionsResponse(errorCode: KafkaError.invalidRegularExpression.rawValue),
                 to: context)
         }
@@ -47,7 +49,7 @@ extension BrokerLoop {
         filter.durationMs = request.durationFilter
         filter.states = request.stateFilters.compactMap { TransactionState(name: $0) }
         filter.admitsNoState = !request.stateFilters.isEmpty && filter.states.isEmpty
-        let shards = view.coordinators.transactions.sorted { $0.key < $1.key }.map(\.value)
+        let shards = loop.view.coordinators.transactions.sorted { $0.key < $1.key }.map(\.value)
         let parts = shards.map { [filter] shard in
             GatheredPart(
                 cell: .success(shard), failed: { listing(.failure($0)) },
@@ -56,7 +58,7 @@ extension BrokerLoop {
                 })
         }
         let unknown = request.stateFilters.filter { TransactionState(name: $0) == nil }
-        gather(context, parts) { [view] answers in
+        loop.gather(context, parts) { [view = loop.view] answers in
             let listings = answers.compactMap { $0 as? ListTransactionsResponse }
             var response = ListTransactionsResponse(unknownStateFilters: unknown)
             // A shard that this node does not lead any more has nothing to list.

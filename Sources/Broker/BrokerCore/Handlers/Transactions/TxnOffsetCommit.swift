@@ -7,36 +7,38 @@ extension API {
     static let txnOffsetCommit = API(
         TxnOffsetCommitRequest.self,
         needs: .named((.write, .transactionalID), (.read, .group), (.read, .topic))
-    ) { $0.txnOffsetCommit($1, $2) }
+    ) { TxnOffsetCommitHandler(loop: $0).txnOffsetCommit($1, $2) }
 }
 
 /// TxnOffsetCommit (key 28): stores group offsets that take effect when a transaction commits.
 ///
 /// As with Produce, the group's offsets partition is first added to the transaction (version 5 and
 /// later, KIP-890), or the coordinator verifies that the client has added it.
-extension BrokerLoop {
+private struct TxnOffsetCommitHandler {
+    unowned let loop: any CoordinatorServices
+
     func txnOffsetCommit(_ request: TxnOffsetCommitRequest, _ context: RequestContext) {
         let version = context.apiVersion
         func refuse(_ error: KafkaError) {
-            answer(request.refusal(error, version: version), to: context)
+            loop.respond(request.refusal(error, version: version), to: context)
         }
-        guard allows(.write, .transactionalID, request.transactionalID, context) else {
+        guard loop.allows(.write, .transactionalID, request.transactionalID, context) else {
             return refuse(.transactionalIDAuthorizationFailed)
         }
         guard !request.groupID.isEmpty else { return refuse(.invalidGroupID) }
         let cell: ShardCell<GroupMachine>
-        switch groupShard(of: request.groupID, for: .read, context) {
+        switch loop.groupShard(of: request.groupID, for: .read, context) {
         case .success(let shard): cell = shard
         case .failure(let error): return refuse(error)
         }
         let names = request.topics.compactMap {
-            version >= 6 ? view.image.topics[$0.topicID]?.name : $0.name
+            version >= 6 ? loop.view.image.topics[$0.topicID]?.name : $0.name
         }
-        let isReadable = names.contains { allows(.read, .topic, $0, context) }
+        let isReadable = names.contains { loop.allows(.read, .topic, $0, context) }
         // If no topic is authorized, there is no need to contact the transaction coordinator.
         guard isReadable || names.isEmpty else { return refuse(.topicAuthorizationFailed) }
         let raisesEpochs = version >= 5
-        guard raisesEpochs || view.transactionSettings.verifiesPartitions else {
+        guard raisesEpochs || loop.view.transactionSettings.verifiesPartitions else {
             return commit(request, to: cell, .none, context)
         }
         let check: TransactionCheck
@@ -52,11 +54,11 @@ extension BrokerLoop {
             producer: ProducerIdentity(
                 id: ProducerID(request.producerID), epoch: request.producerEpoch),
             partitions: [partition], version: raisesEpochs ? 2 : 0, waits: raisesEpochs)
-        joinAnywhere(addition, verifyOnly: !raisesEpochs, now: context.now) {
-            [unowned self] errors, now in
+        loop.joinAnywhere(addition, verifyOnly: !raisesEpochs, now: context.now) {
+            errors, now in
             let error = errors[partition] ?? .unknownServerError
             guard error == .none else {
-                return answer(
+                return loop.respond(
                     request.refusal(error.known(toCommitter: version), version: version),
                     to: context)
             }
@@ -79,9 +81,9 @@ extension BrokerLoop {
         _ check: TransactionCheck, _ context: RequestContext
     ) {
         let version = context.apiVersion
-        coordinate(.success(cell), context, check: check) {
+        loop.coordinate(.success(cell), context, check: check) {
             request.refusal($0, version: version)
-        } _: { [view] machine, caller, now in
+        } _: { [view = loop.view] machine, caller, now in
             machine.commitOffsets(request, version: version, caller, now) {
                 view.allows(.read, .topic, $0, context)
             }

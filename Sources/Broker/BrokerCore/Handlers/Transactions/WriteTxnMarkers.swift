@@ -6,7 +6,7 @@ import KafkaWire
 extension API {
     static let writeTxnMarkers = API(
         WriteTxnMarkersRequest.self, needsOfCluster: .alter, .clusterAction
-    ) { $0.writeTxnMarkers($1, $2) }
+    ) { WriteTxnMarkersHandler(loop: $0).writeTxnMarkers($1, $2) }
 }
 
 extension WriteTxnMarkersRequest: RefusableRequest {
@@ -39,13 +39,15 @@ extension WriteTxnMarkersResponse: RefusableResponse {
 /// WriteTxnMarkers (key 27): ends transactions in partitions that this node leads. It is sent by
 /// the coordinator on another broker, or by an administrator who aborts a hanging transaction
 /// (KIP-664).
-extension BrokerLoop {
+private struct WriteTxnMarkersHandler {
+    unowned let loop: any CoordinatorServices
+
     func writeTxnMarkers(_ request: WriteTxnMarkersRequest, _ context: RequestContext) {
         typealias Written = WriteTxnMarkersResponse.WritableTxnMarkerResult
-        let collector = AnswerCollector<Written>(count: request.markers.count) {
-            [unowned self] results in
-            answer(WriteTxnMarkersResponse(markers: results), to: context)
+        let results = ScatterGather<Written>(count: request.markers.count) {
+            WriteTxnMarkersResponse(markers: $0)
         }
+        if let response = results.response { return loop.respond(response, to: context) }
         for (index, asked) in request.markers.enumerated() {
             let partitions = asked.topics.flatMap { topic in
                 topic.partitionIndexes.map { TopicPartition(topic: topic.name, partition: $0) }
@@ -55,10 +57,8 @@ extension BrokerLoop {
                 marker: TransactionMarker(
                     isCommit: asked.transactionResult, coordinatorEpoch: asked.coordinatorEpoch),
                 transactionVersion: Int16(asked.transactionVersion))
-            write(marker, to: partitions, now: context.now) { errors, _ in
-                collector.set(
-                    index,
-                    Written(
+            loop.write(marker, to: partitions, now: context.now) { errors, _ in
+                let written = Written(
                         producerID: asked.producerID,
                         topics: errors.keys.byTopic.map { topic in
                             .init(
@@ -69,7 +69,8 @@ extension BrokerLoop {
                                         partitionIndex: $0,
                                         errorCode: (errors[one] ?? .none).rawValue)
                                 })
-                        }))
+})
+ if let response = results.add(written, at: index) { loop.respond(response, to: context) }
             }
         }
     }

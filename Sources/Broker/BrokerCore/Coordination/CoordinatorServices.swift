@@ -1,0 +1,82 @@
+import Coordinators
+import KafkaProtocol
+import KafkaSecurity
+import KafkaWire
+import LogStorage
+
+/// The operations of an event loop that the handlers of group and transaction APIs may use.
+///
+/// They are generic over the coordinator's state machine, so a new kind of coordinator needs only a
+/// `HostedMachine` and a lookup like `groupShard`.
+protocol CoordinatorServices: RequestServices {
+    /// Runs a coordinator operation for a request. The state machine responds through the `Caller`.
+    ///
+    /// - Parameters:
+    ///   - found: the shard, or the error if the request has none.
+    ///   - check: the check that the log applies to transactional records.
+    ///   - failed: builds the response for an operation that did not run or was lost.
+    func coordinate<Machine>(
+        _ found: Result<ShardCell<Machine>, KafkaError>, _ context: RequestContext,
+        check: TransactionCheck, failed: (KafkaError) -> any KafkaMessage,
+        _ operation: (Machine, Caller, Moment) -> Void
+    )
+
+    /// Runs an operation on each of several shards and responds with the result of `merge`, which
+    /// receives the partial responses in the order of `parts`.
+    func gather<Machine>(
+        _ context: RequestContext, _ parts: [GatheredPart<Machine>],
+        merge: @escaping ([any KafkaMessage]) -> any KafkaMessage
+    )
+
+    /// Adds partitions to a transaction, or verifies that they belong to it, through the local
+    /// coordinator. `then` receives an error or `none` for each partition.
+    func join(
+        _ addition: PartitionAddition, verifyOnly: Bool, now: ClockReading,
+        then: @escaping ([TopicPartition: KafkaError], ClockReading) -> Void
+    )
+
+    /// Adds partitions of this broker to a transaction, or verifies that they belong to it, through
+    /// the local or remote transaction coordinator. `then` receives an error or `none` for each
+    /// partition.
+    func joinAnywhere(
+        _ addition: PartitionAddition, verifyOnly: Bool, now: ClockReading,
+        then: @escaping ([TopicPartition: KafkaError], ClockReading) -> Void
+    )
+
+    /// Writes a marker to partitions that this node leads. `then` receives an error or `none` for
+    /// each partition once the marker is replicated as for `acks=all`.
+    func write(
+        _ marker: CoordinatorMarker, to partitions: [TopicPartition], now: ClockReading,
+        then: @escaping ([TopicPartition: KafkaError], ClockReading) -> Void
+    )
+}
+
+extension CoordinatorServices {
+    /// Runs a coordinator operation that appends no transactional records.
+    func coordinate<Machine>(
+        _ found: Result<ShardCell<Machine>, KafkaError>, _ context: RequestContext,
+        failed: (KafkaError) -> any KafkaMessage, _ operation: (Machine, Caller, Moment) -> Void
+    ) {
+        coordinate(found, context, check: .none, failed: failed, operation)
+    }
+
+    /// Authorizes `operation` on a group and returns the shard that coordinates it.
+    func groupShard(
+        of group: String, for operation: ACLOperation, _ context: RequestContext
+    ) -> Result<ShardCell<GroupMachine>, KafkaError> {
+        guard allows(operation, .group, group, context) else {
+            return .failure(.groupAuthorizationFailed)
+        }
+        return view.groupShard(of: group).map { .success($0) } ?? .failure(.notCoordinator)
+    }
+
+    /// Authorizes `operation` on a transactional id and returns the shard that coordinates it.
+    func transactionShard(
+        of id: String, for operation: ACLOperation, _ context: RequestContext
+    ) -> Result<ShardCell<TransactionMachine>, KafkaError> {
+        guard allows(operation, .transactionalID, id, context) else {
+            return .failure(.transactionalIDAuthorizationFailed)
+        }
+        return view.transactionShard(of: id).map { .success($0) } ?? .failure(.notCoordinator)
+    }
+}

@@ -1,0 +1,36 @@
+import Coordinators
+import KafkaProtocol
+import KafkaWire
+
+/// Collects the results of the parts of one request and merges them into its response.
+final class ScatterGather<Part> {
+    private var parts: [Part?]
+    private var missing: Int
+    private let merge: ([Part]) -> any KafkaMessage
+
+    /// - Parameter merge: receives the parts in index order.
+    init(count: Int, merge: @escaping ([Part]) -> any KafkaMessage) {
+        parts = Array(repeating: nil, count: count)
+        missing = count
+        self.merge = merge
+    }
+
+    /// The merged response; `nil` while a part is missing.
+    var response: (any KafkaMessage)? { missing == 0 ? merge(parts.compactMap { $0 }) : nil }
+
+    /// Stores one part and returns `response`. Call this once for each index.
+    func add(_ part: Part, at index: Int) -> (any KafkaMessage)? {
+        parts[index] = part
+        missing -= 1
+        return response
+    }
+}
+
+/// One shard's part of a response.
+struct GatheredPart<Machine: HostedMachine> {
+    /// The shard, or the error if the request has none.
+    var cell: Result<ShardCell<Machine>, KafkaError>
+    /// Builds the partial response for an operation that did not run or was lost.
+    var failed: (KafkaError) -> any KafkaMessage
+    var operation: (Machine, Caller, Moment) -> Void
+}

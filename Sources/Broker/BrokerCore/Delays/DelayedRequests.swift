@@ -1,0 +1,175 @@
+import KafkaProtocol
+import KafkaWire
+import Replication
+
+/// Everything that waits on one event loop; the counterpart of Kafka's purgatory.
+///
+/// Each waiter is registered under a ticket that is never reused, so a late wake-up, deadline or
+/// response is ignored. There are three kinds of waiter: client requests (`PendingRequest`),
+/// internal operations (`Resumable`), and callbacks for work that the loop started itself.
+///
+/// No method calls a waiter. The loop takes the waiter out first, so that it can register again.
+struct DelayedRequests {
+    /// A callback for the result of work that the loop started itself.
+    typealias Continuation = (any KafkaMessage, ClockReading) -> Void
+
+    private let loop: Int32
+    private var nextNumber: UInt64 = 1
+    private var pending: [WaitTicket: PendingRequest] = [:]
+    private var resumptions: [UInt64: any Resumable] = [:]
+    private var continuations: [UInt64: Continuation] = [:]
+    private var deadlines = DeadlineQueue()
+    /// Timed requests that were delayed since the last clock reading.
+    private var parked: [PendingRequest] = []
+
+    /// - Parameter loop: the index of the event loop.
+    init(loop: Int32) { self.loop = loop }
+
+    /// Returns an unused ticket.
+    mutating func newTicket() -> WaitTicket {
+        defer { nextNumber += 1 }
+        return WaitTicket(loop: loop, request: nextNumber)
+    }
+
+    /// Whether no request or operation is waiting.
+    var isEmpty: Bool { pending.isEmpty && resumptions.isEmpty }
+
+    // MARK: Client requests
+
+    /// Holds `request` until it is removed. It expires at `deadline` (monotonic, ns).
+    mutating func add(_ request: PendingRequest, ticket: WaitTicket, deadline: Int64?) {
+        pending[ticket] = request
+        if request.context.times.isTimed { parked.append(request) }
+        if let deadline { deadlines.add(ticket.request, at: deadline) }
+    }
+
+    /// Holds a request without a deadline, under a new ticket.
+    mutating func add(_ context: RequestContext, kind: PendingRequest.Kind) -> WaitTicket {
+        let ticket = newTicket()
+        add(PendingRequest(context: context, kind: kind), ticket: ticket, deadline: nil)
+        return ticket
+    }
+
+    /// The request that waits under `ticket`; `nil` once it has completed or its client has
+    /// disconnected.
+    subscript(ticket: WaitTicket) -> PendingRequest? { pending[ticket] }
+
+    /// Removes and returns the request that waits under `ticket`.
+    @discardableResult mutating func remove(_ ticket: WaitTicket) -> PendingRequest? {
+        pending.removeValue(forKey: ticket)
+    }
+
+    /// Returns the tickets of a connection's requests, oldest first.
+    func tickets(of connection: ConnectionID) -> [WaitTicket] {
+        pending.filter { $0.value.context.connection == connection }.keys
+            .sorted { $0.request < $1.request }
+    }
+
+    // MARK: Internal operations
+
+    /// Resumes `operation` once, when `ticket` is woken or at `deadline` (monotonic, ns).
+    mutating func resume(
+        _ operation: any Resumable, whenWoken ticket: WaitTicket, orAt deadline: Int64? = nil
+    ) {
+        resumptions[ticket.request] = operation
+        if let deadline { deadlines.add(ticket.request, at: deadline) }
+    }
+
+    /// Resumes `operation` at `deadline` (monotonic, ns). Returns the ticket that cancels this.
+    @discardableResult
+    mutating func resume(_ operation: any Resumable, at deadline: Int64) -> WaitTicket {
+        let ticket = newTicket()
+        resume(operation, whenWoken: ticket, orAt: deadline)
+        return ticket
+    }
+
+    /// Runs `body` after a delay of `milliseconds`.
+    mutating func after(
+        _ milliseconds: Int64, now: ClockReading,
+        _ body: @escaping (BrokerLoop, ClockReading) -> Void
+    ) {
+        resume(DelayedAction(body), at: now.deadline(afterMs: milliseconds))
+    }
+
+    /// Removes and returns the operation that waits under `ticket`.
+    @discardableResult mutating func removeOperation(_ ticket: WaitTicket) -> (any Resumable)? {
+        resumptions.isEmpty ? nil : resumptions.removeValue(forKey: ticket.request)
+    }
+
+    // MARK: Callbacks
+
+    /// Registers a callback. Returns the ticket under which its result must be delivered.
+    mutating func add(continuation: @escaping Continuation) -> WaitTicket {
+        let ticket = newTicket()
+        continuations[ticket.request] = continuation
+        return ticket
+    }
+
+    /// Removes and returns the callback that waits under `ticket`.
+    mutating func removeContinuation(_ ticket: WaitTicket) -> Continuation? {
+        continuations.removeValue(forKey: ticket.request)
+    }
+
+    // MARK: Deadlines
+
+    /// The earliest deadline (monotonic, ns).
+    var nextDeadline: Int64? { deadlines.next }
+
+    /// The number of deadlines, including those of waiters that have completed.
+    var deadlineCount: Int { deadlines.count }
+
+    /// Removes a deadline that has passed at `now` (monotonic, ns) and returns its ticket.
+    mutating func popExpired(by now: Int64) -> WaitTicket? {
+        guard let number = deadlines.popDue(by: now) else { return nil }
+        return WaitTicket(loop: loop, request: number)
+    }
+
+    /// Discards the earliest deadlines whose waiters have completed, so that no timer is set for
+    /// them.
+    mutating func skipStaleDeadlines() {
+        while let number = deadlines.first, !isWaiting(number) { deadlines.removeFirst() }
+    }
+
+    /// Discards all deadlines whose waiters have completed, once there are enough of them.
+    mutating func pruneDeadlines() {
+        guard deadlines.isCrowded else { return }
+        var pruned = deadlines
+        pruned.prune(keeping: isWaiting)
+        deadlines = pruned
+    }
+
+    private func isWaiting(_ number: UInt64) -> Bool {
+        pending[WaitTicket(loop: loop, request: number)] != nil || resumptions[number] != nil
+    }
+
+    // MARK: Metrics
+
+    /// Whether a timed request has been delayed since the last clock reading.
+    var needsClockReading: Bool { !parked.isEmpty }
+
+    /// Records `now` (monotonic, ns) as the start of the wait of the newly delayed requests.
+    mutating func recordWaitStart(_ now: Int64) {
+        while let request = parked.popLast() {
+            if request.context.times.parked == 0 { request.context.times.parked = now }
+        }
+    }
+
+    /// Adds the number of delayed requests of each kind to `report`.
+    func count(into report: inout LoopReport) {
+        for request in pending.values {
+            switch request.kind {
+            case .produce: report.delayedProduces += 1
+            case .fetch: report.delayedFetches += 1
+            case .external, .part: report.delayedOthers += 1
+            }
+        }
+    }
+}
+
+private final class DelayedAction: Resumable {
+    private let body: (BrokerLoop, ClockReading) -> Void
+
+    init(_ body: @escaping (BrokerLoop, ClockReading) -> Void) { self.body = body }
+
+    func resume(on loop: BrokerLoop, now: ClockReading) { body(loop, now) }
+}

@@ -1,0 +1,27 @@
+import KafkaProtocol
+
+
+/// A client request that waits for a partition, a timer, the controller or background work.
+final class PendingRequest {
+    enum Kind {
+        case produce(ProduceExchange)
+        case fetch(PendingFetch)
+        /// The response is delivered through `BrokerLoop.completed`.
+        case external
+        /// One part of the response is delivered through `BrokerLoop.completed`.
+        case part(ScatterGather<any KafkaMessage>, Int)
+    }
+    var context: RequestContext
+    let kind: Kind
+
+    init(context: RequestContext, kind: Kind) {
+        self.context = context
+        self.kind = kind
+    }
+}
+
+/// An operation that waits on an event loop for a change in a partition or for a deadline.
+protocol Resumable: AnyObject {
+    /// Performs the work that is now possible or due, and waits again for the rest.
+    func resume(on loop: BrokerLoop, now: ClockReading)
+}

@@ -1,0 +1,164 @@
+import KafkaProtocol
+import KafkaWire
+import Replication
+
+/// The fetch sessions of one event loop (KIP-227), with each session's delayed fetch and its watch
+/// over the partitions (ADR 26).
+///
+/// Watches register partitions and timers with the loop's `DelayedRequests`, so the methods that
+/// start or end one take it as a parameter.
+struct FetchSessions {
+    /// The session of one request. `keeps` is `false` if it ends with the response.
+    typealias Opened = (session: FetchSession, isIncremental: Bool, keeps: Bool)
+
+    private var cache: FetchSessionCache
+    /// The delayed fetch of each session that has one.
+    private var polls: [Int32: WaitTicket] = [:]
+    private var watches: [Int32: SessionWatch] = [:]
+
+    /// A watch ends after this many ms without a request from its reader.
+    static let watchIdleMs: Int64 = 30_000
+
+    /// - Parameter slots: the maximum number of sessions.
+    init(slots: Int) { cache = FetchSessionCache(slots: slots) }
+
+    /// Adds the number of sessions and evictions to `report`.
+    func count(into report: inout LoopReport) {
+        report.fetchSessions = cache.count
+        report.evictedFetchSessions = cache.evictions
+    }
+
+    // MARK: Sessions
+
+    /// Creates, continues or closes the request's session, according to its session id and epoch.
+    ///
+    /// - Parameter added: the partitions that the request names.
+    mutating func open(
+        _ request: FetchRequest, naming added: [FetchInterest], _ context: RequestContext,
+        using random: inout SplitMix64, _ delayed: inout DelayedRequests
+    ) -> Result<Opened, KafkaError> {
+        let usesIDs = context.apiVersion >= 13
+        let now = context.now.monotonicMs
+        switch (request.sessionID, request.sessionEpoch) {
+        case (let id, -1):
+            close(id, &delayed)
+            return .success((.sessionless(added, usesTopicIDs: usesIDs), false, false))
+        case (let id, 0):
+            close(id, &delayed)
+            guard !added.isEmpty,
+                let session = cache.create(usesTopicIDs: usesIDs, now: now, using: &random)
+            else { return .success((.sessionless(added, usesTopicIDs: usesIDs), false, false)) }
+            // An evicted session with the same id may have left a watch behind.
+            endWatch(of: session.id, &delayed)
+            session.update(with: added, forgetting: [])
+            return .success((session, false, true))
+        case (let id, let epoch):
+            switch cache.resume(id: id, epoch: epoch, usesTopicIDs: usesIDs, now: now) {
+            case .failure(let error): return .failure(error)
+            case .success(let session):
+                session.update(with: added, forgetting: request.forgottenPartitions)
+                guard session.isEmpty else { return .success((session, true, true)) }
+                // The session has no partitions left, so it ends with this response.
+                close(id, &delayed)
+                return .success((.sessionless([], usesTopicIDs: usesIDs), false, false))
+            }
+        }
+    }
+
+    private mutating func close(_ id: Int32, _ delayed: inout DelayedRequests) {
+        guard id != 0 else { return }
+        cache.remove(id: id)
+        endWatch(of: id, &delayed)
+    }
+
+    // MARK: Delayed fetches
+
+    /// The number of sessions with a delayed fetch.
+    var pollCount: Int { polls.count }
+
+    /// Records that `fetch` is delayed under `ticket`.
+    mutating func startPoll(_ fetch: PendingFetch, _ ticket: WaitTicket) {
+        if fetch.keepsSession { polls[fetch.session.id] = ticket }
+    }
+
+    /// Records that the fetch under `ticket` has stopped waiting.
+    mutating func endPoll(_ fetch: PendingFetch, _ ticket: WaitTicket) {
+        guard fetch.keepsSession, polls[fetch.session.id] == ticket else { return }
+        polls[fetch.session.id] = nil
+    }
+
+    /// Returns the ticket of a session's delayed fetch.
+    func poll(of session: Int32) -> WaitTicket? { polls[session] }
+
+    /// Removes and returns the ticket of a session's delayed fetch.
+    mutating func takePoll(of session: Int32) -> WaitTicket? {
+        session == 0 ? nil : polls.removeValue(forKey: session)
+    }
+
+    // MARK: Watches
+
+    /// The number of watched sessions.
+    var watchCount: Int { watches.count }
+
+    /// Returns the watch of the fetch's session, or `nil` if every pass must read all partitions.
+    func watch(of fetch: PendingFetch) -> SessionWatch? {
+        fetch.keepsSession ? watches[fetch.session.id] : nil
+    }
+
+    /// Starts or ends the watch of the fetch's session, as the fetch requires, and returns it. The
+    /// session must have no delayed fetch.
+    mutating func updateWatch(
+        for fetch: PendingFetch, now: ClockReading, _ delayed: inout DelayedRequests
+    ) -> SessionWatch? {
+        guard fetch.keepsSession else { return nil }
+        let id = fetch.session.id
+        let isWatched = fetch.reader.isReplica ? !fetch.isForbidden : fetch.waitsForWakes
+        if let watch = watches[id] {
+            if isWatched, watch.reader == fetch.reader { return watch }
+            endWatch(of: id, &delayed)
+        }
+        guard isWatched else { return nil }
+        let watch = SessionWatch(fetch.session, fetch.reader)
+        watches[id] = watch
+        Self.scheduleIdleCheck(of: watch, now: now, &delayed)
+        return watch
+    }
+
+    /// Makes the next request of every session read all its partitions.
+    func viewChanged() {
+        for watch in watches.values { watch.viewChanged() }
+    }
+
+    private mutating func endWatch(of session: Int32, _ delayed: inout DelayedRequests) {
+        watches.removeValue(forKey: session)?.end(&delayed)
+    }
+
+    private static func scheduleIdleCheck(
+        of watch: SessionWatch, now: ClockReading, _ delayed: inout DelayedRequests
+    ) {
+        delayed.after(watchIdleMs, now: now) { [weak watch] loop, now in
+            if let watch { loop.fetchSessions.checkIdle(watch, now: now, &loop.delayed) }
+        }
+    }
+
+    private mutating func checkIdle(
+        _ watch: SessionWatch, now: ClockReading, _ delayed: inout DelayedRequests
+    ) {
+        let id = watch.session.id
+        guard watches[id] === watch else { return }
+        guard watch.isUsed || polls[id] != nil else { return endWatch(of: id, &delayed) }
+        watch.isUsed = false
+        Self.scheduleIdleCheck(of: watch, now: now, &delayed)
+    }
+}
+
+extension FetchRequest {
+    /// The partitions that the request removes from its session.
+    fileprivate var forgottenPartitions: [FetchInterest.Key] {
+        forgottenTopicsData.flatMap { topic in
+            topic.partitions.map {
+                FetchInterest.Key(topicID: topic.topicID, topic: topic.topic, partition: $0)
+            }
+        }
+    }
+}

@@ -1,0 +1,81 @@
+import ClusterController
+import KafkaProtocol
+import KafkaText
+import KafkaWire
+import LogStorage
+import Replication
+
+/// Fetch handling for followers, and for consumers that may be redirected to a follower.
+extension FetchHandler {
+    /// Reports a follower's position to the leader replica. The caller holds the cell's lock.
+    func report(_ fetch: FollowerFetch, to replica: PartitionReplica, now: ClockReading) {
+        let progress = replica.followerFetched(
+            fetch, isEligible: loop.view.isEligible(fetch.broker, epoch: fetch.brokerEpoch),
+            now: now.monotonicNs / 1_000_000, maxLagMs: loop.view.settings.replication.maxLagMs,
+            durability: loop.view.settings.durability)
+        if !progress.wakes.isEmpty { loop.emit(.wake(progress.wakes)) }
+        if let proposal = progress.proposal { loop.emit(.isr(proposal)) }
+    }
+
+    // MARK: Throttles (KIP-73)
+
+    /// Returns whether follower fetches from this replica count against the leader's replication
+    /// throttle.
+    func isThrottled(_ replica: PartitionReplica) -> Bool {
+        guard loop.view.settings.replication.leaderThrottledRate != nil else { return false }
+        return replica.log.config.leaderThrottled.contains(
+            partition: replica.log.topicPartition.partition,
+            broker: loop.view.settings.nodeID.rawValue)
+    }
+
+    /// Returns whether to withhold a throttled replica's records from a follower: the rate is
+    /// exceeded and the follower is not in the ISR, so no request waits for it.
+    func mustHoldBack(
+        _ replica: PartitionReplica, from broker: BrokerID, now: ClockReading
+    ) -> Bool {
+        guard let quotas = loop.view.quotas, !replica.isInSync(broker) else { return false }
+        return quotas.leader.isExceeded(
+            rate: loop.view.settings.replication.leaderThrottledRate, now: now)
+    }
+
+    /// Charges a response's throttled bytes to the replication throttle.
+    func countThrottled(_ findings: FetchFindings, now: ClockReading) {
+        let bytes = findings.served.reduce(0) { $0 + ($1.isThrottled ? $1.byteCount : 0) }
+        loop.view.quotas?.leader.use(
+            bytes, rate: loop.view.settings.replication.leaderThrottledRate, now: now)
+    }
+
+    // MARK: Reading from followers (KIP-392)
+
+    /// Returns the preferred read replica in the consumer's rack, if this broker is the leader and
+    /// is not in that rack (KIP-392). Among several followers, picks the one with the highest log
+    /// end offset.
+    func nearerReplica(
+        to rack: String, _ replica: PartitionReplica, _ interest: FetchInterest,
+        _ fetch: PartitionFetch
+    ) -> BrokerID? {
+        guard !rack.isEmpty, loop.view.settings.replication.selectsByRack, fetch.error == .none,
+            fetch.divergingEpoch == nil, replica.leaderEpoch != nil,
+            loop.view.image.brokers[loop.view.settings.nodeID.rawValue]?.rack?.hasSameBytes(as: rack) != true
+        else { return nil }
+        var nearest: (broker: BrokerID, logEndOffset: Offset)?
+        for follower in replica.readableFollowers(at: interest.fetchOffset) {
+            guard let broker = loop.view.image.brokers[follower.broker.rawValue], !broker.isFenced,
+                broker.rack.hasSameBytes(as: rack)
+            else { continue }
+            if let nearest, nearest.logEndOffset >= follower.logEndOffset { continue }
+            nearest = follower
+        }
+        return nearest?.broker
+    }
+}
+
+extension BrokerView {
+    /// Returns whether a broker may join an ISR: it is neither fenced nor shutting down, and it
+    /// fetches with its registered broker epoch. An epoch of -1 skips the epoch check (KIP-841,
+    /// KIP-903).
+    func isEligible(_ broker: BrokerID, epoch: Int64 = -1) -> Bool {
+        guard let known = image.brokers[broker.rawValue], known.isActive else { return false }
+        return epoch == -1 || epoch == known.epoch
+    }
+}

@@ -1,0 +1,130 @@
+import ClusterController
+import KafkaConfig
+import KafkaProtocol
+import KafkaWire
+
+extension API {
+    static let alterConfigs = API(
+        AlterConfigsRequest.self, needs: alteredConfigs, isDecidedByController: true
+    ) { AlterConfigsHandler(loop: $0, validator: $0.securityConfigValidator).alterConfigs($1, $2) }
+    static let incrementalAlterConfigs = API(
+        IncrementalAlterConfigsRequest.self, needs: alteredConfigs, isDecidedByController: true
+    ) { AlterConfigsHandler(loop: $0, validator: $0.securityConfigValidator).alterConfigs($1, $2) }
+    /// Broker configs are authorized against the cluster resource.
+    private static let alteredConfigs = Access.named(
+        (.alterConfigs, .topic), (.alterConfigs, .group), (.alterConfigs, .cluster))
+}
+
+/// Returns the reason why a node cannot switch to the given dynamic configs, or `nil` if it can.
+/// It reads files, so it runs on an I/O thread.
+public typealias SecurityConfigValidator = @Sendable (DynamicSecurityConfigs) -> String?
+
+/// AlterConfigs (33) and IncrementalAlterConfigs (44). The active controller handles everything
+/// except this broker's log levels.
+///
+/// Only a broker knows its own configuration file. Clients send a broker's configs to that broker
+/// in a separate request, so it validates them first, as Apache Kafka's brokers do.
+private struct AlterConfigsHandler {
+    unowned let loop: any RequestServices
+    let validator: SecurityConfigValidator?
+
+    func alterConfigs(_ request: IncrementalAlterConfigsRequest, _ context: RequestContext) {
+        if let response = BrokerLoggers(view: loop.view).alterLevels(request, context) { return loop.respond(response, to: context) }
+        if areOwn(request.resources.map { ($0.resourceType, $0.resourceName) }) {
+            let response = loop.view.controller.incrementalAlterConfigs(
+                request, allows: loop.view.access(of: context)
+            ).response
+            if response.responses.contains(where: { $0.errorCode != 0 }) {
+                return loop.respond(response, to: context)
+            }
+        }
+        guard request.resources.contains(where: { $0.resourceType == Self.brokerType }) else {
+            return loop.toController(request, context)
+        }
+        var trial = request
+        trial.validateOnly = false
+        let decision = loop.view.controller.incrementalAlterConfigs(
+            trial, allows: loop.view.access(of: context))
+        let response = decision.response
+        validateSecurity(of: request, decision.records, context) { reason in
+            var response = response
+            response.responses.reject(reason)
+            return response
+        }
+    }
+
+    func alterConfigs(_ request: AlterConfigsRequest, _ context: RequestContext) {
+        if areOwn(request.resources.map { ($0.resourceType, $0.resourceName) }) {
+            let response = loop.view.controller.alterConfigs(
+                request, allows: loop.view.access(of: context)
+            ).response
+            if response.responses.contains(where: { $0.errorCode != 0 }) {
+                return loop.respond(response, to: context)
+            }
+        }
+        guard request.resources.contains(where: { $0.resourceType == Self.brokerType }) else {
+            return loop.toController(request, context)
+        }
+        var trial = request
+        trial.validateOnly = false
+        let decision = loop.view.controller.alterConfigs(trial, allows: loop.view.access(of: context))
+        let response = decision.response
+        validateSecurity(of: request, decision.records, context) { reason in
+            var response = response
+            response.responses.reject(reason)
+            return response
+        }
+    }
+
+    private static let brokerType = ConfigResourceType.broker.rawValue
+
+    /// Passes `request` to the controller unless its `records` would give a broker unusable TLS or
+    /// SASL settings. Only the broker itself can check that, because the stores are its files.
+    private func validateSecurity(
+        of request: some ControllerRequest, _ records: [MetadataRecord], _ context: RequestContext,
+        rejection: @escaping @Sendable (String) -> any KafkaMessage
+    ) {
+        let own = ConfigResource.broker(loop.view.settings.nodeID.rawValue)
+        for case .configRecord(let record) in records
+        where context.serves == .broker && record.resourceType == Self.brokerType
+            && record.resourceName != own.name && record.value != nil
+            && BrokerConfigs.isListenerStoreKey(record.name)
+        {
+            let reason =
+                "Unexpected broker id, expected \(own.name), but received \(record.resourceName): "
+                + "send changes of \(record.name) to that broker"
+            return loop.respond(rejection(reason), to: context)
+        }
+        let configs = loop.view.controller.image.configs
+        let next = DynamicSecurityConfigs(
+            own: configs[own].applying(records, of: own), defaults: configs[.allBrokers],
+            file: loop.view.controller.settings.staticConfigs)
+        guard let validate = validator, next != loop.view.controller.brokerConfigs.security
+        else { return loop.toController(request, context) }
+        // A background job returns a message; an ApiVersions response stands for "valid".
+        loop.inBackground({
+            BackgroundResult(message: validate(next).map(rejection) ?? ApiVersionsResponse())
+        }) { message, now in
+            guard loop.isConnected(context) else { return }
+            guard message is ApiVersionsResponse else { return loop.respond(message, to: context) }
+            loop.toController(request, context.at(now))
+        }
+    }
+
+    /// Returns whether all resources are this broker and the active controller is not on this node.
+    private func areOwn(_ resources: [(type: Int8, name: String)]) -> Bool {
+        let own = ConfigResource.broker(loop.view.settings.nodeID.rawValue)
+        return loop.view.activeController != .here && !resources.isEmpty
+            && resources.allSatisfy { $0.type == own.type.rawValue && $0.name == own.name }
+    }
+}
+
+extension MutableCollection where Element: AnswerItem {
+    /// Fails every resource that has no error yet, because no part of the request is applied.
+    fileprivate mutating func reject(_ reason: String) {
+        for index in indices where self[index].errorCode == KafkaError.none.rawValue {
+            self[index].errorCode = KafkaError.invalidRequest.rawValue
+            self[index].errorMessage = reason
+        }
+    }
+}

@@ -1,0 +1,67 @@
+import KafkaProtocol
+import KafkaWire
+import Replication
+
+extension API {
+    static let alterReplicaLogDirs = API(
+        AlterReplicaLogDirsRequest.self, needsOfCluster: .alter
+    ) { AlterReplicaLogDirsHandler(loop: $0).alterReplicaLogDirs($1, $2) }
+}
+
+extension AlterReplicaLogDirsRequest: RefusableRequest {
+    var blankAnswer: AlterReplicaLogDirsResponse {
+        AlterReplicaLogDirsResponse(
+            results: dirs.flatMap(\.topics).map { topic in
+                .init(
+                    topicName: topic.name,
+                    partitions: topic.partitions.map { .init(partitionIndex: $0) })
+            })
+    }
+}
+
+extension AlterReplicaLogDirsResponse: RefusableResponse {
+    mutating func fail(_ error: KafkaError) {
+        for topic in results.indices {
+            for index in results[topic].partitions.indices {
+                results[topic].partitions[index].errorCode = error.rawValue
+            }
+        }
+    }
+}
+
+/// AlterReplicaLogDirs (key 34, KIP-113): moves replicas of this node to other log directories.
+///
+/// The response confirms that the moves have started; DescribeLogDirs reports their progress.
+private struct AlterReplicaLogDirsHandler {
+    unowned let loop: any RequestServices
+
+    func alterReplicaLogDirs(
+        _ request: AlterReplicaLogDirsRequest, _ context: RequestContext
+    ) {
+        let view = loop.view
+        loop.inBackground(context) {
+            var result = BackgroundResult(message: AlterReplicaLogDirsResponse())
+            var response = AlterReplicaLogDirsResponse()
+            for directory in request.dirs {
+                for topic in directory.topics {
+                    response.results.append(
+                        .init(
+                            topicName: topic.name,
+                            partitions: topic.partitions.map { partition in
+                                let answer = view.directories.moves.alter(
+                                    TopicPartition(topic: topic.name, partition: partition),
+                                    to: directory.path, view, now: context.now.wallMs)
+                                result.wakes += answer.wakes
+                                if let failure = answer.failure {
+                                    result.failures.append(failure)
+                                }
+                                return .init(
+                                    partitionIndex: partition, errorCode: answer.error.rawValue)
+                            }))
+                }
+            }
+            result.message = response
+            return result
+        }
+    }
+}

@@ -1,0 +1,95 @@
+import BrokerMetrics
+import ClusterController
+import KafkaProtocol
+import KafkaWire
+
+/// This node's log levels (`broker-loggers`). They are held in memory, and changes apply
+/// immediately.
+struct BrokerLoggers {
+    let view: BrokerView
+
+    /// Returns this node's log levels, filtered by `keys`.
+    func describeLevels(
+        _ asked: DescribeConfigsResponse.DescribeConfigsResult, _ keys: [String]?
+    ) -> DescribeConfigsResponse.DescribeConfigsResult {
+        var result = asked
+        if let fault = levelFault(asked.resourceName) {
+            result.errorCode = KafkaError.invalidRequest.rawValue
+            result.errorMessage = fault
+            return result
+        }
+        result.errorCode = KafkaError.none.rawValue
+        result.errorMessage = ""
+        let levels = view.logLevels.value
+        result.configs = EventComponent.allCases.filter { keys?.contains($0.rawValue) ?? true }
+            .map {
+                .init(
+                    name: $0.rawValue, value: levels[$0].rawValue,
+                    configSource: ConfigSource.dynamicBrokerLogger.rawValue)
+            }
+        return result
+    }
+
+    /// Changes log levels if `request` contains nothing else. Returns `nil` if the request is for
+    /// the controller.
+    func alterLevels(
+        _ request: IncrementalAlterConfigsRequest, _ context: RequestContext
+    ) -> IncrementalAlterConfigsResponse? {
+        let type = ConfigResourceType.brokerLogger.rawValue
+        guard !request.resources.isEmpty, request.resources.allSatisfy({ $0.resourceType == type })
+        else { return nil }
+        let mayAlter = view.allows(.alterConfigs, context)
+        var response = IncrementalAlterConfigsResponse()
+        for resource in request.resources {
+            let fault =
+                mayAlter
+                ? setLevels(resource, onlyChecks: request.validateOnly)
+                : (.clusterAuthorizationFailed, KafkaError.clusterAuthorizationFailed.message)
+            response.responses.append(
+                .init(
+                    errorCode: fault?.error.rawValue ?? 0, errorMessage: fault?.message,
+                    resourceType: type, resourceName: resource.resourceName))
+        }
+        return response
+    }
+
+    private func setLevels(
+        _ resource: IncrementalAlterConfigsRequest.AlterConfigsResource, onlyChecks: Bool
+    ) -> (error: KafkaError, message: String)? {
+        if let fault = levelFault(resource.resourceName) { return (.invalidRequest, fault) }
+        var levels = view.logLevels.value
+        for config in resource.configs {
+            guard let component = EventComponent(rawValue: config.name) else {
+                let known = EventComponent.allCases.map(\.rawValue).joined(separator: ", ")
+                return (
+                    .invalidConfig, "There is no logger \(config.name); there are: \(known)"
+                )
+            }
+            switch config.configOperation {
+            case 0:
+                guard let level = EventLevel(rawValue: (config.value ?? "").uppercased()) else {
+                    let known = EventLevel.allCases.map(\.rawValue).joined(separator: ", ")
+                    return (
+                        .invalidConfig,
+                        "The level of \(config.name) cannot be \(config.value ?? "null"); "
+                            + "there are: \(known)"
+                    )
+                }
+                levels.set(component, to: level)
+            case 1: levels.set(component, to: nil)
+            default:
+                return (.invalidRequest, "Log levels are set or deleted, not appended to")
+            }
+        }
+        if !onlyChecks { view.logLevels.value = levels }
+        return nil
+    }
+
+    /// Returns an error message if `name` is not this node's id, otherwise `nil`.
+    private func levelFault(_ name: String) -> String? {
+        name == "\(view.settings.nodeID.rawValue)"
+            ? nil
+            : "Log levels are those of one node: \(name) was asked for at node "
+                + "\(view.settings.nodeID.rawValue)"
+    }
+}

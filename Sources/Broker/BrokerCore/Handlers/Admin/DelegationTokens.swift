@@ -1,0 +1,82 @@
+import ClusterController
+import KafkaProtocol
+import KafkaSecurity
+import KafkaText
+import KafkaWire
+
+extension API {
+    static let createDelegationToken = API(
+        CreateDelegationTokenRequest.self, needs: .named((.createTokens, .user)),
+        isDecidedByController: true
+    ) { DelegationTokenHandler(loop: $0).decideToken($1, $2) }
+    /// Allowed for a caller who holds the token and is its owner or a renewer.
+    static let renewDelegationToken = API(
+        RenewDelegationTokenRequest.self, needs: .open, isDecidedByController: true
+    ) { DelegationTokenHandler(loop: $0).decideToken($1, $2) }
+    static let expireDelegationToken = API(
+        ExpireDelegationTokenRequest.self, needs: .open, isDecidedByController: true
+    ) { DelegationTokenHandler(loop: $0).decideToken($1, $2) }
+    static let describeDelegationToken = API(
+        DescribeDelegationTokenRequest.self,
+        needs: .named((.describe, .delegationToken), (.describeTokens, .user))
+    ) { DelegationTokenHandler(loop: $0).describeTokens($1, $2) }
+}
+
+/// CreateDelegationToken (key 38), RenewDelegationToken (39), ExpireDelegationToken (40) and
+/// DescribeDelegationToken (41): tokens with which applications authenticate on behalf of a user
+/// (KIP-48).
+private struct DelegationTokenHandler {
+    unowned let loop: any RequestServices
+
+    /// Token requests are denied to anonymous clients and to clients that authenticated with a
+    /// token.
+    private func mayUseTokens(_ context: RequestContext) -> Bool {
+        context.requester.principal != .anonymous && !context.requester.usesToken
+    }
+
+    func decideToken(_ request: some ControllerRequest, _ context: RequestContext) {
+        guard mayUseTokens(context) else {
+            return loop.respond(request.refusal(.delegationTokenRequestNotAllowed), to: context)
+        }
+        loop.toController(request, context)
+    }
+
+    func describeTokens(_ request: DescribeDelegationTokenRequest, _ context: RequestContext) {
+        guard mayUseTokens(context) else {
+            let error = KafkaError.delegationTokenRequestNotAllowed.rawValue
+            return loop.respond(DescribeDelegationTokenResponse(errorCode: error), to: context)
+        }
+        let own = context.requester.principal.description
+        let response = loop.view.controller.describeDelegationTokens(request) { token in
+            ([token.owner, token.requester] + token.renewers).containsBytes(of: own)
+                || loop.allows(.describe, .delegationToken, token.tokenID, context, isAsked: false)
+                || loop.allows(.describeTokens, .user, token.owner, context, isAsked: false)
+        }
+        loop.respond(response, to: context)
+    }
+}
+
+extension CreateDelegationTokenRequest: ControllerRequest {
+    func answer(by active: ActiveController, _ context: DecisionContext) -> Response {
+        active.decide { $0.createDelegationToken(self, context: context, using: &$1) }
+    }
+}
+extension CreateDelegationTokenResponse: WholeResponse {}
+
+extension RenewDelegationTokenRequest: ControllerRequest {
+    func answer(by active: ActiveController, _ context: DecisionContext) -> Response {
+        active.decide { controller, _ in
+            controller.renewDelegationToken(self, context: context)
+        }
+    }
+}
+extension RenewDelegationTokenResponse: WholeResponse {}
+
+extension ExpireDelegationTokenRequest: ControllerRequest {
+    func answer(by active: ActiveController, _ context: DecisionContext) -> Response {
+        active.decide { controller, _ in
+            controller.expireDelegationToken(self, context: context)
+        }
+    }
+}
+extension ExpireDelegationTokenResponse: WholeResponse {}

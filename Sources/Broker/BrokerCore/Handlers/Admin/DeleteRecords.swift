@@ -1,0 +1,189 @@
+import ClusterController
+import KafkaProtocol
+import KafkaText
+import KafkaWire
+import LogStorage
+import Replication
+
+extension API {
+    static let deleteRecords = API(DeleteRecordsRequest.self, needs: .named((.delete, .topic))) {
+        DeleteRecordsHandler(loop: $0).deleteRecords($1, $2)
+    }
+}
+
+/// DeleteRecords (key 21): advances a partition's log start offset, at most to its high watermark
+/// (KIP-107).
+///
+/// The response is sent after the new offset is on disk (in `log-start-offset-checkpoint`), so that
+/// a deleted record never reappears, and after all live followers have adopted it or the request
+/// has timed out.
+private struct DeleteRecordsHandler {
+    unowned let loop: any RequestServices
+
+    func deleteRecords(_ request: DeleteRecordsRequest, _ context: RequestContext) {
+        let found = UTF8Dictionary(
+            request.topics.map { ($0.name, loop.topic(named: $0.name, for: .delete, context)) })
+        let cells = request.topics.flatMap { topic in
+            topic.partitions.compactMap { found[topic.name]?[$0.partitionIndex] }
+        }
+        // As in Apache Kafka, records that a client has already written with `acks=1` can be
+        // deleted.
+        loop.whenReadable(cells, .required, mostMs: ReadableWait.maxWaitMs, now: context.now) { _ in
+            raiseLogStarts(request, found, context)
+        }
+    }
+
+    private func raiseLogStarts(
+        _ request: DeleteRecordsRequest, _ found: UTF8Dictionary<FoundTopic>,
+        _ context: RequestContext
+    ) {
+        let view = loop.view
+        let ticket = loop.suspend(context)
+        loop.inBackground({
+            var touched: [PartitionCell] = []
+            var failures: [(directory: String, error: FileError)] = []
+            var topics = request.topics.map { topic in
+                DeleteRecordsResponse.DeleteRecordsTopicResult(
+                    name: topic.name,
+                    partitions: topic.partitions.map {
+                        raiseLogStart($0, topic.name, found[topic.name], view, &touched)
+                    })
+            }
+            var saved: Set<String> = []
+            // A replica may be moved to another directory meanwhile.
+            while let directory = touched.map(\.logDirectory).filter({ !saved.contains($0) }).min()
+            {
+                saved.insert(directory)
+                do throws(FileError) {
+                    try view.directories.checkpoint(.logStartOffset, of: directory)
+                } catch {
+                    failures.append((directory, error))
+                    failPartitions(&topics, in: directory, view, .kafkaStorageError)
+                }
+            }
+            return BackgroundResult(
+                message: DeleteRecordsResponse(topics: topics),
+                wakes: touched.flatMap { cell in cell.locked { $0.takeFollowerFetches() } },
+                failures: failures)
+        }) { message, now in
+            guard let response = message as? DeleteRecordsResponse else { return }
+            DeletedRecords(
+                response, ticket: ticket,
+                deadline: context.now.deadline(afterMs: Int64(request.timeoutMs))
+            ).check(on: loop, now: now)
+        }
+    }
+}
+
+/// A response that waits for followers to adopt the new log start offsets, which they do when they
+/// fetch.
+private final class DeletedRecords {
+    private var response: DeleteRecordsResponse
+    private let ticket: WaitTicket
+    private let deadline: Int64
+    /// The interval at which the followers' progress is checked, in ms.
+    private static let pauseMs: Int64 = 20
+
+    init(_ response: DeleteRecordsResponse, ticket: WaitTicket, deadline: Int64) {
+        self.response = response
+        self.ticket = ticket
+        self.deadline = deadline
+    }
+
+    func check(on loop: any RequestServices, now: ClockReading) {
+        guard loop.isSuspended(ticket) else { return }
+        let isLate = now.monotonicNs >= deadline
+        var isDone = true
+        for topic in response.topics.indices {
+            let cells = loop.view.topic(named: response.topics[topic].name)
+            for index in response.topics[topic].partitions.indices {
+                let isThere = hasArrived(
+                    &response.topics[topic].partitions[index], cells, loop.view, isLate: isLate)
+                isDone = isDone && isThere
+            }
+        }
+        if isDone { return loop.completed(ticket, message: response, now: now) }
+        loop.after(Self.pauseMs, now: now) { [self] loop, now in check(on: loop, now: now) }
+    }
+
+    private func hasArrived(
+        _ result: inout DeleteRecordsResponse.DeleteRecordsPartitionResult, _ cells: TopicCells?,
+        _ view: BrokerView, isLate: Bool
+    ) -> Bool {
+        guard result.errorCode == KafkaError.none.rawValue,
+            let cell = cells?[result.partitionIndex]
+        else { return true }
+        let (low, leads) = cell.locked { replica in
+            (
+                replica.lowWatermark {
+                    view.image.brokers[$0.rawValue]?.isFenced == false
+                }, replica.leaderEpoch != nil
+            )
+        }
+        if low.rawValue >= result.lowWatermark { return true }
+        guard isLate || !leads else { return false }
+        let error: KafkaError = leads ? .requestTimedOut : .notLeaderOrFollower
+        result.errorCode = error.rawValue
+        result.lowWatermark = -1
+        return true
+    }
+}
+
+private func raiseLogStart(
+    _ asked: DeleteRecordsRequest.DeleteRecordsPartition, _ topic: String, _ found: FoundTopic?,
+    _ view: BrokerView, _ touched: inout [PartitionCell]
+) -> DeleteRecordsResponse.DeleteRecordsPartitionResult {
+    var result = DeleteRecordsResponse.DeleteRecordsPartitionResult(
+        partitionIndex: asked.partitionIndex)
+    result.lowWatermark = -1
+    guard let cell = found?[asked.partitionIndex] else {
+        let error = found?.refusal ?? view.refusal(named: topic, asked.partitionIndex)
+        result.errorCode = error.rawValue
+        return result
+    }
+    guard !TopicName.isInternal(topic) else {
+        result.errorCode = KafkaError.invalidTopicException.rawValue
+        return result
+    }
+    guard view.allowsDeleteRecords(topic: topic) else {
+        result.errorCode = KafkaError.policyViolation.rawValue
+        return result
+    }
+    let replica = cell.enter()
+    defer { cell.leave() }
+    guard replica.leaderEpoch != nil else {
+        result.errorCode = replica.refusal.rawValue
+        return result
+    }
+    let offset = asked.offset == -1 ? replica.highWatermark : Offset(asked.offset)
+    guard offset >= .zero, offset <= replica.highWatermark else {
+        result.errorCode = KafkaError.offsetOutOfRange.rawValue
+        return result
+    }
+    do {
+        try replica.log.deleteRecords(before: offset)
+        replica.logStartOffsetMoved()
+        result.lowWatermark = replica.log.logStartOffset.rawValue
+        touched.append(cell)
+    } catch {
+        // This fails only for an offset beyond the log end; nothing is written here.
+        result.errorCode = error.kafkaError.rawValue
+    }
+    return result
+}
+
+/// Fails the partitions in `directory`, whose log start offsets could not be saved.
+private func failPartitions(
+    _ topics: inout [DeleteRecordsResponse.DeleteRecordsTopicResult], in directory: String,
+    _ view: BrokerView, _ error: KafkaError
+) {
+    for topic in topics.indices {
+        let cells = view.topic(named: topics[topic].name)
+        for partition in topics[topic].partitions.indices {
+            let number = topics[topic].partitions[partition].partitionIndex
+            guard cells?[number]?.logDirectory == directory else { continue }
+            topics[topic].partitions[partition].errorCode = error.rawValue
+            topics[topic].partitions[partition].lowWatermark = -1
+        }
+    }
+}

@@ -1,0 +1,70 @@
+import KafkaProtocol
+import KafkaText
+import KafkaWire
+import Replication
+
+extension API {
+    static let describeLogDirs = API(DescribeLogDirsRequest.self, needsOfCluster: .describe) {
+        DescribeLogDirsHandler(loop: $0).describeLogDirs($1, $2)
+    }
+}
+
+extension DescribeLogDirsRequest: RefusableRequest {}
+extension DescribeLogDirsResponse: WholeResponse {}
+
+/// DescribeLogDirs (key 35): the log directories, their volumes, and the sizes of their partitions,
+/// including future replicas that are being moved there.
+private struct DescribeLogDirsHandler {
+    unowned let loop: any RequestServices
+
+    func describeLogDirs(_ request: DescribeLogDirsRequest, _ context: RequestContext) {
+        let view = loop.view
+        loop.inBackground(context) {
+            var wanted: UTF8Dictionary<Set<Int32>>?
+            if let topics = request.topics {
+                wanted = UTF8Dictionary(grouping: topics, by: \.topic).mapValues {
+                    Set($0.flatMap(\.partitions))
+                }
+            }
+            let results = view.directories.statuses().map { status in
+                describe(status, view, wanted)
+            }
+            return BackgroundResult(message: DescribeLogDirsResponse(results: results))
+        }
+    }
+}
+
+private func describe(
+    _ status: DirectoryStatus, _ view: BrokerView, _ wanted: UTF8Dictionary<Set<Int32>>?
+) -> DescribeLogDirsResponse.DescribeLogDirsResult {
+    var result = DescribeLogDirsResponse.DescribeLogDirsResult()
+    result.logDir = status.path
+    result.errorCode = status.error.rawValue
+    result.totalBytes = status.totalBytes
+    result.usableBytes = status.usableBytes
+    result.isCordoned = status.isCordoned && view.image.metadataVersion.supportsCordonedDirectories
+    guard status.error == .none else { return result }
+    var found: UTF8Dictionary<[DescribeLogDirsResponse.DescribeLogDirsPartition]> = [:]
+    func isWanted(_ partition: TopicPartition) -> Bool {
+        wanted == nil || wanted?[partition.topic]?.contains(partition.partition) == true
+    }
+    for cell in view.topicsByName.flatMap({ $0.partitions.compactMap { $0 } })
+    where cell.logDirectory == status.path && isWanted(cell.topicPartition) {
+        found[cell.topicPartition.topic, default: []].append(
+            .init(
+                partitionIndex: cell.topicPartition.partition,
+                partitionSize: Int64(cell.locked { $0.log.sizeInBytes }), offsetLag: 0,
+                isFutureKey: false))
+    }
+    for move in view.directories.moves.progress(in: status.path)
+    where isWanted(move.cell.topicPartition) {
+        let end = move.cell.locked { $0.log.logEndOffset }
+        found[move.cell.topicPartition.topic, default: []].append(
+            .init(
+                partitionIndex: move.cell.topicPartition.partition,
+                partitionSize: Int64(move.size), offsetLag: max(0, end - move.endOffset),
+                isFutureKey: true))
+    }
+    result.topics = found.keys.sorted().map { .init(name: $0, partitions: found[$0] ?? []) }
+    return result
+}

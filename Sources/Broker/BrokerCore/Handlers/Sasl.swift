@@ -1,0 +1,130 @@
+import KafkaProtocol
+import KafkaSecurity
+import KafkaWire
+
+extension API {
+    static let saslHandshake = API(SaslHandshakeRequest.self, needs: .open) {
+        SaslHandler(loop: $0).saslHandshake($1, $2)
+    }
+    static let saslAuthenticate = API(SaslAuthenticateRequest.self, needs: .open) {
+        SaslHandler(loop: $0).saslAuthenticate($1, $2)
+    }
+}
+
+/// SaslHandshake (key 17) and SaslAuthenticate (36): client authentication on SASL listeners
+/// (KIP-43, KIP-152, KIP-368).
+struct SaslHandler {
+    unowned let loop: BrokerLoop
+
+    func saslHandshake(_ request: SaslHandshakeRequest, _ context: RequestContext) {
+        guard let login = loop.connections[context.connection]?.login, login.mayBegin else {
+            return loop.respond(
+                SaslHandshakeResponse(errorCode: KafkaError.illegalSaslState.rawValue), to: context)
+        }
+        var response = SaslHandshakeResponse(mechanisms: login.rules.mechanisms.map(\.rawValue))
+        do throws(LoginRefusal) {
+            try loop.connections.startExchange(login, mechanism: request.mechanism, isBare: context.apiVersion == 0)
+            loop.respond(response, to: context)
+        } catch {
+            response.errorCode = KafkaError.unsupportedSaslMechanism.rawValue
+            refuse(login, error, response, context)
+        }
+    }
+
+    func saslAuthenticate(_ request: SaslAuthenticateRequest, _ context: RequestContext) {
+        guard let login = loop.connections[context.connection]?.login, login.isRunning else {
+            let error = KafkaError.illegalSaslState
+            return loop.respond(
+                SaslAuthenticateResponse(errorCode: error.rawValue, errorMessage: error.message),
+                to: context)
+        }
+        proceed(login, context) { () throws(LoginRefusal) in
+            try login.take(request.authBytes, accounts(login, context), context)
+        }
+    }
+
+    /// Processes a raw SASL message without a header, as sent after SaslHandshake version 0.
+    func receivedBare(_ frame: RawSpan, _ login: ConnectionLogin, _ context: RequestContext) {
+        let message = unsafe frame.withUnsafeBytes { unsafe Array($0) }
+        proceed(login, context) { () throws(LoginRefusal) in
+            try login.take(message, accounts(login, context), context)
+        }
+    }
+
+    /// Resumes authentication after the client's credentials have been checked.
+    func loginChecked(
+        of connection: ConnectionID, _ verdict: LoginVerdict, now: ClockReading
+    ) {
+        // The client may have disconnected.
+        guard let login = loop.connections[connection]?.login, let context = login.checkedRequest else {
+            return
+        }
+        proceed(login, context.at(now)) { () throws(LoginRefusal) in
+            try login.take(verdict, now: now)
+        }
+    }
+
+    private func accounts(_ login: ConnectionLogin, _ context: RequestContext) -> LoginAccounts {
+        LoginAccounts(login.rules, loop.view.controller, now: context.now.wallMs)
+    }
+
+    /// Runs one authentication step and acts on its result.
+    private func proceed(
+        _ login: ConnectionLogin, _ context: RequestContext,
+        _ take: () throws(LoginRefusal) -> ConnectionLogin.Progress
+    ) {
+        let isBare = login.expectsBareMessage
+        do throws(LoginRefusal) {
+            switch try take() {
+            case .check(let evidence):
+                loop.emit(.checkLogin(context.connection, listener: context.listener, evidence))
+            case .answer(let bytes, let sessionMs):
+                loop.connections.recordExchangeStep(of:context.connection, now: context.now)
+                if let client = login.session?.client, sessionMs != nil {
+                    loop.connections.authenticated(context.connection, as: client)
+                    loop.emit(.loggedIn(context.connection))
+                }
+                guard !isBare else {
+                    return loop.finish(context, with: OutgoingResponse(encoded: bytes))
+                }
+                loop.respond(
+                    SaslAuthenticateResponse(
+                        errorMessage: nil, authBytes: bytes, sessionLifetimeMs: sessionMs ?? 0),
+                    to: context)
+            }
+        } catch {
+            let response = SaslAuthenticateResponse(
+                errorCode: KafkaError.saslAuthenticationFailed.rawValue, errorMessage: error.answer)
+            refuse(login, error, isBare ? nil : response, context)
+        }
+    }
+
+    /// Responds after a delay, which slows down password guessing, and closes the connection.
+    private func refuse(
+        _ login: ConnectionLogin, _ refusal: LoginRefusal, _ response: (any KafkaMessage)?,
+        _ context: RequestContext
+    ) {
+        login.refuse()
+        loop.after(login.rules.refusalDelayMs, now: context.now) { loop, _ in
+            guard loop.isConnected(context) else { return }
+            if let response { loop.respond(response, to: context) }
+            loop.close(
+                context.connection, "login from \(context.clientAddress) refused: \(refusal)")
+        }
+    }
+
+    /// Closes the connection unless it authenticates in time. If there are too many unauthenticated
+    /// connections, closes the longest-idle one.
+    func awaitLogin(of id: ConnectionID, _ login: ConnectionLogin, now: ClockReading) {
+        if let silent = loop.connections.awaitAuthentication(of:id, now: now) {
+            loop.close(silent, "no login, and others wait: martlet.unauthenticated.connections.max")
+        }
+        let limit = login.rules.timeoutMs
+        loop.after(limit, now: now) { [weak login] loop, _ in
+            guard let login, login.session == nil, let connection = loop.connections[id] else {
+                return
+            }
+            loop.close(id, "no login from \(connection.requester.host) within \(limit) ms")
+        }
+    }
+}

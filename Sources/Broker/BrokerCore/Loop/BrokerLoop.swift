@@ -1,0 +1,347 @@
+import BrokerMetrics
+import KafkaProtocol
+public import KafkaSecurity
+import KafkaWire
+import LogStorage
+import Replication
+
+/// The core of one event loop. It routes events to its parts and requests to their handlers
+/// (`API`), which use it through `RequestServices`.
+///
+/// The inputs are `connected`, `received`, `disconnected`, `woken`, `completed`, `timersDue` and
+/// `published`; `takeEffects()` returns the actions that the shell must perform. The shell calls
+/// the loop from one thread at a time. Responses on a connection are sent in request order.
+public final class BrokerLoop {
+    public let index: Int32
+    let limits: LoopLimits
+    /// The SASL rules for new connections, by listener.
+    public var logins: [String: LoginRules]
+    /// Validates changes of this node's dynamic security configs; `nil` accepts all.
+    public var securityConfigValidator: SecurityConfigValidator?
+    private(set) var view: BrokerView { didSet { lastTopic = nil } }
+    /// The topic of the previous request, cached because most requests repeat it.
+    var lastTopic: FoundTopic.Known?
+    var random: SplitMix64
+
+    // The parts. Each keeps its state private.
+    var connections: Connections
+    var delayed: DelayedRequests
+    var fetchSessions: FetchSessions
+    var quotas = LoopQuotas()
+    var telemetry = ClientTelemetry()
+    var joinedWrites = JoinedWrites()
+    var spareExchanges = SpareExchanges()
+    var produceQueues = TransactionalProduceQueues()
+    var markerOutbox = MarkerOutbox()
+    let fetchers = ReplicaFetchers()
+    let meter = LoopMeter()
+    var traffic = TrafficCounter()
+    private var peerCalls = PeerCalls<(PeerOutcome, ClockReading) -> Void>()
+    private var effects = EffectQueue()
+
+    public init(
+        index: Int32, view: BrokerView, limits: LoopLimits, random: SplitMix64,
+        logins: LoginSettings = LoginSettings()
+    ) {
+        self.index = index
+        self.view = view
+        self.limits = limits
+        self.logins = logins.listeners
+        self.random = random
+        connections = Connections(limits, nonces: Nonces(secret: logins.secret))
+        delayed = DelayedRequests(loop: index)
+        fetchSessions = FetchSessions(slots: limits.fetchSessions)
+        fetchers.reconcile(on: self)
+    }
+
+    // MARK: Events
+
+    /// Registers a new connection from a client or another node.
+    ///
+    /// - Parameter serves: the APIs that the listener serves.
+    public func connected(
+        _ id: ConnectionID, listener: String, serves: APIListeners = .broker,
+        clientAddress: String, now: ClockReading
+    ) {
+        let login = logins[listener].map { ConnectionLogin($0) }
+        connections.add(
+            ConnectionCore(
+                id: id, listener: listener, serves: serves,
+                requester: Requester(.anonymous, host: clientAddress), login: login))
+        meter.opened(on: listener)
+        heard(from: id, now: now)
+        if let login { SaslHandler(loop: self).awaitLogin(of: id, login, now: now) }
+    }
+
+    /// Sets the principal from the client's certificate. SASL authentication overrides it.
+    public func identified(_ id: ConnectionID, as principal: Principal) {
+        connections[id]?.identified(as: LoggedIn(principal))
+    }
+
+    /// Records that bytes were received, whether or not they complete a frame.
+    public func heard(from id: ConnectionID, now: ClockReading) {
+        if quotas.isCharging { quotas.stopCharging(now: now.monotonicNs) }
+        meter.arrived(now: now.monotonicNs)
+        connections.recordActivity(of: id, now: now.monotonicNs)
+    }
+
+    /// Removes a closed connection and drops its delayed requests.
+    public func disconnected(_ id: ConnectionID) {
+        let connection = connections.remove(id)
+        if let connection { meter.closed(on: connection.listener) }
+        if let broker = connection?.broker {
+            emit(.brokerDisconnected(broker.id, epoch: broker.epoch))
+        }
+        produceQueues.unblock(id)
+        for ticket in delayed.tickets(of: id) { cancel(ticket) }
+    }
+
+    /// Retries delayed requests that may have become ready.
+    public func woken(_ tickets: [WaitTicket], now: ClockReading) {
+        worked(until: now.monotonicNs)
+        // A request can appear once for each of its partitions.
+        var last: UInt64?
+        for request in tickets.lazy.filter({ $0.loop == self.index }).map(\.request).sorted() {
+            if request != last { retry(WaitTicket(loop: index, request: request), now: now, expired: false) }
+            last = request
+        }
+    }
+
+    /// Completes a request with the response from the controller or a background job.
+    public func completed(_ ticket: WaitTicket, message: any KafkaMessage, now: ClockReading) {
+        guard ticket.loop == index else { return }
+        worked(until: now.monotonicNs)
+        if let body = delayed.removeContinuation(ticket) {
+            return body(message, now)
+        }
+        guard let request = delayed.remove(ticket) else { return }
+        if case .part(let results, let part) = request.kind {
+            if let whole = results.add(message, at: part) { respond(whole, to: request.context) }
+        } else {
+            muteIfThrottled(by: message, request.context)
+            respond(message, to: request.context)
+        }
+    }
+
+    /// Runs the timers that are due at `now`.
+    public func timersDue(now: ClockReading) {
+        worked(until: now.monotonicNs)
+        while let ticket = delayed.popExpired(by: now.monotonicNs) {
+            retry(ticket, now: now, expired: true)
+        }
+        delayed.skipStaleDeadlines()
+        for id in connections.checkIdle(now: now.monotonicNs) {
+            close(id, "idle for longer than connections.max.idle.ms")
+        }
+    }
+
+    /// The deadline of the next timer (monotonic, ns).
+    public var nextDeadline: Int64? {
+        guard let idleCheck = connections.nextIdleCheck else { return delayed.nextDeadline }
+        return min(delayed.nextDeadline ?? .max, idleCheck)
+    }
+
+    /// Resumes a fetch after its prefetch has finished.
+    public func warmed(_ ticket: WaitTicket) { FetchHandler(loop: self).warmed(ticket) }
+
+    /// Resumes authentication after the client's credentials have been checked.
+    public func loginChecked(
+        of connection: ConnectionID, _ verdict: LoginVerdict, now: ClockReading
+    ) {
+        SaslHandler(loop: self).loginChecked(of: connection, verdict, now: now)
+    }
+
+    /// Installs a new view of the cluster for subsequent requests.
+    public func published(_ view: BrokerView) {
+        self.view = view
+        quotas.viewChanged()
+        fetchSessions.viewChanged()
+        fetchers.reconcile(on: self)
+    }
+
+    // MARK: Effects
+
+    /// Returns the effects accumulated since the last call, in the order in which the shell must
+    /// perform them.
+    public func takeEffects() -> [LoopEffect] {
+        var taken: [LoopEffect] = []
+        takeEffects(into: &taken)
+        return taken
+    }
+
+    /// Like `takeEffects()`, but reuses the storage of `taken` and discards its elements.
+    public func takeEffects(into taken: inout [LoopEffect]) {
+        writeJoined()
+        delayed.pruneDeadlines()
+        effects.drain(into: &taken)
+    }
+
+    /// Whether the shell should take effects after the next frame instead of now, which may save a
+    /// write.
+    public var awaitsNextFrame: Bool { joinedWrites.isFollowed }
+
+    /// Performs the deferred writes. No response has been sent since their batches were appended.
+    /// If a write fails, the queued responses are wrong, so they are dropped and the client
+    /// retries.
+    private func writeJoined() {
+        joinedWrites.isFollowed = false
+        while let (cell, connection) = joinedWrites.pop() {
+            do {
+                let replica = cell.enter()
+                defer { cell.leave() }
+                try replica.log.writeDeferred()
+            } catch {
+                emit(.directoryFailed(path: cell.logDirectory, error))
+                effects.dropResponses(to: connection)
+                guard connections[connection] != nil else { continue }
+                close(connection, "the log directory failed: \(error.message)")
+            }
+        }
+    }
+
+    /// Queues an effect for the shell.
+    func emit(_ effect: LoopEffect) { effects.append(effect) }
+
+    /// Requests a flush, as urgently as the partition's waiters need it.
+    func requestFlush(_ replica: PartitionReplica, _ cell: PartitionCell) {
+        let urgency = replica.takeFlushRequest(
+            durability: view.settings.durability, mostBytes: limits.flushPace.intervalBytes)
+        if let urgency { emit(.flush(cell, urgency)) }
+    }
+
+    /// Pauses reading. The shell must see this effect before it requests the connection's next
+    /// read.
+    func pauseReading(_ connection: ConnectionID, _ reason: ReadingPause) {
+        emit(.pauseReading(connection, reason))
+        joinedWrites.isFollowed = false
+    }
+
+    // MARK: Requests to other nodes
+
+    /// Sends a request to another node; `then` gets its outcome, on this loop.
+    func ask<Request: KafkaRequest>(
+        _ node: BrokerID, at endpoint: PeerEndpoint, lane: PeerLane = .control,
+        _ message: Request, versions: ClosedRange<Int16>? = nil, timeoutMs: Int64,
+        then: @escaping (PeerOutcome, ClockReading) -> Void
+    ) {
+        let id = peerCalls.add(then)
+        emit(
+            .peer(
+                PeerRequest(
+                    id: id, to: endpoint, node: node, lane: lane, message: message,
+                    versions: versions, timeoutMs: timeoutMs)))
+    }
+
+    /// Delivers the outcome of a request to another node.
+    public func peerAnswered(_ id: UInt64, _ outcome: PeerOutcome, now: ClockReading) {
+        peerCalls.take(id)?(outcome, now)
+    }
+
+    // MARK: Responses
+
+    /// Encodes `message` and sends it after the responses to all earlier requests.
+    func respond(_ message: some KafkaMessage, to context: RequestContext) {
+        countError(in: message, to: context)
+        if context.throttleMs > 0, var told = message as? any ThrottledResponse {
+            told.throttleTimeMs = max(told.throttleTimeMs, context.throttleMs)
+            encode(told, to: context)
+        } else {
+            encode(message, to: context)
+        }
+    }
+
+    /// Counts a response's top-level error. Produce and Fetch, which are performance-critical and
+    /// have per-partition errors, count their own.
+    private func countError(in message: some KafkaMessage, to context: RequestContext) {
+        guard context.apiKey != .produce, context.apiKey != .fetch,
+            let code = (message as? any CodedAnswer)?.errorCode, code != 0
+        else { return }
+        meter.failed(context.times.kind, error: code)
+    }
+
+    private func encode(_ message: some KafkaMessage, to context: RequestContext) {
+        finish(context) { () throws(WireError) in
+            if let envelope = context.envelope {
+                try OutgoingResponse(message, to: context, in: envelope)
+            } else {
+                try OutgoingResponse(message, to: context)
+            }
+        }
+    }
+
+    /// Sends, in request order, a response whose fields `body` writes.
+    ///
+    /// - Parameter partitions: the number of partitions in the response.
+    func respond(
+        to context: RequestContext, partitions: Int, slices: [FileSlice] = [],
+        _ body: (inout WireWriter) throws(WireError) -> Void
+    ) {
+        finish(context) { () throws(WireError) in
+            try OutgoingResponse(to: context, slices: slices, capacity: 80 + 40 * partitions, body)
+        }
+    }
+
+    private func finish(
+        _ context: RequestContext, encoding response: () throws(WireError) -> OutgoingResponse
+    ) {
+        do {
+            finish(context, with: try response())
+        } catch {
+            close(context.connection, "cannot encode \(context.apiKey.name) answer: \(error)")
+        }
+    }
+
+    /// Records a request's response (`nil` if none is expected) and sends all responses that are
+    /// now in order.
+    func finish(_ context: RequestContext, with response: OutgoingResponse?) {
+        guard let client = connections[context.connection] else { return }
+        let wasAtLimit = client.isAtLimit(limits)
+        if context.heldBytes > 0 { emit(client.hold(-context.heldBytes)) }
+        if context.times.isTimed { response?.times = context.times }
+        var hasLeft = false
+        client.complete(context.slot, with: response) { answer in
+            if let times = answer.times { meter.leave(times) }
+            emit(.send(context.connection, answer))
+            hasLeft = true
+        }
+        if let response {
+            if !hasLeft, response.times != nil { meter.answer(&response.times) }
+        } else if context.times.isTimed {
+            meter.leave(context.times)
+        }
+        if wasAtLimit && !client.isAtLimit(limits) { emit(.resumeReading(context.connection, .outstanding)) }
+    }
+
+    /// Closes a connection; the shell logs `reason`.
+    func close(_ connection: ConnectionID, _ reason: String) {
+        emit(.close(connection, reason: reason))
+        disconnected(connection)
+    }
+
+    // MARK: Delayed requests
+
+    private func retry(_ ticket: WaitTicket, now: ClockReading, expired: Bool) {
+        if let operation = delayed.removeOperation(ticket) {
+            return operation.resume(on: self, now: now)
+        }
+        guard let request = delayed[ticket] else { return }
+        switch request.kind {
+        case .produce(let produce):
+            ProduceHandler(loop: self).retry(produce, request.context, ticket: ticket, expired: expired)
+        case .fetch(let fetch):
+            FetchHandler(loop: self).retry(fetch, request.context, ticket: ticket, expired: expired)
+        case .external, .part: break
+        }
+    }
+
+    private func cancel(_ ticket: WaitTicket) {
+        guard let request = delayed.remove(ticket) else { return }
+        switch request.kind {
+        case .produce(let produce): produce.cancel(ticket)
+        case .fetch(let fetch):
+            fetch.cancel(ticket)
+            fetchSessions.endPoll(fetch, ticket)
+        case .external, .part: break
+        }
+    }
+}

@@ -1,0 +1,58 @@
+import BrokerMetrics
+import KafkaWire
+import LogStorage
+import Replication
+
+/// Counts an event loop's traffic, both per partition (under its cell's lock) and in total.
+struct TrafficCounter {
+    /// The traffic of all partitions. It never decreases, even when partitions are removed.
+    private(set) var total = Traffic()
+
+    /// Counts the bytes that a follower has fetched from its leader.
+    mutating func countReplicated(bytes: Int) { total.replicationBytesIn += bytes }
+
+    /// Counts a client batch that was appended or was a duplicate.
+    mutating func countProduced(_ info: AppendInfo, bytes: Int, in cell: PartitionCell) {
+        let messages =
+            info.isDuplicate ? 0 : Int(info.lastOffset.rawValue - info.baseOffset.rawValue) + 1
+        let bytes = info.isDuplicate ? 0 : bytes
+        cell.traffic.produced(messages: messages, bytes: bytes)
+        total.produced(messages: messages, bytes: bytes)
+    }
+
+    /// Counts a rejected append. The caller must not hold the lock of `cell`.
+    mutating func countFailedProduce(in cell: PartitionCell?) {
+        total.produceRequests += 1
+        total.failedProduceRequests += 1
+        cell?.locked { _ in
+            cell?.traffic.produceRequests += 1
+            cell?.traffic.failedProduceRequests += 1
+        }
+    }
+
+    /// Counts a fetch from a partition. The caller holds the lock of `cell`.
+    mutating func countFetchRequest(in cell: PartitionCell) {
+        cell.traffic.fetchRequests += 1
+        total.fetchRequests += 1
+    }
+
+    /// Counts a failed fetch from a partition. The caller must hold no cell lock.
+    mutating func countFailedFetch(in cell: PartitionCell?) {
+        total.failedFetchRequests += 1
+        guard let cell else { return }
+        cell.locked { _ in cell.traffic.failedFetchRequests += 1 }
+    }
+
+    /// Counts the records of a response that is about to be sent. The caller must hold no cell
+    /// lock.
+    mutating func countSent(_ findings: FetchFindings, toFollower: Bool) {
+        let bytes = findings.bytes
+        guard bytes > 0 else { return }
+        guard !toFollower else { return total.replicationBytesOut += bytes }
+        total.bytesOut += bytes
+        for records in findings.served {
+            guard let cell = records.cell else { continue }
+            cell.locked { _ in cell.traffic.bytesOut += records.byteCount }
+        }
+    }
+}

@@ -1,0 +1,163 @@
+import BrokerMetrics
+import ClusterController
+import KafkaProtocol
+import KafkaWire
+import LogStorage
+import Replication
+
+/// Mutual exclusion that the shell provides: a real lock in production, nothing in simulation.
+public protocol PartitionLock: AnyObject, Sendable {
+    func enter()
+    func leave()
+    /// Takes the lock unless that would block. Returns whether it was taken.
+    func tryEnter() -> Bool
+}
+
+extension PartitionLock {
+    /// A lock that cannot be tried counts as busy.
+    public func tryEnter() -> Bool { false }
+}
+
+/// One partition of this node: its replica, protected by a lock that the shell provides.
+///
+/// `enter` returns the replica. The caller must call `leave` on the same thread and must not wait
+/// for anything in between.
+public final class PartitionCell: @unchecked Sendable {
+    // Sendable: `replica` and `traffic` are accessed only between `enter` and `leave`, and
+    // `directory` only with `directoryLock` held.
+    public let topicPartition: TopicPartition
+    public let topicID: KafkaUUID
+    /// Whether the partition belongs to one of Kafka's internal topics.
+    public let isInternal: Bool
+    private var directory: String
+    /// A separate lock, so that a holder of `lock` can read the directory too.
+    private let directoryLock: any PartitionLock
+    private let lock: any PartitionLock
+    /// Held by the single running flush. It is taken before `lock`, never while holding it.
+    private let flushLock: any PartitionLock
+    private let replica: PartitionReplica
+    /// The partition's traffic counters, protected by the cell's lock.
+    var traffic = Traffic()
+
+    public init(
+        replica: PartitionReplica, topicID: KafkaUUID, logDirectory: String,
+        makeLock: () -> any PartitionLock
+    ) {
+        self.topicPartition = replica.log.topicPartition
+        self.topicID = topicID
+        self.isInternal = TopicName.isInternal(topicPartition.topic)
+        self.directory = logDirectory
+        self.directoryLock = makeLock()
+        self.lock = makeLock()
+        self.flushLock = makeLock()
+        self.replica = replica
+    }
+
+    /// The log directory that holds it (a path of `log.dirs`). It changes when the replica is moved
+    /// to another one.
+    public var logDirectory: String {
+        directoryLock.enter()
+        defer { directoryLock.leave() }
+        return directory
+    }
+
+    /// Records the replica's new directory. Its log has just been replaced, and the lock is still
+    /// held.
+    func moved(to logDirectory: String) {
+        directoryLock.enter()
+        directory = logDirectory
+        directoryLock.leave()
+    }
+
+    /// Takes the lock.
+    @inlinable public func enter() -> PartitionReplica { enterLocked() }
+    @usableFromInline func enterLocked() -> PartitionReplica {
+        lock.enter()
+        return replica
+    }
+    /// Releases the lock.
+    public func leave() { lock.leave() }
+
+    /// Runs `body` with the lock held.
+    public func locked<R>(_ body: (PartitionReplica) -> R) -> R {
+        let replica = enter()
+        defer { leave() }
+        return body(replica)
+    }
+
+    /// Closes the log's files, which are reopened on demand, unless another thread holds the lock.
+    func closeFilesUnlessBusy() {
+        guard lock.tryEnter() else { return }
+        defer { lock.leave() }
+        replica.log.closeIdleFiles()
+    }
+
+    /// Syncs the log's current contents on the caller's thread if `isWanted` returns `true`.
+    /// Returns the requests to wake.
+    ///
+    /// Only one flush of a log runs at a time. Two would write the same
+    /// `leader-epoch-checkpoint.tmp`, and the older could overwrite the newer's epochs.
+    public func flush(
+        _ durability: Durability, where isWanted: (PartitionReplica) -> Bool = { _ in true }
+    ) throws(FileError) -> [WaitTicket] {
+        flushLock.enter()
+        defer { flushLock.leave() }
+        guard let ticket = locked({ isWanted($0) ? $0.beginFlush() : nil }) else { return [] }
+        return try completeFlush(ticket.run(), durability: durability)
+    }
+
+    /// Runs `body` while no flush of the log is in progress. If the directory were renamed and
+    /// recreated during a flush, the flush would write to the new directory.
+    func betweenFlushes<R>(_ body: () throws(LogError) -> R) throws(LogError) -> R {
+        flushLock.enter()
+        defer { flushLock.leave() }
+        return try body()
+    }
+
+    /// Applies the result of a flush. Returns the requests to wake, since the high watermark may
+    /// have advanced. After a failure, the log rejects all reads and writes.
+    public func completeFlush(
+        _ result: FlushResult, durability: Durability
+    ) throws(FileError) -> [WaitTicket] {
+        let replica = enter()
+        defer { leave() }
+        return try replica.completeFlush(result, durability: durability)
+    }
+}
+
+/// The partitions of one topic that this node holds, indexed by partition number; `nil` for those
+/// on other nodes only.
+public struct TopicCells: Sendable {
+    public let name: String
+    public let id: KafkaUUID
+    public internal(set) var partitions: [PartitionCell?]
+    /// The traffic of partitions that have moved to other nodes, kept so that the topic's totals
+    /// never decrease.
+    var formerTraffic = Traffic()
+
+    public init(name: String, id: KafkaUUID, partitions: [PartitionCell?]) {
+        self.name = name
+        self.id = id
+        self.partitions = partitions
+    }
+
+    /// The partition's cell; `nil` when the number is out of range or the replica is elsewhere.
+    public subscript(partition: Int32) -> PartitionCell? {
+        partition >= 0 && Int(partition) < partitions.count ? partitions[Int(partition)] : nil
+    }
+}
+
+extension TopicCells {
+    /// Stores a cell at its partition number, growing the array if necessary.
+    mutating func set(_ cell: PartitionCell, at partition: Int32) {
+        while partitions.count <= Int(partition) { partitions.append(nil) }
+        partitions[Int(partition)] = cell
+    }
+}
+
+extension PartitionReplica {
+    /// The error to return while this replica cannot serve clients.
+    var refusal: KafkaError {
+        if case .offline = role { .kafkaStorageError } else { .notLeaderOrFollower }
+    }
+}
