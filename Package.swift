@@ -31,7 +31,10 @@ let swiftTargets: [Target] = [
         ["KafkaConfig", "KafkaProtocol", "KafkaSecurity", "KafkaText", "KafkaWire"]),
     core(
         "Cluster/Coordinators",
-        ["HeapModule", "KafkaConfig", "KafkaProtocol", "KafkaRecords", "KafkaText", "KafkaWire"]),
+        [
+            "HeapModule", "KafkaConfig", "KafkaProtocol", "KafkaRecords", "KafkaText", "KafkaWire",
+            "Replication",
+        ]),
     core(
         "Cluster/MetadataQuorum",
         ["KafkaProtocol", "KafkaRecords", "KafkaText", "KafkaWire", "LogStorage"]),

@@ -1,6 +1,5 @@
 import KafkaProtocol
 
-
 /// A client request that waits for a partition, a timer, the controller or background work.
 final class PendingRequest {
     enum Kind {

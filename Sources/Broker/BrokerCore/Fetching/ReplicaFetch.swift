@@ -56,7 +56,8 @@ extension FetchHandler {
     ) -> BrokerID? {
         guard !rack.isEmpty, loop.view.settings.replication.selectsByRack, fetch.error == .none,
             fetch.divergingEpoch == nil, replica.leaderEpoch != nil,
-            loop.view.image.brokers[loop.view.settings.nodeID.rawValue]?.rack?.hasSameBytes(as: rack) != true
+            loop.view.image.brokers[loop.view.settings.nodeID.rawValue]?.rack?.hasSameBytes(
+                as: rack) != true
         else { return nil }
         var nearest: (broker: BrokerID, logEndOffset: Offset)?
         for follower in replica.readableFollowers(at: interest.fetchOffset) {

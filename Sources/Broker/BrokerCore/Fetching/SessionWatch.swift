@@ -41,7 +41,9 @@ final class SessionWatch {
     /// Stirs the partitions that a new request names, and those that are due for the sweep.
     ///
     /// - Parameter maxLagMs: `replica.lag.time.max.ms`.
-    func requested(_ named: [FetchInterest], maxLagMs: Int64, now: Int64, _ delayed: inout DelayedRequests) {
+    func requested(
+        _ named: [FetchInterest], maxLagMs: Int64, now: Int64, _ delayed: inout DelayedRequests
+    ) {
         isUsed = true
         guard !hasNewView else {
             (hasNewView, sweptUntil) = (false, now)
@@ -66,7 +68,9 @@ final class SessionWatch {
         }
     }
 
-    func stir(_ place: FetchSession.Place, _ delayed: inout DelayedRequests) { stir(at(place, &delayed)) }
+    func stir(_ place: FetchSession.Place, _ delayed: inout DelayedRequests) {
+        stir(at(place, &delayed))
+    }
 
     fileprivate func stir(_ partition: WatchedPartition) {
         guard !partition.isStirred else { return }
@@ -112,7 +116,9 @@ final class SessionWatch {
         for partition in partitions { partition?.leave(&delayed) }
     }
 
-    private func at(_ place: FetchSession.Place, _ delayed: inout DelayedRequests) -> WatchedPartition {
+    private func at(_ place: FetchSession.Place, _ delayed: inout DelayedRequests)
+        -> WatchedPartition
+    {
         while partitions.count <= place.slot { partitions.append(nil) }
         if let known = partitions[place.slot] { return known }
         let partition = WatchedPartition(place, of: self, ticket: delayed.newTicket())

@@ -3,7 +3,9 @@ import KafkaText
 import KafkaWire
 
 extension API {
-    static let apiVersions = API(ApiVersionsRequest.self, needs: .open) { ApiVersionsHandler(loop: $0).apiVersions($1, $2) }
+    static let apiVersions = API(ApiVersionsRequest.self, needs: .open) {
+        ApiVersionsHandler(loop: $0).apiVersions($1, $2)
+    }
 }
 
 /// ApiVersions (key 18): the APIs that this node serves and the cluster's feature levels (KIP-35,

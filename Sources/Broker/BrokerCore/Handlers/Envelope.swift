@@ -4,7 +4,8 @@ import KafkaWire
 
 extension API {
     static let envelope = API(EnvelopeRequest.self, needsOfCluster: .clusterAction) {
-        loop, request, context throws(RequestError) in try EnvelopeHandler(loop: loop).open(request, context)
+        loop, request, context throws(RequestError) in
+        try EnvelopeHandler(loop: loop).open(request, context)
     }
 }
 

@@ -31,7 +31,8 @@ struct FetchHandler {
     func fetch(_ request: FetchRequest, _ context: RequestContext) {
         expirePoll(of: request.sessionID)
         let named = interests(of: request)
-        let opened = loop.fetchSessions.open(request, naming: named, context, using: &loop.random, &loop.delayed)
+        let opened = loop.fetchSessions.open(
+            request, naming: named, context, using: &loop.random, &loop.delayed)
         guard case .success(let session) = opened else {
             if case .failure(let error) = opened {
                 loop.respond(FetchResponse(errorCode: error.rawValue), to: context)
@@ -48,7 +49,9 @@ struct FetchHandler {
                 .clusterAction, .cluster, ACLResource.clusterName, context)
             loop.meter.reclassify(&context.times, as: .followerFetch)
         }
-        loop.fetchSessions.updateWatch(for: state, now: context.now, &loop.delayed)?.requested(named, maxLagMs: loop.view.settings.replication.maxLagMs, now: context.now.monotonicNs, &loop.delayed)
+        loop.fetchSessions.updateWatch(for: state, now: context.now, &loop.delayed)?.requested(
+            named, maxLagMs: loop.view.settings.replication.maxLagMs, now: context.now.monotonicNs,
+            &loop.delayed)
         if !state.reader.isReplica, let limit = loop.limit(.fetch, context) {
             state.limit = limit
             state.throttleMs = loop.mute(limit, context)
@@ -85,7 +88,8 @@ struct FetchHandler {
     /// Completes the session's delayed fetch when the client sends a new one. The client now wants
     /// different data, and the earlier fetch must not delay it.
     private func expirePoll(of session: Int32) {
-        guard let ticket = loop.fetchSessions.takePoll(of: session), let waiting = loop.delayed[ticket],
+        guard let ticket = loop.fetchSessions.takePoll(of: session),
+            let waiting = loop.delayed[ticket],
             case .fetch(let state) = waiting.kind
         else { return }
         retry(state, waiting.context, ticket: ticket, expired: true)
@@ -115,7 +119,8 @@ struct FetchHandler {
         state.cancel(ticket)
         state.isWarming = true
         state.warmings += 1
-        loop.delayed.add(PendingRequest(context: context, kind: .fetch(state)), ticket: ticket, deadline: nil)
+        loop.delayed.add(
+            PendingRequest(context: context, kind: .fetch(state)), ticket: ticket, deadline: nil)
         loop.emit(.warm(cold, ticket))
     }
 
@@ -162,7 +167,8 @@ struct FetchHandler {
             hints: LeaderHints(loop.view, listener: context.listener))
         let throttleMs = max(state.throttleMs, context.throttleMs)
         loop.respond(
-            to: context, partitions: findings.told.count, slices: findings.served.compactMap(\.slice)
+            to: context, partitions: findings.told.count,
+            slices: findings.served.compactMap(\.slice)
         ) { writer throws(WireError) in
             try built.encode(to: &writer, throttleMs: throttleMs)
         }

@@ -62,7 +62,8 @@ private struct MetadataHandler {
     private func uncreatable(_ names: [String], _ context: RequestContext) -> UTF8Set {
         let mayCreateAll = loop.allows(
             .create, .cluster, ACLResource.clusterName, context, isAsked: false)
-        return mayCreateAll ? [] : UTF8Set(names.filter { !loop.allows(.create, .topic, $0, context) })
+        return mayCreateAll
+            ? [] : UTF8Set(names.filter { !loop.allows(.create, .topic, $0, context) })
     }
 
     /// Builds a request that creates topics with the broker's defaults, and coordinator topics with

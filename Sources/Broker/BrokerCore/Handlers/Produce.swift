@@ -75,7 +75,8 @@ struct ProduceHandler {
                 }
             }
         }
-        exchange.throttleMs = max(context.throttleMs, loop.throttle(frame.byteCount, .produce, context))
+        exchange.throttleMs = max(
+            context.throttleMs, loop.throttle(frame.byteCount, .produce, context))
         guard exchange.isWaiting else { return finishProduce(exchange, context) }
         loop.delayed.add(
             PendingRequest(context: context, kind: .produce(exchange)), ticket: ticket,
@@ -187,7 +188,8 @@ struct ProduceHandler {
         if exchange.acks != 0 {
             var hints = LeaderHints(loop.view, listener: context.listener)
             let version = context.apiVersion
-            loop.respond(to: context, partitions: exchange.partitions.count) { writer throws(WireError) in
+            loop.respond(to: context, partitions: exchange.partitions.count) {
+                writer throws(WireError) in
                 try exchange.encode(to: &writer, version: version, hints: &hints)
             }
         } else if let error = exchange.firstError {

@@ -23,7 +23,8 @@ struct SaslHandler {
         }
         var response = SaslHandshakeResponse(mechanisms: login.rules.mechanisms.map(\.rawValue))
         do throws(LoginRefusal) {
-            try loop.connections.startExchange(login, mechanism: request.mechanism, isBare: context.apiVersion == 0)
+            try loop.connections.startExchange(
+                login, mechanism: request.mechanism, isBare: context.apiVersion == 0)
             loop.respond(response, to: context)
         } catch {
             response.errorCode = KafkaError.unsupportedSaslMechanism.rawValue
@@ -56,7 +57,8 @@ struct SaslHandler {
         of connection: ConnectionID, _ verdict: LoginVerdict, now: ClockReading
     ) {
         // The client may have disconnected.
-        guard let login = loop.connections[connection]?.login, let context = login.checkedRequest else {
+        guard let login = loop.connections[connection]?.login, let context = login.checkedRequest
+        else {
             return
         }
         proceed(login, context.at(now)) { () throws(LoginRefusal) in
@@ -79,7 +81,7 @@ struct SaslHandler {
             case .check(let evidence):
                 loop.emit(.checkLogin(context.connection, listener: context.listener, evidence))
             case .answer(let bytes, let sessionMs):
-                loop.connections.recordExchangeStep(of:context.connection, now: context.now)
+                loop.connections.recordExchangeStep(of: context.connection, now: context.now)
                 if let client = login.session?.client, sessionMs != nil {
                     loop.connections.authenticated(context.connection, as: client)
                     loop.emit(.loggedIn(context.connection))
@@ -116,7 +118,7 @@ struct SaslHandler {
     /// Closes the connection unless it authenticates in time. If there are too many unauthenticated
     /// connections, closes the longest-idle one.
     func awaitLogin(of id: ConnectionID, _ login: ConnectionLogin, now: ClockReading) {
-        if let silent = loop.connections.awaitAuthentication(of:id, now: now) {
+        if let silent = loop.connections.awaitAuthentication(of: id, now: now) {
             loop.close(silent, "no login, and others wait: martlet.unauthenticated.connections.max")
         }
         let limit = login.rules.timeoutMs

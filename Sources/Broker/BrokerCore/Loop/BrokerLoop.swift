@@ -102,7 +102,9 @@ public final class BrokerLoop {
         // A request can appear once for each of its partitions.
         var last: UInt64?
         for request in tickets.lazy.filter({ $0.loop == self.index }).map(\.request).sorted() {
-            if request != last { retry(WaitTicket(loop: index, request: request), now: now, expired: false) }
+            if request != last {
+                retry(WaitTicket(loop: index, request: request), now: now, expired: false)
+            }
             last = request
         }
     }
@@ -309,7 +311,9 @@ public final class BrokerLoop {
         } else if context.times.isTimed {
             meter.leave(context.times)
         }
-        if wasAtLimit && !client.isAtLimit(limits) { emit(.resumeReading(context.connection, .outstanding)) }
+        if wasAtLimit && !client.isAtLimit(limits) {
+            emit(.resumeReading(context.connection, .outstanding))
+        }
     }
 
     /// Closes a connection; the shell logs `reason`.
@@ -327,7 +331,8 @@ public final class BrokerLoop {
         guard let request = delayed[ticket] else { return }
         switch request.kind {
         case .produce(let produce):
-            ProduceHandler(loop: self).retry(produce, request.context, ticket: ticket, expired: expired)
+            ProduceHandler(loop: self).retry(
+                produce, request.context, ticket: ticket, expired: expired)
         case .fetch(let fetch):
             FetchHandler(loop: self).retry(fetch, request.context, ticket: ticket, expired: expired)
         case .external, .part: break

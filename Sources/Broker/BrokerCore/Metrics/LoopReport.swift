@@ -35,7 +35,9 @@ public struct LoopReport: Sendable {
 
 extension BrokerLoop {
     /// Whether the shell must read the clock before the next request of the same socket read.
-    public var wantsInstant: Bool { delayed.needsClockReading || meter.wantsInstant || quotas.isCharging }
+    public var wantsInstant: Bool {
+        delayed.needsClockReading || meter.wantsInstant || quotas.isCharging
+    }
 
     /// Whether the shell must call `worked`, and `sent` if there is anything to send.
     public var isTiming: Bool { delayed.needsClockReading || meter.isWaiting || quotas.isCharging }

@@ -55,7 +55,9 @@ extension ProduceHandler {
     private func store(
         _ request: ProduceExchange, _ frame: RawSpan, _ context: RequestContext
     ) -> StoredProduce {
-        if let client = loop.connections[context.connection] { loop.emit(client.hold(frame.byteCount)) }
+        if let client = loop.connections[context.connection] {
+            loop.emit(client.hold(frame.byteCount))
+        }
         return StoredProduce(request, frame, context)
     }
 
@@ -63,7 +65,9 @@ extension ProduceHandler {
         guard let client = loop.connections[stored.context.connection] else { return }
         let wasAtLimit = client.isAtLimit(loop.limits)
         loop.emit(client.hold(-stored.byteCount))
-        if wasAtLimit && !client.isAtLimit(loop.limits) { loop.emit(.resumeReading(client.id, .outstanding)) }
+        if wasAtLimit && !client.isAtLimit(loop.limits) {
+            loop.emit(.resumeReading(client.id, .outstanding))
+        }
     }
 
     /// Rejects all partitions of the request.

@@ -1,6 +1,5 @@
 import ClusterController
 
-
 /// A client's remaining quota for creating and deleting partitions (`controller_mutation_rate`,
 /// KIP-599).
 struct ClientMutationQuota: MutationQuota {

@@ -80,7 +80,9 @@ extension BrokerLoop {
     func muteIfThrottled(by response: [UInt8], _ context: RequestContext) {
         guard Self.strictFrom[context.apiKey] != nil else { return }
         let header = context.apiKey.responseHeaderVersion(for: context.apiVersion) == 0 ? 4 : 5
-        let pauseMs = response.dropFirst(header).prefix(4).reduce(UInt32(0)) { $0 << 8 | UInt32($1) }
+        let pauseMs = response.dropFirst(header).prefix(4).reduce(UInt32(0)) {
+            $0 << 8 | UInt32($1)
+        }
         if pauseMs > 0, pauseMs <= Int32.max { _ = mute(Int64(pauseMs), context) }
     }
 }

@@ -11,7 +11,9 @@ import Testing
     @Test func theyAreAdvertisedInKafkasVersions() throws {
         let node = try TestNode()
         for listener in [APIListeners.broker, .controller] {
-            let shown = ApiVersionsHandler(loop: node.loops[0]).apiVersionsResponse(version: 4, on: listener).apiKeys
+            let shown = ApiVersionsHandler(loop: node.loops[0]).apiVersionsResponse(
+                version: 4, on: listener
+            ).apiKeys
             for key in [APIKey.describeAcls, .createAcls, .deleteAcls] {
                 let range = shown.first { $0.apiKey == key.rawValue }
                 #expect(range?.minVersion == 1 && range?.maxVersion == 3)

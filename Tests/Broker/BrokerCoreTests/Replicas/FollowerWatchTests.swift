@@ -124,7 +124,8 @@ import Testing
         #expect(try registrations() == Array(repeating: 2, count: Int(Self.partitions)))
         for id: Int32 in [2, 3] { try cluster.kill(id, powerCut: false) }
         try cluster.run(
-            until: { try leader().fetchSessions.watchCount == 0 }, within: 3 * FetchSessions.watchIdleMs)
+            until: { try leader().fetchSessions.watchCount == 0 },
+            within: 3 * FetchSessions.watchIdleMs)
         #expect(try registrations() == Array(repeating: 0, count: Int(Self.partitions)))
         #expect(try leader().delayed.isEmpty)
     }

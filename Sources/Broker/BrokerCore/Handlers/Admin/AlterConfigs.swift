@@ -29,7 +29,9 @@ private struct AlterConfigsHandler {
     let validator: SecurityConfigValidator?
 
     func alterConfigs(_ request: IncrementalAlterConfigsRequest, _ context: RequestContext) {
-        if let response = BrokerLoggers(view: loop.view).alterLevels(request, context) { return loop.respond(response, to: context) }
+        if let response = BrokerLoggers(view: loop.view).alterLevels(request, context) {
+            return loop.respond(response, to: context)
+        }
         if areOwn(request.resources.map { ($0.resourceType, $0.resourceName) }) {
             let response = loop.view.controller.incrementalAlterConfigs(
                 request, allows: loop.view.access(of: context)
@@ -67,7 +69,8 @@ private struct AlterConfigsHandler {
         }
         var trial = request
         trial.validateOnly = false
-        let decision = loop.view.controller.alterConfigs(trial, allows: loop.view.access(of: context))
+        let decision = loop.view.controller.alterConfigs(
+            trial, allows: loop.view.access(of: context))
         let response = decision.response
         validateSecurity(of: request, decision.records, context) { reason in
             var response = response

@@ -71,13 +71,15 @@ private struct DescribeClusterHandler {
     /// ListConfigResources (key 74).
     func listConfigResources(_ request: ListConfigResourcesRequest, _ context: RequestContext) {
         loop.respond(
-            loop.view.cluster(for: context).listConfigResources(request, version: context.apiVersion),
+            loop.view.cluster(for: context).listConfigResources(
+                request, version: context.apiVersion),
             to: context)
     }
 
     /// DescribeClientQuotas (48): the quotas in the metadata.
     func describeClientQuotas(_ request: DescribeClientQuotasRequest, _ context: RequestContext) {
-        loop.respond(loop.view.cluster(for: context).image.describeClientQuotas(request), to: context)
+        loop.respond(
+            loop.view.cluster(for: context).image.describeClientQuotas(request), to: context)
     }
 
     /// DescribeUserScramCredentials (50): the users that have credentials in the metadata, without
@@ -85,6 +87,8 @@ private struct DescribeClusterHandler {
     func describeUserScramCredentials(
         _ request: DescribeUserScramCredentialsRequest, _ context: RequestContext
     ) {
-        loop.respond(loop.view.cluster(for: context).image.describeUserScramCredentials(request), to: context)
+        loop.respond(
+            loop.view.cluster(for: context).image.describeUserScramCredentials(request), to: context
+        )
     }
 }

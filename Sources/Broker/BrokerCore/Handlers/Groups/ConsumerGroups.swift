@@ -45,7 +45,8 @@ private struct ConsumerGroupHandler {
         let parts = request.groupIDs.map { group in
             GatheredPart<GroupMachine>(
                 cell: isServed
-                    ? loop.groupShard(of: group, for: .describe, context) : .failure(.unsupportedVersion)
+                    ? loop.groupShard(of: group, for: .describe, context)
+                    : .failure(.unsupportedVersion)
             ) {
                 ConsumerGroupDescribeResponse.refusal($0, of: group)
             } operation: { machine, caller, _ in

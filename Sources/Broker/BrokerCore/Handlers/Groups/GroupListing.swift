@@ -33,7 +33,8 @@ private struct GroupAdminHandler {
                 machine.listGroups(request, caller)
             }
         }
-        let seesAll = loop.allows(.describe, .cluster, ACLResource.clusterName, context, isAsked: false)
+        let seesAll = loop.allows(
+            .describe, .cluster, ACLResource.clusterName, context, isAsked: false)
         loop.gather(context, parts) { [view = loop.view] parts in
             let lists = parts.compactMap { $0 as? ListGroupsResponse }
             if let failed = lists.first(where: { $0.errorCode != 0 }) {

@@ -67,7 +67,8 @@ private struct StreamsGroupHandler {
         let parts = request.groupIDs.map { group in
             GatheredPart<GroupMachine>(
                 cell: isServed
-                    ? loop.groupShard(of: group, for: .describe, context) : .failure(.unsupportedVersion)
+                    ? loop.groupShard(of: group, for: .describe, context)
+                    : .failure(.unsupportedVersion)
             ) {
                 StreamsGroupDescribeResponse.refusal($0, of: group)
             } operation: { machine, caller, _ in

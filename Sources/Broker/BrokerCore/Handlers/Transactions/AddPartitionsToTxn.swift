@@ -43,7 +43,9 @@ private struct AddPartitionsToTxnHandler {
             add(transaction, context) { errors in
                 let added = Added(
                     transactionalID: transaction.transactionalID, topicResults: .init(errors))
-                if let response = results.add(added, at: index) { loop.respond(response, to: context) }
+                if let response = results.add(added, at: index) {
+                    loop.respond(response, to: context)
+                }
             }
         }
     }

@@ -17,7 +17,9 @@ private struct EndTxnHandler {
         let id = request.transactionalID
         guard !id.isEmpty else { return loop.respond(failure(.invalidRequest), to: context) }
         let version = context.apiVersion
-        loop.coordinate(loop.transactionShard(of: id, for: .write, context), context, failed: failure) {
+        loop.coordinate(
+            loop.transactionShard(of: id, for: .write, context), context, failed: failure
+        ) {
             machine, caller, now in
             machine.endTransaction(
                 TransactionOutcome(

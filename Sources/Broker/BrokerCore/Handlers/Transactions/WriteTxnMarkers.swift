@@ -59,18 +59,20 @@ private struct WriteTxnMarkersHandler {
                 transactionVersion: Int16(asked.transactionVersion))
             loop.write(marker, to: partitions, now: context.now) { errors, _ in
                 let written = Written(
-                        producerID: asked.producerID,
-                        topics: errors.keys.byTopic.map { topic in
-                            .init(
-                                name: topic.topic,
-                                partitions: topic.partitions.map {
-                                    let one = TopicPartition(topic: topic.topic, partition: $0)
-                                    return .init(
-                                        partitionIndex: $0,
-                                        errorCode: (errors[one] ?? .none).rawValue)
-                                })
-})
- if let response = results.add(written, at: index) { loop.respond(response, to: context) }
+                    producerID: asked.producerID,
+                    topics: errors.keys.byTopic.map { topic in
+                        .init(
+                            name: topic.topic,
+                            partitions: topic.partitions.map {
+                                let one = TopicPartition(topic: topic.topic, partition: $0)
+                                return .init(
+                                    partitionIndex: $0,
+                                    errorCode: (errors[one] ?? .none).rawValue)
+                            })
+                    })
+                if let response = results.add(written, at: index) {
+                    loop.respond(response, to: context)
+                }
             }
         }
     }
