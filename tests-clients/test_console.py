@@ -79,7 +79,7 @@ def test_a_topic_is_created_changed_and_deleted(user, admin, tmp_path):
 
     for name, way in zip(names, ("button", "command")):
         user.open(f"topics/{name}/config", name)
-        user.fill("Search keys and meanings", "min.insync")
+        user.fill("Search keys and descriptions", "min.insync")
         expect(page.get_by_text("In-sync replicas that an")).to_be_visible()
         user.button("Change min.insync.replicas")
         user.fill("Value", 2)
@@ -88,14 +88,14 @@ def test_a_topic_is_created_changed_and_deleted(user, admin, tmp_path):
 
         user.open(f"topics/{name}/partitions", name)
         user.button("Add partitions")
-        user.fill("Partitions in all", 5)
+        user.fill("Total partitions", 5)
         user.confirm("Add") if way == "button" else user.run_shown_command(tmp_path)
         assert len(admin.list_topics(name, 30).topics[name].partitions) == 5
 
         user.button("Delete topic")
         delete = page.get_by_role("dialog").get_by_role("button", name="Delete topic")
         expect(delete).to_be_disabled()
-        user.fill("Type the topic’s name to go on", name)
+        user.fill("Type the topic name to confirm", name)
         user.confirm("Delete topic") if way == "button" else user.run_shown_command(tmp_path)
         wait_for(lambda: name not in admin.list_topics(timeout=30).topics, f"end of {name}")
 
@@ -132,11 +132,11 @@ def test_records_are_found_and_shown_as_they_are(user, server, new_topic):
     page.go_back()
     expect(page.get_by_label("Filter")).to_have_value("onerror")
     search("nothing-is-like-that")
-    expect(page.get_by_text("No record is like that.")).to_be_visible()
+    expect(page.get_by_text("No matching records.")).to_be_visible()
 
     search("")
     user.fill("Partition", 0)
-    user.choose("Look", "From offset")
+    user.choose("Position", "From offset")
     user.fill("Offset", 195)
     user.button("Search", exact=True)
     expect(page.get_by_role("table", name="Records").locator("tbody tr")).to_have_count(5)
@@ -172,7 +172,7 @@ def test_data_with_schemas_are_read_and_searched(user, server, gateway, new_topi
 def test_new_records_are_followed_and_produced(user, server, new_topic, tmp_path):
     topic = new_topic()
     page = user.open(f"topics/{topic}", topic)
-    expect(page.get_by_text("There are no records here.")).to_be_visible()
+    expect(page.get_by_text("No records found.")).to_be_visible()
     user.button("Follow live")
     expect(page.get_by_text("Following: new records")).to_be_visible()
     produce(server, topic, b"flew in")
@@ -197,7 +197,7 @@ def test_new_records_are_followed_and_produced(user, server, new_topic, tmp_path
     expect(page.get_by_role("table", name="Records").locator("tbody tr")).to_have_count(1)
     user.button("Delete records")
     user.confirm("Delete records")
-    expect(page.get_by_text("There are no records here.")).to_be_visible()
+    expect(page.get_by_text("No records found.")).to_be_visible()
 
 
 def committed(server, group, topic):
@@ -227,7 +227,7 @@ def test_offsets_are_reset_after_a_preview(user, server, new_topic, tmp_path):
     page = user.page
     open_group()
     expect(page.get_by_text("16 records behind")).to_be_visible()
-    expect(page.get_by_text(re.compile("the oldest unread one was written .* ago"))).to_be_visible()
+    expect(page.get_by_text(re.compile("oldest unconsumed record written .* ago"))).to_be_visible()
     page.get_by_role("link", name="Members").click()
     expect(page.get_by_role("table", name="members")).to_contain_text("rdkafka")
     user.button("Reset offsets")
@@ -239,7 +239,7 @@ def test_offsets_are_reset_after_a_preview(user, server, new_topic, tmp_path):
     for way, offset in (("button", 3), ("command", 12)):
         open_group()
         user.button("Reset offsets")
-        user.choose("Go on at", "An offset")
+        user.choose("Reset to", "Specific offset")
         user.fill("Number", offset)
         expect(page.get_by_role("table", name="Preview").locator("td").last).to_have_text(f"{20 - offset}")
         assert committed(server, group, topic) != offset
@@ -274,7 +274,7 @@ def test_what_comes_late_changes_nothing(user, server, new_topic):
     page.route("**/plan", lambda route: held.append(route), times=1)
     user.button("Reset offsets")
     wait_for(lambda: page.title() and held, "request for a preview")
-    user.choose("Go on at", "The end")
+    user.choose("Reset to", "Latest")
     with page.expect_request_finished(lambda request: request.url.endswith("/plan")):
         held[0].continue_()
     page.evaluate("fetch('/console').then((answer) => answer.text())")
@@ -289,11 +289,11 @@ def test_brokers_show_disks_and_take_settings(user, admin, tmp_path):
     page = user.open("brokers", "Brokers")
     expect(page.get_by_role("table", name="Brokers")).to_contain_text("free")
     expect(page.get_by_role("table", name="Metadata quorum")).to_contain_text("leader")
-    expect(page.get_by_text("No partition is on its way")).to_be_visible()
-    page.get_by_role("link", name="Configuration of all brokers").click()
+    expect(page.get_by_text("No reassignments in progress")).to_be_visible()
+    page.get_by_role("link", name="Cluster-wide configuration").click()
     page.get_by_role("heading", level=1, name="All brokers").wait_for()
     page = user.open("brokers/1", "Broker 1")
-    user.fill("Search keys and meanings", "log.cleaner.backoff")
+    user.fill("Search keys and descriptions", "log.cleaner.backoff")
     for value, way in ((20_000, "button"), (30_000, "command")):
         user.button("Change log.cleaner.backoff.ms")
         user.fill("Value", value)
@@ -318,7 +318,7 @@ def test_a_broker_is_drained_after_a_preview(browser, new_cluster, tmp_path):
     user = User(browser, gateway)
     page = user.open("brokers", "Brokers")
     user.button("Rebalance")
-    preview = page.get_by_role("status", name="What would change")
+    preview = page.get_by_role("status", name="Planned changes")
     expect(preview).to_contain_text("Nothing to do")
     user.fill("Brokers to drain", 3)
     expect(preview).to_contain_text("60 partitions would change")
@@ -349,15 +349,15 @@ def test_rules_and_users_are_added_and_deleted(browser, new_server, tmp_path):
     page = user.open("access", "Access")
     for name, way in (("alice", "button"), ("bob", "command")):
         user.button("Add an ACL")
-        user.fill("Who", f"User:{name}")
+        user.fill("Principal", f"User:{name}")
         user.fill("Name", "orders.")
-        user.choose("Applies to", "names that begin so")
+        user.choose("Pattern type", "Prefixed")
         user.confirm("Add") if way == "button" else user.run_shown_command(tmp_path)
         user.open("access", "Access")
         expect(page.get_by_role("table", name="ACLs")).to_contain_text(f"User:{name}")
     assert all("topic orders.…" in row for row in user.rows("ACLs"))
     for name, way in (("alice", "button"), ("bob", "command")):
-        user.button(f"Delete the rule of User:{name}")
+        user.button(f"Delete the ACL of User:{name}")
         user.confirm("Delete") if way == "button" else user.run_shown_command(tmp_path)
         user.open("access", "Access")
         expect(page.get_by_text(f"User:{name}")).to_have_count(0)
@@ -371,7 +371,7 @@ def test_rules_and_users_are_added_and_deleted(browser, new_server, tmp_path):
     user.button("Delete SCRAM-SHA-512 of carol")
     user.run_shown_command(tmp_path)
     user.open("access/users", "Access")
-    expect(page.get_by_text("keeps no passwords")).to_be_visible()
+    expect(page.get_by_text("No SCRAM credentials")).to_be_visible()
     user.leave()
     gateway.stop()
 
@@ -384,7 +384,7 @@ def test_connectors_are_added_paused_and_deleted(browser, server, new_topic, tmp
     user = User(browser, gateway)
     page = user.open("topics", "Topics")
     page.get_by_role("link", name="Connectors").click()
-    expect(page.get_by_text("There is no connector yet.")).to_be_visible()
+    expect(page.get_by_text("No connectors yet.")).to_be_visible()
     user.button("Add a connector")
     user.fill("Configuration", f"name=birds\nconnector.class=FileStreamSource\nfile=in.txt\ntopic={topic}")
     user.confirm("Add")
@@ -402,7 +402,7 @@ def test_connectors_are_added_paused_and_deleted(browser, server, new_topic, tmp
     user.confirm("Resume")
     user.button("Delete connector")
     user.confirm("Delete connector")
-    expect(page.get_by_text("There is no connector yet.")).to_be_visible()
+    expect(page.get_by_text("No connectors yet.")).to_be_visible()
     user.leave()
     gateway.stop()
     worker.kill()
@@ -464,7 +464,7 @@ def test_long_lists_are_drawn_as_far_as_they_are_seen(user, admin, new_topic):
     topic = new_topic(partitions=1000)
     page = user.open(f"topics/{topic}/partitions", topic)
     table = page.get_by_role("table", name="partitions")
-    expect(table).to_contain_text("Move")
+    expect(table).to_contain_text("Reassign")
     assert table.locator("tbody tr").count() < 80
     page.keyboard.press("End")
     expect(table.get_by_role("link", name="999", exact=True)).to_be_visible()
@@ -479,7 +479,7 @@ PAGES = {
     "topics/{topic}/config": None, "topics/{topic}/records/0/0": None, "groups": "Groups",
     "groups/{group}": None, "groups/{group}/members": None, "brokers": "Brokers",
     "brokers/1": "Broker 1", "access": "Access", "access/users": "Access",
-    "nothing": "There is no such page",
+    "nothing": "Page not found",
 }
 
 

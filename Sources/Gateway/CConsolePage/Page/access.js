@@ -39,7 +39,7 @@ export async function access(page) {
     page.title('Access');
     const view = { rules, users }[part];
     if (!view)
-        throw Object.assign(new Error(`There is no page '${part}' of Access`), { status: 404 });
+        throw Object.assign(new Error(`Access has no page named '${part}'`), { status: 404 });
     const { action, element } = view(page);
     page.show(
         h('div', { class: 'head' }, h('h1', null, 'Access'), action),
@@ -57,9 +57,9 @@ function rules(page) {
         sort: 'principal',
         load: (query, signal) => get(['acls'], query, signal),
         columns: [
-            { title: 'Who', sort: 'principal', cell: (row) => row.principal },
+            { title: 'Principal', sort: 'principal', cell: (row) => row.principal },
             {
-                title: 'May',
+                title: 'Operation',
                 cell: (row) => [
                     h(
                         'span',
@@ -70,19 +70,19 @@ function rules(page) {
                 ],
             },
             {
-                title: 'On',
+                title: 'Resource',
                 sort: 'name',
                 wide: true,
                 cell: (row) =>
                     `${row.resource} ${row.name}${row.pattern === 'prefixed' ? '…' : ''}`,
             },
-            { title: 'From', rank: 2, cell: (row) => (row.host === '*' ? 'anywhere' : row.host) },
+            { title: 'Host', rank: 2, cell: (row) => (row.host === '*' ? 'any host' : row.host) },
             {
                 title: 'Actions',
                 cell: (row) =>
                     button('Delete', () => removeRule(row, table), {
                         class: 'quiet',
-                        'aria-label': `Delete the rule of ${row.principal} on ${row.name}`,
+                        'aria-label': `Delete the ACL of ${row.principal} on ${row.name}`,
                     }),
             },
         ],
@@ -90,8 +90,8 @@ function rules(page) {
             h(
                 'p',
                 null,
-                'There is no ACL. ',
-                'Without an authorizer (authorizer.class.name) everybody may do everything.',
+                'No ACLs. ',
+                'Without an authorizer (authorizer.class.name), all operations are allowed.',
             ),
     });
     return {
@@ -139,12 +139,12 @@ function addRule(table) {
     const name = h('input', { required: true, placeholder: '* for all' });
     const pattern = select(
         [
-            ['literal', 'this name'],
-            ['prefixed', 'names that begin so'],
+            ['literal', 'Literal'],
+            ['prefixed', 'Prefixed'],
         ],
         'literal',
     );
-    const host = h('input', { placeholder: 'anywhere' });
+    const host = h('input', { placeholder: 'any host' });
     const rule = () => ({
         principal: principal.value,
         permission: permission.value,
@@ -163,8 +163,8 @@ function addRule(table) {
             h(
                 'div',
                 { class: 'fields' },
-                field('Who', principal, 'User:* for everybody.'),
-                field('Address', host),
+                field('Principal', principal, 'User:* matches all users.'),
+                field('Host', host),
             ),
             h(
                 'div',
@@ -175,9 +175,9 @@ function addRule(table) {
             h(
                 'div',
                 { class: 'fields' },
-                field('On', resource),
+                field('Resource', resource),
                 field('Name', name),
-                field('Applies to', pattern),
+                field('Pattern type', pattern),
             ),
         ],
         command: () => command('acls', '--add', words(rule())),
@@ -213,7 +213,7 @@ function users(page) {
         columns: [
             { title: 'User', sort: 'name', wide: true, cell: (row) => row.name },
             {
-                title: 'Logs in with',
+                title: 'SCRAM credentials',
                 cell: (row) =>
                     row.mechanisms.map(({ name, iterations }) =>
                         h(
@@ -244,8 +244,8 @@ function users(page) {
             h(
                 'p',
                 null,
-                'The cluster keeps no passwords (SCRAM). ',
-                'Users may still log in by certificate, token or a file of the node.',
+                'No SCRAM credentials. ',
+                'Users can still authenticate with a certificate, a token or a JAAS configuration.',
             ),
     });
     return {
@@ -272,11 +272,11 @@ function setPassword(table, user) {
     change({
         title: user ? `New password for ${user}` : 'Add a user',
         action: 'Save',
-        done: () => `${name.value} can log in.`,
+        done: () => `Saved the SCRAM credential of ${name.value}.`,
         then: table.refresh,
         fields: [
             field('Name', name),
-            field('Password', password, 'The cluster keeps a hash of it.'),
+            field('Password', password, 'The cluster stores only a salted hash.'),
             field('Mechanism', mechanism),
         ],
         command: () =>
@@ -304,9 +304,9 @@ function removeUser(table, name, mechanism) {
         title: `Delete ${mechanism} of ${name}`,
         action: 'Delete',
         isDangerous: true,
-        done: `${name} cannot log in with ${mechanism} any more.`,
+        done: `Deleted the ${mechanism} credential of ${name}.`,
         then: table.refresh,
-        fields: [h('p', null, 'Connections that stand go on until they have to log in again.')],
+        fields: [h('p', null, 'Open connections keep working until they have to re-authenticate.')],
         command: () =>
             command(
                 'configs',

@@ -24,7 +24,7 @@ async function call(url, options) {
         response = await fetch(url, options);
     } catch (error) {
         if (error.name === 'AbortError') throw error;
-        throw new Refusal(0, 'The console does not answer', 'See whether its process still runs.');
+        throw new Refusal(0, 'The console is not responding', 'Check that its process is still running.');
     }
     const text = await response.text();
     let body;
@@ -33,7 +33,7 @@ async function call(url, options) {
     } catch {
         throw new Refusal(
             response.status,
-            `the console answered ${response.status} without a reason`,
+            `the console returned HTTP ${response.status} without an error message`,
         );
     }
     if (body.lacks) throw new Refusal(501, body.lacks, body.remedy);

@@ -15,7 +15,7 @@ export async function brokers(page) {
     const nodes = h('section', null, loading('brokers'));
     const quorum = h('section', null, loading('the quorum'));
     const moves = list(page, {
-        name: 'moves',
+        name: 'reassignments',
         find: 'Search topics',
         sort: 'partition',
         every: 3000,
@@ -32,8 +32,8 @@ export async function brokers(page) {
                         `${row.topic} ${row.partition}`,
                     ),
             },
-            { title: 'To', cell: (row) => row.adding.join(', ') || unknown },
-            { title: 'From', rank: 2, cell: (row) => row.removing.join(', ') || unknown },
+            { title: 'Adding', cell: (row) => row.adding.join(', ') || unknown },
+            { title: 'Removing', rank: 2, cell: (row) => row.removing.join(', ') || unknown },
             {
                 title: 'Copied',
                 cell: (row) => [
@@ -50,11 +50,11 @@ export async function brokers(page) {
                 cell: (row) =>
                     button('Cancel', () => cancel(row, moves), {
                         class: 'quiet',
-                        'aria-label': `Cancel the move of ${row.topic} ${row.partition}`,
+                        'aria-label': `Cancel the reassignment of ${row.topic} ${row.partition}`,
                     }),
             },
         ],
-        empty: () => h('p', null, 'No partition is on its way to another broker.'),
+        empty: () => h('p', null, 'No reassignments in progress.'),
     });
     const run = rebalanceProgress(page);
     page.show(
@@ -69,12 +69,12 @@ export async function brokers(page) {
                 h(
                     'a',
                     { class: 'button', href: at('brokers', 'default') },
-                    'Configuration of all brokers',
+                    'Cluster-wide configuration',
                 ),
             ),
         ),
         nodes,
-        h('h2', null, 'Moves'),
+        h('h2', null, 'Reassignments'),
         run.element,
         moves.element,
         h('h2', null, 'Metadata quorum'),
@@ -119,9 +119,9 @@ function nodeTable({ rows }) {
                 ['Broker'],
                 ['Address', 'wide'],
                 ['Rack', 'rank3'],
-                ['Leads', 'number rank2'],
+                ['Leaders', 'number rank2'],
                 ['Replicas', 'number rank2'],
-                ['Data', 'number rank2'],
+                ['Size', 'number rank2'],
                 ['Disks'],
             ]),
             h(
@@ -135,7 +135,7 @@ function nodeTable({ rows }) {
                             'th',
                             { scope: 'row' },
                             h('a', { href: at('brokers', row.id) }, row.id),
-                            row.isFenced && h('span', { class: 'badge bad' }, 'away'),
+                            row.isFenced && h('span', { class: 'badge bad' }, 'offline'),
                         ),
                         h('td', { class: 'wide' }, `${row.host}:${row.port}`),
                         h('td', { class: 'rank3' }, row.rack ?? unknown),
@@ -149,7 +149,7 @@ function nodeTable({ rows }) {
                                 ? h(
                                       'span',
                                       { class: 'badge warn', title: row.problem },
-                                      'not known',
+                                      'unknown',
                                   )
                                 : row.disks.map(disk),
                         ),
@@ -174,7 +174,7 @@ function disk(row) {
                 high: row.total * 0.9,
                 optimum: 0,
                 value: used,
-                'aria-label': `Disk of ${row.path}`,
+                'aria-label': `Disk usage of ${row.path}`,
             }),
         row.total !== null && ` ${bytes(row.usable)} free `,
         h('code', { class: 'rank2' }, row.path),
@@ -194,7 +194,7 @@ function quorumTable({ rows, epoch }) {
                 head([
                     ['Node'],
                     ['Role', 'wide'],
-                    ['End of log', 'number rank2'],
+                    ['Log end offset', 'number rank2'],
                     ['Lag', 'number'],
                     ['Last fetch', 'number rank2'],
                 ]),
@@ -227,11 +227,11 @@ function quorumTable({ rows, epoch }) {
 
 function cancel(row, moves) {
     change({
-        title: `Cancel the move of ${row.topic} ${row.partition}`,
-        action: 'Cancel the move',
-        done: 'The move was cancelled.',
+        title: `Cancel the reassignment of ${row.topic} ${row.partition}`,
+        action: 'Cancel reassignment',
+        done: 'The reassignment was cancelled.',
         then: moves.refresh,
-        fields: [h('p', null, 'The partition stays where it was, and what was copied is deleted.')],
+        fields: [h('p', null, 'The partition keeps its original replicas. Data copied so far is deleted.')],
         command: () =>
             `echo '${plan(row.topic, row.partition, row.replicas)}' > plan.json\n` +
             command('reassign-partitions', '--reassignment-json-file', 'plan.json', '--cancel'),
@@ -257,7 +257,7 @@ export async function broker(page) {
                     h(
                         'p',
                         { class: 'facts' },
-                        'What is set here counts for each broker that has no value of its own.',
+                        'These defaults apply to every broker that does not override them.',
                     ),
             ),
         ),

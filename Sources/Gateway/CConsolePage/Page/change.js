@@ -16,7 +16,7 @@ export function change({ title, fields = [], command, submit, action, done, then
     const line = h(
         'div',
         { class: 'command' },
-        h('p', { class: 'hint' }, 'The same on the command line'),
+        h('p', { class: 'hint' }, 'Equivalent command'),
         h(
             'div',
             null,

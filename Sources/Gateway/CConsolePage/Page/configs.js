@@ -21,8 +21,8 @@ export async function configs(page, kind, name) {
     const search = h('input', {
         type: 'search',
         'data-search': true,
-        placeholder: 'Search keys and meanings',
-        'aria-label': 'Search keys and meanings',
+        placeholder: 'Search keys and descriptions',
+        'aria-label': 'Search keys and descriptions',
         value: page.query.get('search') ?? '',
         oninput: show,
     });
@@ -54,8 +54,8 @@ export async function configs(page, kind, name) {
                           'td',
                           { colspan: 3, class: 'state' },
                           own.checked
-                              ? 'Nothing is set here: all values are inherited.'
-                              : 'No key is like that.',
+                              ? 'No overrides: all values are inherited.'
+                              : 'No matching keys.',
                       ),
                   ),
         );
@@ -140,8 +140,8 @@ export async function configs(page, kind, name) {
                         { class: 'check' },
                         reset,
                         row.inherited === null || row.isSensitive
-                            ? 'Take the value away, and inherit'
-                            : `Take the value away, and inherit ${row.inherited || '(empty)'}`,
+                            ? 'Remove the override and inherit'
+                            : `Remove the override and inherit ${row.inherited || '(empty)'}`,
                     ),
             ],
             command: () =>
@@ -172,7 +172,7 @@ export async function configs(page, kind, name) {
             'div',
             { class: 'tools' },
             search,
-            h('label', { class: 'check' }, own, 'Set here only'),
+            h('label', { class: 'check' }, own, 'Overrides only'),
             summary,
         ),
         h(

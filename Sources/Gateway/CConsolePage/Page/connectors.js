@@ -36,7 +36,7 @@ export async function connectors(page) {
                 wide: true,
                 cell: (row) => h('a', { href: at('connectors', row.name) }, row.name),
             },
-            { title: 'Kind', rank: 2, cell: (row) => row.type },
+            { title: 'Type', rank: 2, cell: (row) => row.type },
             { title: 'Class', rank: 3, cell: (row) => row.class?.split('.').at(-1) },
             {
                 title: 'Tasks',
@@ -49,7 +49,7 @@ export async function connectors(page) {
             { title: 'State', cell: (row) => state(row.state) },
         ],
         empty: () => [
-            h('p', null, 'There is no connector yet.'),
+            h('p', null, 'No connectors yet.'),
             button('Add a connector', create, { class: 'primary' }),
         ],
     });
@@ -74,7 +74,7 @@ export async function connector(page) {
             change({
                 title: `${text} ${name}`,
                 action: text,
-                done: `${name}: ${text.toLowerCase()} was asked for.`,
+                done: `${name}: ${text.toLowerCase()} requested.`,
                 then: page.again,
                 command: () =>
                     connectCommand(method, `/connectors/${encodeURIComponent(name)}/${path}`),
@@ -126,7 +126,7 @@ export async function connector(page) {
                               null,
                               h('th', null, 'Task'),
                               h('th', null, 'State'),
-                              h('th', { class: 'wide' }, 'What stopped it'),
+                              h('th', { class: 'wide' }, 'Error'),
                           ),
                       ),
                       h(
@@ -143,7 +143,7 @@ export async function connector(page) {
                           ),
                       ),
                   )
-                : h('p', { class: 'state' }, 'The connector has no task now.'),
+                : h('p', { class: 'state' }, 'The connector has no tasks.'),
         ),
         h(
             'div',
@@ -202,7 +202,7 @@ function configure(known, config, then) {
             field(
                 'Configuration',
                 text,
-                'One key=value a line, as in a connector’s properties file.',
+                'One key=value per line, as in a connector’s properties file.',
             ),
         ],
         command: () =>
@@ -218,7 +218,7 @@ function drop(name) {
         isDangerous: true,
         done: `${name} was deleted.`,
         then: () => go(at('connectors')),
-        fields: [h('p', null, 'Its tasks stop. Topics and what it has written stay.')],
+        fields: [h('p', null, 'Its tasks stop. Topics and the data that it has written are kept.')],
         command: () => connectCommand('DELETE', `/connectors/${encodeURIComponent(name)}`),
         submit: () => remove(['connectors', name]),
     });

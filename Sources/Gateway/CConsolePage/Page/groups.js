@@ -61,7 +61,7 @@ export async function groups(page) {
                 number: true,
                 cell: (row) =>
                     row.problem
-                        ? h('span', { class: 'badge warn', title: row.problem }, 'not known')
+                        ? h('span', { class: 'badge warn', title: row.problem }, 'unknown')
                         : count(row.lag),
             },
         ],
@@ -69,8 +69,8 @@ export async function groups(page) {
             h(
                 'p',
                 null,
-                'There is no group that you may see. ',
-                'A group is there once a consumer with a group.id has connected.',
+                'No groups that you are authorized to describe. ',
+                'A group appears once a consumer with a group.id has connected.',
             ),
         tools: [type],
     });
@@ -93,7 +93,7 @@ export async function group(page) {
         config: () => configs(page, 'groups', name),
     };
     if (!parts[part])
-        throw Object.assign(new Error(`There is no page '${part}' of a group`), { status: 404 });
+        throw Object.assign(new Error(`A group has no page named '${part}'`), { status: 404 });
     const facts = [
         `${found.type} group`,
         counted(found.members, 'member'),
@@ -164,7 +164,7 @@ function offsets(page, found) {
                     h(
                         'span',
                         null,
-                        'the oldest unread one was written ',
+                        'oldest unconsumed record written ',
                         h('strong', null, duration(oldest)),
                         ' ago',
                     ),
@@ -187,18 +187,18 @@ function offsets(page, found) {
                         `${row.topic} ${row.partition}`,
                     ),
             },
-            { title: 'Next offset', number: true, rank: 2, cell: (row) => count(row.committed) },
-            { title: 'End', number: true, rank: 3, cell: (row) => count(row.end) },
+            { title: 'Committed offset', number: true, rank: 2, cell: (row) => count(row.committed) },
+            { title: 'End offset', number: true, rank: 3, cell: (row) => count(row.end) },
             { title: 'Lag', sort: 'lag', number: true, cell: (row) => count(row.lag) },
             {
-                title: 'Behind',
+                title: 'Time lag',
                 number: true,
                 cell: (row) => (row.lag === 0 ? '0 s' : duration(row.age)),
             },
             { title: 'Member', rank: 3, cell: (row) => row.member ?? unknown },
         ],
         empty: () =>
-            h('p', null, 'The group has committed nothing yet, and no member has a partition.'),
+            h('p', null, 'The group has no committed offsets and no assigned partitions.'),
     });
     return h('div', { class: 'listing' }, total, table.element);
 }
@@ -230,14 +230,14 @@ function members(page, found) {
                 cell: (row) => (row.instance ? `${row.instance} (${row.id})` : row.id),
             },
         ],
-        empty: () => h('p', null, 'The group has no member now.'),
+        empty: () => h('p', null, 'The group has no members.'),
     }).element;
 }
 
 /** What a Streams application reads, keeps and writes, by parts that work on their own. */
 function topology(found) {
     if (!found.topology.length)
-        return h('p', { class: 'state' }, 'No member has told the group’s topology yet.');
+        return h('p', { class: 'state' }, 'No member has sent the group’s topology yet.');
     const topics = (title, names) =>
         names.length > 0 &&
         h(
@@ -260,16 +260,16 @@ function topology(found) {
                 h(
                     'div',
                     { class: 'flow' },
-                    topics('Reads', part.sources),
-                    topics('Reads, regrouped', part.repartitionSources),
+                    topics('Source topics', part.sources),
+                    topics('Repartition sources', part.repartitionSources),
                 ),
                 h(
                     'div',
                     { class: 'step' },
                     h('h2', null, `Subtopology ${part.id}`),
-                    topics('Keeps', part.changelogs),
+                    topics('Changelog topics', part.changelogs),
                 ),
-                h('div', { class: 'flow' }, topics('Writes, to regroup', part.repartitionSinks)),
+                h('div', { class: 'flow' }, topics('Repartition sinks', part.repartitionSinks)),
             ),
         ),
     );
@@ -288,7 +288,7 @@ function drop(found) {
                 null,
                 found.members > 0
                     ? `It has ${counted(found.members, 'member')}. Stop them before you delete it.`
-                    : 'Its offsets go with it: a new member begins where its own settings say.',
+                    : 'Its offsets are deleted too. New members start according to auto.offset.reset.',
             ),
         ],
         command: () =>

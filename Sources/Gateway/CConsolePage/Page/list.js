@@ -164,10 +164,10 @@ class List {
             else head.removeAttribute('aria-sort');
         });
         this.#input.hidden = !this.#total && !search;
-        fill(this.#summary, `${count(this.#total)} ${search ? 'found' : 'in all'}`);
+        fill(this.#summary, `${count(this.#total)} ${search ? 'found' : 'total'}`);
         if (!this.#total) {
             const reason = search
-                ? h('p', null, `Nothing has “${search}” in its name.`)
+                ? h('p', null, `No names contain “${search}”.`)
                 : this.#options.empty();
             fill(this.#result, h('div', { class: 'state' }, reason));
             return;

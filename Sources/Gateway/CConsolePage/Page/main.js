@@ -70,7 +70,7 @@ async function watchCluster() {
         setCluster(cluster);
         document.querySelector('#nav a[data-section=connectors]').hidden = !cluster.connect;
         const problems = [
-            cluster.brokersAway && `${counted(cluster.brokersAway, 'broker')} away`,
+            cluster.brokersAway && `${counted(cluster.brokersAway, 'broker')} offline`,
             cluster.withoutLeader &&
                 `${counted(cluster.withoutLeader, 'partition')} without a leader`,
             cluster.underReplicated &&
@@ -88,7 +88,7 @@ async function watchCluster() {
         );
         place.title = `Cluster ${cluster.clusterID}`;
     } catch {
-        fill(place, h('span', { class: 'badge bad' }, 'The cluster does not answer'));
+        fill(place, h('span', { class: 'badge bad' }, 'The cluster is not responding'));
     }
 }
 

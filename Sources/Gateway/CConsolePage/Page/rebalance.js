@@ -16,7 +16,7 @@ export function rebalance(then) {
         class: 'preview',
         role: 'status',
         tabindex: 0,
-        'aria-label': 'What would change',
+        'aria-label': 'Planned changes',
     });
     const flag = (name, input) => (words(input).length ? [name, words(input).join(',')] : []);
     let moves = [];
@@ -25,7 +25,7 @@ export function rebalance(then) {
     const { dialog, confirm } = change({
         title: 'Rebalance',
         action: 'Start',
-        done: 'The rebalance has begun.',
+        done: 'The rebalance has started.',
         then,
         fields: [
             h(
@@ -34,7 +34,7 @@ export function rebalance(then) {
                 field('Brokers to drain', drain),
                 field('Brokers to fill', fresh),
             ),
-            h('p', { class: 'hint' }, 'Without either, all brokers are evened.'),
+            h('p', { class: 'hint' }, 'Leave both empty to balance all brokers.'),
             preview,
         ],
         command: () => command('rebalance execute', flag('--drain', drain), flag('--fill', fresh)),
@@ -69,8 +69,8 @@ export function rebalance(then) {
 function planTable(plan) {
     const columns = [
         ['Replicas', 'replicas', count],
-        ['Leads', 'leaders', count],
-        ['Data', 'bytes', bytes],
+        ['Leaders', 'leaders', count],
+        ['Size', 'bytes', bytes],
     ];
     const line = ({ id, before, after }) =>
         h(
@@ -86,8 +86,8 @@ function planTable(plan) {
             'p',
             null,
             plan.moves.length
-                ? `${counted(plan.moves.length, 'partition')} would change, and ${bytes(plan.bytes)} be copied.`
-                : 'Nothing to do: all is where it should be.',
+                ? `${counted(plan.moves.length, 'partition')} would change, and ${bytes(plan.bytes)} would be copied.`
+                : 'Nothing to do: the cluster is balanced.',
         ),
         plan.problems.map((text) => h('p', { class: 'badge warn' }, text)),
         h(

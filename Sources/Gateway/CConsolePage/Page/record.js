@@ -279,7 +279,7 @@ export async function oneRecord(page, topic) {
             'div',
             { class: 'tools' },
             field('Show as', form),
-            h('a', { href: `${at('topics', topic)}?${place}` }, 'Records from here on'),
+            h('a', { href: `${at('topics', topic)}?${place}` }, 'Show records from this offset'),
         ),
         holder,
     );

@@ -66,7 +66,7 @@ class RecordSearch {
                         this.begin();
                     },
                 },
-                h('div', { class: 'field' }, field('Look', from), offset, moment),
+                h('div', { class: 'field' }, field('Position', from), offset, moment),
                 field('Partition', partition),
                 h('div', { class: 'grow' }, field('Filter', filter)),
                 field('Show as', form),
@@ -201,7 +201,7 @@ class RecordSearch {
             this.#status,
             found,
             among,
-            answer.left > 0 && `, ${count(answer.left)} more to look through`,
+            answer.left > 0 && `, ${count(answer.left)} left to search`,
         );
     }
 
@@ -216,11 +216,11 @@ class RecordSearch {
                 { class: 'state' },
                 this.#wanted.filter
                     ? [
-                          h('p', null, 'No record is like that.'),
-                          h('p', { class: 'hint' }, 'Look from another place, or for less.'),
+                          h('p', null, 'No matching records.'),
+                          h('p', { class: 'hint' }, 'Try another position or a broader filter.'),
                       ]
                     : [
-                          h('p', null, 'There are no records here.'),
+                          h('p', null, 'No records found.'),
                           button(
                               'Produce a record',
                               () => produce(this.#topic, null, () => this.begin()),
@@ -253,7 +253,7 @@ class RecordSearch {
             skipped += event.skipped;
             if (skipped)
                 this.#say(
-                    `Following. ${count(skipped)} more came too fast to be shown: a filter helps`,
+                    `Following. ${count(skipped)} records arrived too fast to display. Add a filter to see fewer`,
                 );
         };
         source.addEventListener('failed', ({ data }) => {
@@ -265,7 +265,7 @@ class RecordSearch {
             );
         });
         source.onerror = () => {
-            if (this.#source === source) this.#say('The connection is lost. Trying again…');
+            if (this.#source === source) this.#say('Connection lost. Reconnecting…');
         };
     }
 
@@ -283,23 +283,23 @@ class RecordSearch {
         this.#source.close();
         this.#source = null;
         this.#setFollowing(false);
-        fill(this.#status, `${counted(this.#table.size, 'record')}, no longer followed`);
+        fill(this.#status, `${counted(this.#table.size, 'record')}, stopped following`);
     }
 }
 
 function help() {
     const examples = [
-        ['dodo', 'dodo in key, value or headers, in any case'],
+        ['dodo', 'the key, value or a header contains dodo (case-insensitive)'],
         ['key=42', 'the key is 42'],
-        ['value:flew', 'flew in the value'],
-        ['header.source:web', 'web in the header source'],
+        ['value:flew', 'the value contains flew'],
+        ['header.source:web', 'the header named source contains web'],
         ['.order.id=7', 'the value is JSON, and order.id is 7'],
-        ['"two words"', 'quotes keep blanks together'],
+        ['"two words"', 'quote a term that contains spaces'],
     ];
     return h(
         'details',
         { class: 'help' },
-        h('summary', null, 'What a filter can say'),
+        h('summary', null, 'Filter syntax'),
         h(
             'dl',
             null,
@@ -308,6 +308,6 @@ function help() {
                 h('dd', null, meaning),
             ]),
         ),
-        h('p', { class: 'hint' }, 'A record has to meet all terms of the filter.'),
+        h('p', { class: 'hint' }, 'A record must match all terms of the filter.'),
     );
 }

@@ -6,11 +6,11 @@ import { debounced } from './list.js';
 import { count, counted } from './format.js';
 
 const targets = [
-    ['earliest', 'The first record'],
-    ['latest', 'The end'],
-    ['time', 'A time'],
-    ['offset', 'An offset'],
-    ['shift', 'So many records on (or back)'],
+    ['earliest', 'Earliest'],
+    ['latest', 'Latest'],
+    ['time', 'Timestamp'],
+    ['offset', 'Specific offset'],
+    ['shift', 'Shift by (negative to rewind)'],
 ];
 /** Partitions that a preview names. */
 const mostShown = 100;
@@ -33,7 +33,7 @@ class OffsetReset {
         class: 'preview',
         role: 'status',
         tabindex: 0,
-        'aria-label': 'What would change',
+        'aria-label': 'Planned changes',
     });
     #confirm;
     /** What was shown, and so what will be done. */
@@ -47,7 +47,7 @@ class OffsetReset {
         this.#topic = h('input', {
             list: 'reset-topics',
             value: topics.length === 1 ? topics[0] : '',
-            placeholder: 'all that it reads',
+            placeholder: 'all topics of the group',
             autocomplete: 'off',
         });
     }
@@ -59,7 +59,7 @@ class OffsetReset {
             action: 'Reset offsets',
             isDangerous: true,
             then,
-            done: `${id} goes on where the preview said.`,
+            done: `The offsets of ${id} were reset.`,
             fields: [
                 members > 0 &&
                     h(
@@ -81,7 +81,7 @@ class OffsetReset {
                 h(
                     'div',
                     { class: 'fields' },
-                    field('Go on at', this.#to),
+                    field('Reset to', this.#to),
                     field('Time', this.#moment),
                     field('Number', this.#number),
                 ),
@@ -167,11 +167,11 @@ class OffsetReset {
     }
 }
 
-/** What would change; of many partitions the first ones, and all of them in numbers. */
+/** Planned changes; of many partitions the first ones, and all of them in numbers. */
 function planTable(plan) {
     const changed = plan.filter((row) => row.committed !== row.offset).length;
     const lag = plan.reduce((sum, row) => sum + row.lag, 0);
-    const heads = ['Partition', 'Now', 'Then', 'Lag then'];
+    const heads = ['Partition', 'Current offset', 'New offset', 'New lag'];
     const line = (row) =>
         h(
             'tr',
@@ -186,7 +186,7 @@ function planTable(plan) {
             'p',
             null,
             `${changed} of ${counted(plan.length, 'partition')} would change, `,
-            `and ${counted(lag, 'record')} would be read from there.`,
+            `for a total lag of ${counted(lag, 'record')}.`,
         ),
         h(
             'table',

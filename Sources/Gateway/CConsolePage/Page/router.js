@@ -26,10 +26,10 @@ function match(path) {
 }
 
 async function missing(page) {
-    page.title('Nothing here');
+    page.title('Not found');
     page.show(
-        h('h1', null, 'There is no such page'),
-        h('p', null, h('a', { href: at('topics') }, 'See the topics')),
+        h('h1', null, 'Page not found'),
+        h('p', null, h('a', { href: at('topics') }, 'Go to topics')),
     );
 }
 
@@ -83,7 +83,7 @@ async function draw({ isNew }) {
     } catch (error) {
         if (error.name === 'AbortError' || signal.aborted) return;
         if (!(error.remedy || error.status !== undefined)) console.error(error);
-        fill(main, h('h1', null, 'This cannot be shown'), failure(error, page.again));
+        fill(main, h('h1', null, 'This page failed to load'), failure(error, page.again));
     }
     if (isNew && !signal.aborted) main.focus({ preventScroll: true });
 }

@@ -43,7 +43,7 @@ export async function topic(page) {
         config: () => configs(page, 'topics', name),
     };
     if (!parts[part])
-        throw Object.assign(new Error(`There is no page '${part}' of a topic`), { status: 404 });
+        throw Object.assign(new Error(`A topic has no page named '${part}'`), { status: 404 });
     page.show(
         h(
             'div',
@@ -114,7 +114,7 @@ function partitions(page, found) {
             },
             { title: 'Size', sort: 'bytes', number: true, cell: (row) => bytes(row.bytes) },
             {
-                title: 'Written',
+                title: 'Write rate',
                 sort: 'rate',
                 number: true,
                 rank: 2,
@@ -123,13 +123,13 @@ function partitions(page, found) {
             {
                 title: 'Actions',
                 cell: (row) =>
-                    button('Move', () => move(name, row), {
+                    button('Reassign', () => move(name, row), {
                         class: 'quiet',
-                        'aria-label': `Move partition ${row.partition}`,
+                        'aria-label': `Reassign partition ${row.partition}`,
                     }),
             },
         ],
-        empty: () => h('p', null, 'The topic has no partition.'),
+        empty: () => h('p', null, 'The topic has no partitions.'),
         tools: [
             button('Add partitions', () => grow(found, table)),
             button('Elect preferred leaders', () => elect(found, table)),
@@ -158,13 +158,13 @@ function grow({ name, partitions: present }, table) {
     change({
         title: `Add partitions to ${name}`,
         action: 'Add',
-        done: `${name} has more partitions.`,
+        done: `Partitions were added to ${name}.`,
         then: table.refresh,
         fields: [
             field(
-                'Partitions in all',
+                'Total partitions',
                 wanted,
-                `There are ${present}, and none can be taken away. Keys may go to other ones.`,
+                `Currently ${present}. Partitions cannot be removed, and adding some changes which partition a key maps to.`,
             ),
         ],
         command: () => command('topics', '--alter', '--topic', name, '--partitions', wanted.value),
@@ -177,13 +177,13 @@ function elect({ name, partitions: present }, table) {
     change({
         title: `Elect preferred leaders of ${name}`,
         action: 'Elect',
-        done: 'Preferred leaders lead.',
+        done: 'The preferred leaders were elected.',
         then: table.refresh,
         fields: [
             h(
                 'p',
                 null,
-                'The first replica of each partition becomes its leader, where it is in sync.',
+                'The first replica of each partition becomes its leader if it is in sync.',
             ),
         ],
         command: () =>
@@ -217,14 +217,14 @@ function move(name, row) {
             .filter(Boolean)
             .map(Number);
     change({
-        title: `Move partition ${row.partition} of ${name}`,
-        action: 'Move',
-        done: 'The move has begun: the page Brokers shows how far it is.',
+        title: `Reassign partition ${row.partition} of ${name}`,
+        action: 'Reassign',
+        done: 'The reassignment has started. The Brokers page shows its progress.',
         fields: [
             field(
                 'Brokers',
                 wanted,
-                'Ids of the brokers that are to have it, the preferred leader first.',
+                'Broker IDs of the new replicas, with the preferred leader first.',
             ),
         ],
         command: () =>
@@ -252,7 +252,7 @@ function truncate({ name, partitions: present }) {
         done: 'The records were deleted.',
         then: () => go(at('topics', name)),
         fields: [
-            h('p', null, 'Deleted records do not come back. The topic and its configuration stay.'),
+            h('p', null, 'This cannot be undone. The topic and its configuration are kept.'),
             h(
                 'div',
                 { class: 'fields' },
@@ -288,8 +288,8 @@ function drop(name) {
         done: `Topic ${name} was deleted.`,
         then: () => go(at('topics')),
         fields: [
-            h('p', null, 'The topic goes with all its records, and they do not come back.'),
-            field('Type the topic’s name to go on', typed),
+            h('p', null, 'This deletes the topic and all its records, and cannot be undone.'),
+            field('Type the topic name to confirm', typed),
         ],
         command: () => command('topics', '--delete', '--topic', name),
         submit: () => remove(['topics', name]),
