@@ -204,38 +204,3 @@ extension RecordContent {
         #expect(escaped.element("K") == "\"a\"\t''&lt;&#xD800;&x;")
     }
 }
-
-@Suite struct AvroTests {
-    private static let schema = ConnectSchema.struct(
-        name: "shop.Order",
-        [
-            "id": .int64, "note": .optionalString, "price": .decimal(scale: 2),
-            "tags": .map(.string, .int16),
-        ])
-
-    @Test func schemas() throws {
-        #expect(
-            try AvroSchema.text(of: Self.schema)
-                == #"{"type":"record","name":"shop.Order","fields":[{"name":"id","type":"long"},"#
-                + #"{"name":"note","type":["null","string"],"default":null},"#
-                + #"{"name":"price","type":{"type":"bytes","scale":2,"precision":64,"#
-                + #""logicalType":"decimal"}},{"name":"tags","type":{"type":"map","#
-                + #""values":{"type":"int","connect.type":"int16"}}}]}"#)
-        #expect(throws: DataError.self) {
-            try AvroSchema.text(of: .struct(["no-name": .int64]))
-        }
-    }
-
-    @Test func values() throws {
-        var encoder = AvroEncoder()
-        let value = ConnectStruct(
-            Self.schema,
-            [
-                .int64(-65), .null, .decimal(ConnectDecimal(150, scale: 2)),
-                .map(["a": .int16(1)]),
-            ])
-        try encoder.append(.struct(value), Self.schema)
-        #expect(encoder.bytes == [0x81, 1, 0, 4, 0, 0x96, 2, 2, 0x61, 2, 0])
-        #expect(throws: DataError.self) { try encoder.append("x", .int64) }
-    }
-}

@@ -1,7 +1,7 @@
 import KafkaText
 
 /// Converts a Connect schema to an Avro schema, as Confluent's Avro converter does.
-struct AvroForm {
+package struct AvroForm {
     static let namespace = "io.confluent.connect.avro"
     static let unnamed = namespace + ".ConnectDefault"
     /// The name of structs that represent a union.
@@ -13,7 +13,7 @@ struct AvroForm {
 
     /// - Parameter schema: nil for schemaless data.
     /// - Throws: `DataError` for a name that Avro does not allow.
-    static func text(_ schema: ConnectSchema?) throws(DataError) -> String {
+    package static func text(_ schema: ConnectSchema?) throws(DataError) -> String {
         guard let schema else { return anything }
         var form = AvroForm()
         return try form.type(schema, in: "").description
@@ -47,13 +47,7 @@ struct AvroForm {
             members["items"] = try type(schema.valueSchema ?? .string, in: namespace)
         case .map: members = try map(schema, in: namespace)
         case .struct:
-            if schema.name == Self.union {
-                var branches: [JSONValue] = []
-                for field in schema.fields {
-                    branches.append(try required(field.schema, in: namespace))
-                }
-                return .array(branches)
-            }
+            if schema.name == Self.union { return try union(schema, in: namespace) }
             if let known = written[ConnectSchema.required(schema)] {
                 return .string(Self.relative(known, to: namespace))
             }
@@ -67,6 +61,24 @@ struct AvroForm {
         addProperties(of: schema, to: &members)
         return members.members.count == 1 && schema.type != .struct
             ? members["type"] ?? .null : .object(members)
+    }
+
+    private mutating func union(
+        _ schema: ConnectSchema, in namespace: String
+    ) throws(DataError) -> JSONValue {
+        var branches: [JSONValue] = []
+        var types: Set<String> = []
+        for field in schema.fields {
+            let branch = try required(field.schema, in: namespace)
+            let type = branch.string ?? branch.object?["type"]?.string ?? ""
+            guard type == "record" || types.insert(type).inserted else {
+                throw DataError(
+                    "a union has two branches of type \(type), which Avro does not allow; drop "
+                        + "the union's field with the ReplaceField transform")
+            }
+            branches.append(branch)
+        }
+        return .array(branches)
     }
 
     private func addProperties(of schema: ConnectSchema, to members: inout JSONObject) {
@@ -140,8 +152,8 @@ struct AvroForm {
     private mutating func record(
         _ schema: ConnectSchema, in namespace: String
     ) throws(DataError) -> JSONObject {
-        var (members, full, own) = try begin(
-            schema.name ?? Self.unnamed, in: namespace)
+        let name = schema.name.flatMap { $0.isEmpty ? nil : $0 } ?? Self.unnamed
+        var (members, full, own) = try begin(name, in: namespace)
         written[ConnectSchema.required(schema)] = full
         var fields: [JSONValue] = []
         for field in schema.fields {

@@ -2,7 +2,7 @@ import KafkaText
 import SchemaLanguages
 
 /// Decodes Avro data into the Connect schema that Confluent's Avro converter would give it.
-struct AvroReader: Sendable {
+package struct AvroReader: Sendable {
     private indirect enum Node: Sendable {
         case primitive(AvroPrimitive, ConnectSchema)
         case enumeration([String], ConnectSchema)
@@ -39,6 +39,23 @@ struct AvroReader: Sendable {
         root = try builder.node(schema.root, isOptional: false, defaultValue: nil)
     }
 
+    /// Creates a reader for data that carries its schema as JSON, such as a container file.
+    package init(schema text: String) throws(DataError) {
+        try self.init(try AvroSchema(text, checks: .structure))
+    }
+
+    /// Decodes a block of a container file, which holds `count` consecutive values.
+    package func read(block: [UInt8], count: Int) throws(DataError) -> [SchemaAndValue] {
+        var input = Input(reader: ZigZagReader(block), budget: ValueBudget(byteCount: block.count))
+        try input.budget.charge(count)
+        var values: [SchemaAndValue] = []
+        for _ in 0..<count { values.append(SchemaAndValue(root.schema, try read(root, &input))) }
+        try input.expectEnd(at: block.count)
+        return values
+    }
+
+    /// Decodes the value of a Kafka record.
+    ///
     /// - Parameter start: the index of the first byte of the Avro data.
     func read(_ bytes: [UInt8], from start: Int) throws(DataError) -> SchemaAndValue {
         if case .primitive(.bytes, let schema) = root {
@@ -50,9 +67,7 @@ struct AvroReader: Sendable {
         var input = Input(
             reader: ZigZagReader(bytes, at: start), budget: ValueBudget(byteCount: bytes.count))
         let value = try read(root, &input)
-        guard input.reader.position == bytes.count else {
-            throw DataError("Avro: \(bytes.count - input.reader.position) bytes are left")
-        }
+        try input.expectEnd(at: bytes.count)
         return SchemaAndValue(root.schema, value)
     }
 
@@ -262,6 +277,11 @@ struct AvroReader: Sendable {
                 throw DataError("Avro, byte \(reader.position): \(count) bytes are not there")
             }
             return data
+        }
+
+        func expectEnd(at end: Int) throws(DataError) {
+            guard reader.position < end else { return }
+            throw DataError("invalid Avro data: \(end - reader.position) bytes remain after the value")
         }
 
         mutating func text() throws(DataError) -> String {

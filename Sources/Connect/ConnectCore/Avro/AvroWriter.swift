@@ -1,9 +1,9 @@
 import SchemaLanguages
 
 /// Encodes Connect data in Avro, using the schema that `AvroForm` derives.
-enum AvroWriter {
+package enum AvroWriter {
     /// - Throws: `DataError` naming the field that does not match its schema.
-    static func write(
+    package static func write(
         _ value: ConnectValue, _ schema: ConnectSchema?, to bytes: inout [UInt8]
     ) throws(DataError) {
         guard let schema else { return try writeAnything(value, to: &bytes) }
@@ -19,7 +19,9 @@ enum AvroWriter {
         case .null where schema.name == AvroForm.union && schema.isOptional:
             bytes.append(zigZag: 0)
         case .boolean(let value) where schema.type == .boolean: bytes.append(value ? 1 : 0)
-        case .int8, .int16, .int32, .int64: bytes.append(zigZag: value.integer ?? 0)
+        case .int8, .int16, .int32, .int64:
+            guard schema.type.isPrimitive else { throw mismatch(value, schema) }
+            bytes.append(zigZag: value.integer ?? 0)
         case .float32(let value) where schema.type == .float32: bytes.append(bits: value.bitPattern)
         case .float64(let value) where schema.type == .float64: bytes.append(bits: value.bitPattern)
         case .string(let text) where schema.type == .string: bytes.append(data: Array(text.utf8))
@@ -28,11 +30,15 @@ enum AvroWriter {
         case .date(let milliseconds):
             let number = try schema.logicalType?.number(ofDate: milliseconds)
             bytes.append(zigZag: number ?? milliseconds)
-        case .array(let elements): try write(elements, schema, to: &bytes)
-        case .map(let map): try write(map, schema, to: &bytes)
-        case .struct(let fields): try write(fields, schema, to: &bytes)
-        default: throw DataError("a \(value.typeName) where the schema has \(schema)")
+        case .array(let elements) where schema.type == .array: try write(elements, schema, to: &bytes)
+        case .map(let map) where schema.type == .map: try write(map, schema, to: &bytes)
+        case .struct(let fields) where schema.type == .struct: try write(fields, schema, to: &bytes)
+        default: throw mismatch(value, schema)
         }
+    }
+
+    private static func mismatch(_ value: ConnectValue, _ schema: ConnectSchema) -> DataError {
+        DataError("a value of type \(value.typeName) does not match its schema, \(schema)")
     }
 
     private static func write(
@@ -123,7 +129,8 @@ enum AvroWriter {
 }
 
 extension [UInt8] {
-    fileprivate mutating func append(data: [UInt8]) {
+    /// Appends Avro's `bytes`: the length, then the data.
+    package mutating func append(data: [UInt8]) {
         append(zigZag: Int64(data.count))
         self += data
     }

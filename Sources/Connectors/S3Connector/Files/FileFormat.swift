@@ -97,7 +97,7 @@ struct FileFormat {
 
     /// Returns the Avro schema, or nil if it has names that are valid in Parquet but not in Avro.
     private static func avroText(of schema: ConnectSchema) -> String? {
-        do throws(DataError) { return try AvroSchema.text(of: schema) } catch { return nil }
+        do throws(DataError) { return try AvroForm.text(schema) } catch { return nil }
     }
 
     private mutating func layout(of schema: ConnectSchema) throws(DataError) -> ParquetLayout {
@@ -109,7 +109,7 @@ struct FileFormat {
 
     private mutating func text(of schema: ConnectSchema) throws(DataError) -> String {
         if let lastSchema, lastSchema.schema == schema { return lastSchema.text }
-        let text = try AvroSchema.text(of: schema)
+        let text = try AvroForm.text(schema)
         lastSchema = (schema, text)
         return text
     }
@@ -127,9 +127,9 @@ struct FileFormat {
             // Validate the schema here, so that one that Avro cannot represent rejects only this
             // record.
             _ = try text(of: schema)
-            var encoder = AvroEncoder()
-            try encoder.append(record.value.value, schema)
-            return .bytes(encoder.bytes)
+            var bytes: [UInt8] = []
+            try AvroWriter.write(record.value.value, schema, to: &bytes)
+            return .bytes(bytes)
         case .parquet:
             let layout = try layout(of: try schema(of: record))
             guard let value = record.value.value.struct else {

@@ -1,5 +1,6 @@
 import KafkaRecords
 import MartletConnect
+import SchemaLanguages
 
 /// Reads Avro's object container files: a schema, then blocks of records.
 struct AvroParser: FileParser {
@@ -8,7 +9,7 @@ struct AvroParser: FileParser {
         let codec: String
         /// The sync marker that ends each block.
         let marker: [UInt8]
-        var converter: any Converter
+        let reader: AvroReader
     }
 
     /// More bytes are needed.
@@ -18,8 +19,6 @@ struct AvroParser: FileParser {
     private var rest: [UInt8] = []
     /// The maximum decompressed block size in bytes.
     private static let blockLimit = 1 << 28
-    /// A placeholder Schema Registry prefix (magic byte and schema id) for the file's schema.
-    private static let schemaID: [UInt8] = [0, 0, 0, 0, 1]
 
     mutating func records(in bytes: [UInt8], isLast: Bool) throws -> [SchemaAndValue] {
         rest += bytes
@@ -46,7 +45,7 @@ struct AvroParser: FileParser {
     // MARK: File structure
 
     private static func header(_ cursor: inout Cursor) throws -> Header {
-        guard try cursor.take(4) == Array("Obj\u{1}".utf8) else {
+        guard try cursor.take(4) == AvroFile.magic else {
             throw DataError("it is no Avro file")
         }
         var entries: [String: String] = [:]
@@ -67,24 +66,17 @@ struct AvroParser: FileParser {
         }
         return Header(
             codec: entries["avro.codec"] ?? "null", marker: try cursor.take(16),
-            converter: try converter(schema))
+            reader: try AvroReader(schema: schema))
     }
 
-    private mutating func block(_ cursor: inout Cursor) throws -> [SchemaAndValue] {
+    private func block(_ cursor: inout Cursor) throws -> [SchemaAndValue] {
         let count = try cursor.number()
         let packed = try cursor.data()
-        guard var header, try cursor.take(16) == header.marker, count >= 0 else {
+        guard let header, try cursor.take(16) == header.marker, count >= 0 else {
             throw DataError("a block of the Avro file is damaged")
         }
         guard count > 0 else { return [] }
-        // Prefixing the count and appending a zero turns the records into an Avro array.
-        var message = Self.schemaID
-        message.append(zigZag: Int64(count))
-        message += try Self.unpack(packed, header.codec)
-        message.append(0)
-        let found = try header.converter.toConnect(topic: "", message)
-        self.header = header
-        return (found.value.array ?? []).map { .init(found.schema?.valueSchema, $0) }
+        return try header.reader.read(block: try Self.unpack(packed, header.codec), count: count)
     }
 
     private static func unpack(_ block: [UInt8], _ codec: String) throws -> [UInt8] {
@@ -105,42 +97,24 @@ struct AvroParser: FileParser {
         }
     }
 
-    /// Returns an Avro converter whose only schema is an array of the file's schema.
-    private static func converter(_ schema: String) throws -> any Converter {
-        let name = "io.confluent.connect.avro.AvroConverter"
-        let properties = ["converter.type": "value", "schema.registry.url": "http://none"]
-        guard var converter = try ConnectPlugins.converters[name]?.make(properties) else {
-            throw RunFailure("there is no \(name)")
-        }
-        do throws(DataError) { _ = try converter.toConnect(topic: "", schemaID + [0]) } catch {
-            guard let lookup = converter.takeLookup() else { throw error }
-            let text = #"{"type":"array","items":\#(schema)}"#
-            try converter.learn(lookup, SchemaAnswer(id: 1, text: text))
-        }
-        return converter
-    }
-
     private struct Cursor {
-        let bytes: [UInt8]
-        var position = 0
+        private var reader: ZigZagReader
+        private let end: Int
+
+        init(bytes: [UInt8]) { (reader, end) = (ZigZagReader(bytes), bytes.count) }
+
+        var position: Int { reader.position }
 
         mutating func take(_ count: Int) throws -> [UInt8] {
-            guard count >= 0 else { throw DataError("the Avro file is damaged") }
-            guard count <= bytes.count - position else { throw Incomplete() }
-            position += count
-            return Array(bytes[position - count..<position])
+            guard count >= 0 else { throw DataError("the Avro file is corrupt: negative length") }
+            guard let bytes = reader.take(count) else { throw Incomplete() }
+            return Array(bytes)
         }
 
         mutating func number() throws -> Int {
-            var number: UInt64 = 0
-            for shift in stride(from: 0, to: 64, by: 7) {
-                guard position < bytes.count else { throw Incomplete() }
-                let byte = bytes[position]
-                position += 1
-                number |= UInt64(byte & 0x7f) << UInt64(shift)
-                if byte < 0x80 { return Int(bitPattern: UInt(number >> 1 ^ (0 &- number & 1))) }
-            }
-            throw DataError("the Avro file is damaged: a number does not end")
+            if let number = reader.next() { return number }
+            guard position < end else { throw Incomplete() }
+            throw DataError("the Avro file is corrupt: a varint is too long")
         }
 
         /// Reads length-prefixed bytes.
