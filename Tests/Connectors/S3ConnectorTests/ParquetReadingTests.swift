@@ -1,4 +1,5 @@
 import MartletConnect
+import Parquet
 import Testing
 
 @testable import S3Connector
@@ -27,11 +28,11 @@ import Testing
     private func file(_ count: Int64, _ codec: ParquetCodec = .none) throws -> [UInt8] {
         let layout = try ParquetLayout(Self.bird)
         // Uses small row groups, so that a file has several.
-        var writer = ParquetWriter(layout, codec, avroSchema: nil, groupSize: 4000)
-        var bytes = ParquetWriter.mark
+        var writer = ParquetWriter(layout, codec, createdBy: "test", avroSchema: nil, groupSize: 4000)
+        var bytes = ParquetWriter.magic
         for number in 0..<count {
             let row = try #require(value(number).struct)
-            bytes += try writer.append(try ParquetRow(row, layout))
+            bytes += try writer.append(try ParquetRow(row, Self.bird, layout))
         }
         return bytes + (try writer.end())
     }
@@ -74,31 +75,10 @@ import Testing
         bytes[bytes.count - 1] = 0
         let size = bytes.count
         await #expect(
-            throws: DataError("it is no Parquet file: PAR1 is missing at byte \(size - 4)")
+            throws: DataError("not a Parquet file: PAR1 is missing at byte \(size - 4)")
         ) {
             _ = try await read(bytes)
         }
     }
 
-    /// Examples of the format's specification.
-    @Test func numbers() throws {
-        for (numbers, width) in [([UInt32](0..<8), 3), ([4, 4, 4, 4, 4, 4, 4, 4, 4, 1, 300], 9)] {
-            var cursor = ByteCursor(SmallNumbers.encode(numbers, width: width), origin: 0)
-            #expect(try SmallNumbers.decode(&cursor, width: width, count: numbers.count) == numbers)
-        }
-        // Encodes 7, 5, 3, 1, 2, 3, 4, 5 in blocks of 8 with one miniblock, a minimum delta of -2
-        // and two bits per delta.
-        var cursor = ByteCursor([8, 1, 8, 14, 3, 2, 0b1100_0000, 0b0011_1111], origin: 0)
-        #expect(try SmallNumbers.deltas(&cursor, 8) == [7, 5, 3, 1, 2, 3, 4, 5])
-        cursor = ByteCursor([8, 1, 8, 14, 3, 2, 0, 0], origin: 0)
-        #expect(throws: DataError.self) { try SmallNumbers.deltas(&cursor, 7) }
-    }
-
-    /// The block encodes "abcabcabc" and a final literal.
-    @Test func lz4Blocks() throws {
-        let block: [UInt8] = [0x32, 97, 98, 99, 3, 0, 0x10, 33]
-        #expect(try PageUnpacking.lz4Block(block[...], size: 10) == Array("abcabcabc!".utf8))
-        #expect(throws: DataError.self) { try PageUnpacking.lz4Block(block[...], size: 9) }
-        #expect(throws: DataError.self) { try PageUnpacking.lz4Block([0x02, 3, 0], size: 10) }
-    }
 }

@@ -1,12 +1,14 @@
 /// Collects map entries with unique keys. Switches from linear search to a hash index as it grows.
-struct UniqueEntries {
-    private(set) var entries: [ConnectMap.Entry] = []
+package struct UniqueEntries {
+    package private(set) var entries: [ConnectMap.Entry] = []
     /// The hashes of the first `few` keys, which avoid most key comparisons.
     private var hashes: [UInt32] = []
     private var indexes: [ConnectValue: Int] = [:]
     private static let few = 16
 
-    mutating func set(_ key: ConnectValue, _ value: ConnectValue) {
+    package init() {}
+
+    package mutating func set(_ key: ConnectValue, _ value: ConnectValue) {
         if entries.count < Self.few {
             let hash = key.javaHash
             for index in hashes.indices where hashes[index] == hash && entries[index].key == key {

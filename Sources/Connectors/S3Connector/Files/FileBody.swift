@@ -1,3 +1,5 @@
+import Parquet
+
 /// A record serialized for a file.
 enum RecordContent {
     case bytes([UInt8])

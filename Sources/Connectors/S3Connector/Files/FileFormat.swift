@@ -1,5 +1,6 @@
 import Crypto
 import MartletConnect
+import Parquet
 
 /// Turns records into the content of files (`format.class`).
 struct FileFormat {
@@ -80,9 +81,9 @@ struct FileFormat {
         guard let schema = record.value.schema else { return (PackedBody(packing), []) }
         if kind == .parquet {
             let writer = ParquetWriter(
-                try layout(of: schema), codec, avroSchema: Self.avroText(of: schema),
+                try layout(of: schema), codec, createdBy: "martlet version \(ConnectVersion.kafka)", avroSchema: Self.avroText(of: schema),
                 groupSize: groupSize)
-            return (ParquetBody(writer), ParquetWriter.mark)
+            return (ParquetBody(writer), ParquetWriter.magic)
         }
         guard case .avro(let deflates, _) = packing else { return (PackedBody(packing), []) }
         // Derive the sync marker from the object key, so that the same records produce the same
@@ -131,11 +132,12 @@ struct FileFormat {
             try AvroWriter.write(record.value.value, schema, to: &bytes)
             return .bytes(bytes)
         case .parquet:
-            let layout = try layout(of: try schema(of: record))
+            let schema = try schema(of: record)
+            let layout = try layout(of: schema)
             guard let value = record.value.value.struct else {
-                throw DataError("the value is no struct, though its schema is one")
+                throw DataError("the value is not a struct, but its schema is")
             }
-            return .row(try ParquetRow(value, layout))
+            return .row(try ParquetRow(value, schema, layout))
         case .bytes:
             guard let bytes = record.value.value.bytes else {
                 throw DataError(

@@ -1,3 +1,5 @@
+import Parquet
+
 /// The rows of a Parquet file.
 struct ParquetBody: FileBody {
     private var writer: ParquetWriter

@@ -1,4 +1,4 @@
-import MartletConnect
+import KafkaText
 
 /// A file's schema: its columns, and how records are assembled from them.
 struct ParquetSchema {
@@ -10,28 +10,11 @@ struct ParquetSchema {
         let repetition: Int
     }
 
-    /// A part of a record.
-    struct Node {
-        indirect enum Kind {
-            case column(Int)
-            case group([Node])
-            case list(Node)
-            case map(key: Node, value: Node)
-        }
-
-        let schema: ConnectSchema
-        let kind: Kind
-        /// The columns of the value and its descendants.
-        let columns: Range<Int>
-        /// The lowest definition level at which the value is not null.
-        let definition: Int
-        /// The repetition level of a list's or map's elements.
-        let repetition: Int
-    }
-
     private(set) var columns: [Column] = []
     /// The root node.
-    private(set) var record: Node
+    private(set) var record: ParquetNode
+    /// The name of the root; nil if it is a placeholder.
+    let name: String?
 
     /// The placeholder names that writers give to unnamed records.
     private static let emptyNames: Set<String> = [
@@ -47,8 +30,8 @@ struct ParquetSchema {
         var reader = Reader(rest: elements[...])
         let root = try reader.element()
         let fields = try reader.children(of: root, path: [], definition: 0, repetition: 0, depth: 0)
-        let name = root.text(4).flatMap { Self.emptyNames.contains($0) ? nil : $0 }
-        record = try Self.group(fields, name: name, Level(definition: 0, repetition: 0))
+        name = root.text(4).flatMap { Self.emptyNames.contains($0) ? nil : $0 }
+        record = Self.group(fields, Level(definition: 0, repetition: 0))
         columns = reader.columns
         guard reader.rest.isEmpty else {
             throw DataError("its schema has parts that belong nowhere")
@@ -56,22 +39,17 @@ struct ParquetSchema {
         guard !columns.isEmpty else { throw DataError("it has no columns") }
     }
 
-    private typealias Field = (name: String, node: Node)
+    private typealias Field = (name: String, node: ParquetNode)
 
     private struct Level {
         let definition: Int
         let repetition: Int
     }
 
-    private static func group(
-        _ fields: [Field], name: String?, _ level: Level
-    ) throws(DataError) -> Node {
-        var builder = SchemaBuilder(.struct)
-        builder.name = name
-        for field in fields { builder.field(field.name, field.node.schema) }
+    private static func group(_ fields: [Field], _ level: Level) -> ParquetNode {
         let first = fields.first?.node.columns.lowerBound ?? 0
-        return Node(
-            schema: try builder.build(), kind: .group(fields.map(\.node)),
+        return ParquetNode(
+            type: .group(fields.map { .init($0.name, $0.node.type) }), kind: .group(fields.map(\.node)),
             columns: first..<(fields.last?.node.columns.upperBound ?? first),
             definition: level.definition, repetition: level.repetition)
     }
@@ -106,13 +84,12 @@ struct ParquetSchema {
         private mutating func node(
             _ element: ThriftValue, _ path: [String], _ definition: Int, _ repetition: Int,
             _ depth: Int
-        ) throws(DataError) -> Node {
+        ) throws(DataError) -> ParquetNode {
             switch element.number(3) {
             case 1:
-                let node = try value(element, path, definition + 1, repetition, depth)
-                return Node(
-                    schema: .optional(node.schema), kind: node.kind, columns: node.columns,
-                    definition: node.definition, repetition: node.repetition)
+                var node = try value(element, path, definition + 1, repetition, depth)
+                node.type = .optional(node.type)
+                return node
             case 2:
                 let inner = try value(element, path, definition + 1, repetition + 1, depth)
                 return Self.makeList(inner, definition, repetition + 1)
@@ -120,24 +97,24 @@ struct ParquetSchema {
             }
         }
 
-        private static func makeList(_ element: Node, _ definition: Int, _ repetition: Int) -> Node
+        private static func makeList(_ element: ParquetNode, _ definition: Int, _ repetition: Int) -> ParquetNode
         {
-            Node(
-                schema: .array(element.schema), kind: .list(element), columns: element.columns,
+            ParquetNode(
+                type: .list(element.type), kind: .list(element), columns: element.columns,
                 definition: definition, repetition: repetition)
         }
 
         private mutating func value(
             _ element: ThriftValue, _ path: [String], _ definition: Int, _ repetition: Int,
             _ depth: Int
-        ) throws(DataError) -> Node {
+        ) throws(DataError) -> ParquetNode {
             let level = Level(definition: definition, repetition: repetition)
             guard (element.number(5) ?? 0) > 0 else {
                 let type = try ColumnType(element)
                 columns.append(
                     Column(path: path, type: type, definition: definition, repetition: repetition))
-                return Node(
-                    schema: type.schema, kind: .column(columns.count - 1),
+                return ParquetNode(
+                    type: type.logicalType, kind: .column(columns.count - 1),
                     columns: columns.count - 1..<columns.count, definition: definition,
                     repetition: repetition)
             }
@@ -153,19 +130,19 @@ struct ParquetSchema {
             let fields = try children(
                 of: element, path: path, definition: definition, repetition: repetition,
                 depth: depth)
-            return try group(fields, name: nil, level)
+            return group(fields, level)
         }
 
         /// Reads a list. Elements are wrapped in a repeated group; in older files, the repeated
         /// field may itself be the element.
         private mutating func list(
             _ repeated: ThriftValue, _ path: [String], _ level: Level, _ depth: Int
-        ) throws(DataError) -> Node {
+        ) throws(DataError) -> ParquetNode {
             let (definition, repetition) = (level.definition + 1, level.repetition + 1)
             let (name, outer) = (repeated.text(4) ?? "", path.dropLast().last ?? "")
             let isElement =
                 repeated.number(5) != 1 || name == "array" || name == "\(outer)_tuple"
-            let element: Node
+            let element: ParquetNode
             if isElement {
                 element = try value(repeated, path, definition, repetition, depth + 1)
             } else {
@@ -178,18 +155,17 @@ struct ParquetSchema {
 
         private mutating func map(
             _ entry: ThriftValue, _ path: [String], _ level: Level, _ depth: Int
-        ) throws(DataError) -> Node {
+        ) throws(DataError) -> ParquetNode {
             let fields = try children(
                 of: entry, path: path, definition: level.definition + 1,
                 repetition: level.repetition + 1, depth: depth + 1)
             guard fields.count == 2 else {
                 throw DataError("the map \(path.joined(separator: ".")) has no key and value")
             }
-            let (key, value) = (fields[0].node, fields[1].node)
-            return Node(
-                schema: .map(key.schema, value.schema), kind: .map(key: key, value: value),
-                columns: key.columns.lowerBound..<value.columns.upperBound,
-                definition: level.definition, repetition: level.repetition + 1)
+            let inner = Level(definition: level.definition + 1, repetition: level.repetition + 1)
+            var node = Self.makeList(group(fields, inner), level.definition, inner.repetition)
+            node.type = .map(fields[0].node.type, fields[1].node.type)
+            return node
         }
     }
 }

@@ -1,4 +1,4 @@
-import MartletConnect
+import KafkaText
 
 /// Decodes a page's values in each of Parquet's encodings.
 struct PageValues {
@@ -10,17 +10,17 @@ struct PageValues {
     ///   - encoding: the encoding's number in the file format.
     ///   - dictionary: the values that a dictionary-encoded page refers to.
     func read(
-        _ cursor: inout ByteCursor, count: Int, encoding: Int, dictionary: [ConnectValue]?
-    ) throws(DataError) -> [ConnectValue] {
+        _ cursor: inout ByteCursor, count: Int, encoding: Int, dictionary: [ParquetValue]?
+    ) throws(DataError) -> [ParquetValue] {
         guard count > 0 else { return [] }
         switch (encoding, type.storage) {
         case (0, _): return try plain(&cursor, count: count)
         case (2, _), (8, _): return try places(&cursor, count: count, dictionary)
         case (3, .boolean):
             _ = try cursor.take(4)
-            let bits = try SmallNumbers.decode(&cursor, width: 1, count: count)
+            let bits = try RLEBitPacking.decode(&cursor, width: 1, count: count)
             return bits.map { .boolean($0 == 1) }
-        case (5, .int32), (5, .int64): return try numbers(SmallNumbers.deltas(&cursor, count))
+        case (5, .int32), (5, .int64): return try numbers(RLEBitPacking.deltas(&cursor, count))
         case (6, .bytes): return try texts(&cursor, count: count).map { type.value($0) }
         case (7, .bytes), (7, .fixedBytes): return try frontCoded(&cursor, count: count)
         case (9, _): return try split(&cursor, count: count)
@@ -30,36 +30,36 @@ struct PageValues {
 
     private func plain(
         _ cursor: inout ByteCursor, count: Int
-    ) throws(DataError) -> [ConnectValue] {
+    ) throws(DataError) -> [ParquetValue] {
         if type.storage == .boolean {
-            let bits = SmallNumbers.unpack(
+            let bits = RLEBitPacking.unpack(
                 try cursor.take((count + 7) / 8), width: 1, count: count)
             return bits.map { .boolean($0 == 1) }
         }
-        var values: [ConnectValue] = []
+        var values: [ParquetValue] = []
         values.reserveCapacity(min(count, cursor.count))
         for _ in 0..<count { values.append(try value(&cursor)) }
         return values
     }
 
-    private func value(_ cursor: inout ByteCursor) throws(DataError) -> ConnectValue {
+    private func value(_ cursor: inout ByteCursor) throws(DataError) -> ParquetValue {
         switch type.storage {
         case .int32: return try type.value(Int64(try cursor.fixed(Int32.self)))
         case .int64: return try type.value(try cursor.fixed(Int64.self))
         case .int96:
             // INT96 holds the nanoseconds of the day, then the Julian day number.
             let time = try cursor.fixed(Int64.self) / 1_000_000
-            return .date((Int64(try cursor.fixed(Int32.self)) - 2_440_588) * 86_400_000 &+ time)
-        case .float: return .float32(Float(bitPattern: try cursor.fixed()))
-        case .double: return .float64(Double(bitPattern: try cursor.fixed()))
+            return .integer((Int64(try cursor.fixed(Int32.self)) - 2_440_588) * 86_400_000 &+ time)
+        case .float: return .float(Float(bitPattern: try cursor.fixed()))
+        case .double: return .double(Double(bitPattern: try cursor.fixed()))
         case .fixedBytes: return type.value(try cursor.take(type.length))
         case .bytes: return type.value(try cursor.take(Int(try cursor.fixed(UInt32.self))))
         case .boolean: return .boolean(try cursor.byte() == 1)
         }
     }
 
-    private func numbers(_ numbers: [Int64]) throws(DataError) -> [ConnectValue] {
-        var values: [ConnectValue] = []
+    private func numbers(_ numbers: [Int64]) throws(DataError) -> [ParquetValue] {
+        var values: [ParquetValue] = []
         values.reserveCapacity(numbers.count)
         for number in numbers {
             // 32-bit deltas may have wrapped around.
@@ -70,14 +70,14 @@ struct PageValues {
     }
 
     private func places(
-        _ cursor: inout ByteCursor, count: Int, _ dictionary: [ConnectValue]?
-    ) throws(DataError) -> [ConnectValue] {
+        _ cursor: inout ByteCursor, count: Int, _ dictionary: [ParquetValue]?
+    ) throws(DataError) -> [ParquetValue] {
         guard let dictionary else { throw cursor.damaged("a dictionary is missing") }
         let width = Int(try cursor.byte())
         guard width <= 32 else { throw cursor.damaged("places have \(width) bits") }
-        var values: [ConnectValue] = []
+        var values: [ParquetValue] = []
         values.reserveCapacity(count)
-        for place in try SmallNumbers.decode(&cursor, width: width, count: count) {
+        for place in try RLEBitPacking.decode(&cursor, width: width, count: count) {
             guard place < dictionary.count else {
                 throw cursor.damaged("the dictionary has no place \(place)")
             }
@@ -93,7 +93,7 @@ struct PageValues {
         _ cursor: inout ByteCursor, count: Int
     ) throws(DataError) -> [ArraySlice<UInt8>] {
         var texts: [ArraySlice<UInt8>] = []
-        for length in try SmallNumbers.deltas(&cursor, count) {
+        for length in try RLEBitPacking.deltas(&cursor, count) {
             texts.append(try cursor.take(Int(length)))
         }
         return texts
@@ -103,9 +103,9 @@ struct PageValues {
     /// the suffixes.
     private func frontCoded(
         _ cursor: inout ByteCursor, count: Int
-    ) throws(DataError) -> [ConnectValue] {
-        let shared = try SmallNumbers.deltas(&cursor, count)
-        var values: [ConnectValue] = []
+    ) throws(DataError) -> [ParquetValue] {
+        let shared = try RLEBitPacking.deltas(&cursor, count)
+        var values: [ParquetValue] = []
         var (last, size): ([UInt8], Int) = ([], 0)
         for (length, rest) in zip(shared, try texts(&cursor, count: count)) {
             guard length >= 0, length <= last.count else {
@@ -124,7 +124,7 @@ struct PageValues {
     /// Decodes BYTE_STREAM_SPLIT: the first bytes of all values, then the second bytes, and so on.
     private func split(
         _ cursor: inout ByteCursor, count: Int
-    ) throws(DataError) -> [ConnectValue] {
+    ) throws(DataError) -> [ParquetValue] {
         let length: Int
         switch type.storage {
         case .int32, .float: length = 4

@@ -1,11 +1,12 @@
 import KafkaRecords
-import MartletConnect
+import KafkaText
 
 /// Decompresses pages, given the codec's number in the file format.
-enum PageUnpacking {
+enum PageDecompression {
     /// - Parameter size: the page's decompressed size in bytes.
     static func unpack(_ page: [UInt8], codec: Int, size: Int) throws -> [UInt8] {
-        let bytes = page.span.bytes
+        // Bytes have no padding, so all of the raw span is initialized.
+        let bytes = unsafe page.span.bytes
         let plain: [UInt8]
         switch codec {
         case 0: plain = page

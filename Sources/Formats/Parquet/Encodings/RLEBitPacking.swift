@@ -1,6 +1,6 @@
 /// Parquet's RLE/bit-packing hybrid encoding for levels and dictionary indices: runs of one number,
 /// and bit-packed groups of eight.
-enum SmallNumbers {
+enum RLEBitPacking {
     /// Returns the number of bits needed to represent `largest`.
     static func width(_ largest: Int) -> Int { Int.bitWidth - largest.leadingZeroBitCount }
 

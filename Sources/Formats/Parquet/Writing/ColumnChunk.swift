@@ -39,7 +39,7 @@ struct ColumnChunk {
     private var missingCount = 0
     private var numbers: ClosedRange<Int64>?
     /// Nil once dictionary encoding has proved not to save space.
-    private var dictionary: TextDictionary?
+    private var dictionary: StringDictionary?
     /// Whether new strings are still dictionary-encoded.
     private var usesDictionary: Bool
     private static let pageSize = 1 << 20
@@ -48,7 +48,7 @@ struct ColumnChunk {
         self.column = column
         self.codec = codec
         usesDictionary = column.isText
-        dictionary = column.isText ? TextDictionary() : nil
+        dictionary = column.isText ? StringDictionary() : nil
     }
 
     /// The memory in use, in bytes.
@@ -63,27 +63,32 @@ struct ColumnChunk {
         if column.repetition > 0 { page.repetitions.append(UInt16(cell.repetition)) }
         if column.definition > 0 { page.definitions.append(UInt16(cell.definition)) }
         switch cell.value {
-        case .missing: missingCount += 1
+        case .null, .group, .list: missingCount += 1
         case .boolean(let flag): page.plain.append(flag ? 1 : 0)
-        case .int32(let number):
-            page.plain.append(fixed: number)
-            note(Int64(number))
-        case .int64(let number):
-            page.plain.append(fixed: number)
-            note(number)
+        case .integer(let number):
+            if column.storage == .int32 {
+                page.plain.append(fixed: Int32(truncatingIfNeeded: number))
+            } else {
+                page.plain.append(fixed: number)
+            }
+            extendBounds(number)
         case .float(let number): page.plain.append(fixed: number.bitPattern)
         case .double(let number): page.plain.append(fixed: number.bitPattern)
-        case .bytes(let bytes):
-            if usesDictionary, let place = dictionary?.place(of: bytes) {
-                page.places.append(place)
-                page.textSize += 4 + bytes.count
-            } else {
-                page.plain.append(text: bytes)
-            }
+        case .string(let text): append(Array(text.utf8))
+        case .bytes(let bytes): append(bytes)
         }
     }
 
-    private mutating func note(_ number: Int64) {
+    private mutating func append(_ bytes: [UInt8]) {
+        if usesDictionary, let place = dictionary?.place(of: bytes) {
+            page.places.append(place)
+            page.textSize += 4 + bytes.count
+        } else {
+            page.plain.append(text: bytes)
+        }
+    }
+
+    private mutating func extendBounds(_ number: Int64) {
         guard let known = numbers else { return numbers = number...number }
         if known.contains(number) { return }
         numbers = min(known.lowerBound, number)...max(known.upperBound, number)
@@ -103,9 +108,9 @@ struct ColumnChunk {
         appendLevels(page.repetitions, column.repetition, to: &content)
         appendLevels(page.definitions, column.definition, to: &content)
         if usesDictionary, let dictionary {
-            let width = max(1, SmallNumbers.width(dictionary.count - 1))
+            let width = max(1, RLEBitPacking.width(dictionary.count - 1))
             content.append(UInt8(width))
-            content += SmallNumbers.encode(page.places, width: width)
+            content += RLEBitPacking.encode(page.places, width: width)
         } else if column.storage == .boolean {
             content += Self.bits(page.plain)
         } else {
@@ -127,13 +132,13 @@ struct ColumnChunk {
     /// Whether the dictionary and its indices are smaller than the plain strings.
     private var isDictionaryWorthwhile: Bool {
         guard let dictionary else { return false }
-        let width = SmallNumbers.width(max(1, dictionary.count - 1))
+        let width = RLEBitPacking.width(max(1, dictionary.count - 1))
         return dictionary.plain.count + page.places.count * width / 8 < page.textSize
     }
 
     private func appendLevels(_ levels: [UInt16], _ largest: Int, to content: inout [UInt8]) {
         guard largest > 0 else { return }
-        let bytes = SmallNumbers.encode(levels, width: SmallNumbers.width(largest))
+        let bytes = RLEBitPacking.encode(levels, width: RLEBitPacking.width(largest))
         content.append(text: bytes)
     }
 

@@ -1,5 +1,3 @@
-import MartletConnect
-
 /// The footer of a Parquet file: its schema and the locations of its column chunks.
 struct ParquetFooter {
     struct Group {
@@ -11,6 +9,7 @@ struct ParquetFooter {
 
     let layout: ParquetLayout
     let codec: ParquetCodec
+    let createdBy: String
     /// The Avro schema that Java's Avro readers use for their records; nil if there is none.
     let avroSchema: String?
     var groups: [Group] = []
@@ -28,13 +27,13 @@ struct ParquetFooter {
                     entry.text(2, text.1)
                 }
             }
-            file.text(6, "martlet version \(ConnectVersion.kafka)")
+            file.text(6, createdBy)
             // Column orders: statistics use the sort order of each column's type.
             file.structures(7, layout.columns) { order, _ in order.structure(1) }
         }
         var end: [UInt8] = []
         end.append(fixed: UInt32(truncatingIfNeeded: content.count))
-        return content + end + ParquetWriter.mark
+        return content + end + ParquetWriter.magic
     }
 
     private func write(_ group: Group, to writer: inout ThriftWriter) {
@@ -82,9 +81,8 @@ extension ParquetLayout.Element {
         element.int32(3, repetition.rawValue)
         element.text(4, name)
         if childCount > 0 { element.int32(5, childCount) }
-        guard let meaning else { return }
-        switch meaning {
-        case .text:
+        switch type {
+        case .string:
             element.int32(6, 0)
             element.structure(10) { $0.structure(1) }
         case .map:
@@ -112,6 +110,7 @@ extension ParquetLayout.Element {
         case .timestamp:
             element.int32(6, 9)
             element.structure(10) { $0.structure(8, Self.utcMilliseconds) }
+        default: break
         }
     }
 

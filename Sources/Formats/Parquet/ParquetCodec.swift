@@ -1,7 +1,7 @@
 import KafkaRecords
 
 /// Compression of the pages of a Parquet file (`parquet.codec`).
-enum ParquetCodec: String, CaseIterable {
+package enum ParquetCodec: String, CaseIterable, Sendable {
     case none, snappy, gzip, zstd
 
     /// The codec's number in the file format.
@@ -15,7 +15,7 @@ enum ParquetCodec: String, CaseIterable {
     }
 
     /// The file name extension, as in Confluent's connector.
-    var fileExtension: String {
+    package var fileExtension: String {
         switch self {
         case .none: ".parquet"
         case .snappy: ".snappy.parquet"
@@ -25,11 +25,13 @@ enum ParquetCodec: String, CaseIterable {
     }
 
     func compress(_ page: [UInt8]) throws(CompressionError) -> [UInt8] {
-        switch self {
+        // Bytes have no padding, so all of the raw span is initialized.
+        let bytes = unsafe page.span.bytes
+        return switch self {
         case .none: page
-        case .snappy: try Compression.snappyBlock(page.span.bytes)
-        case .gzip: try Compression.compress(page.span.bytes, as: .gzip)
-        case .zstd: try Compression.compress(page.span.bytes, as: .zstd)
+        case .snappy: try Compression.snappyBlock(bytes)
+        case .gzip: try Compression.compress(bytes, as: .gzip)
+        case .zstd: try Compression.compress(bytes, as: .zstd)
         }
     }
 }

@@ -1,5 +1,5 @@
 /// A column's distinct strings. Dictionary-encoded pages store their indices instead.
-struct TextDictionary {
+struct StringDictionary {
     /// The index of each string, keyed by bytes so that canonically equivalent strings stay
     /// distinct.
     private var places: [[UInt8]: UInt32] = [:]

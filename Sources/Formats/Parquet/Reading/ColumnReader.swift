@@ -1,4 +1,4 @@
-import MartletConnect
+import KafkaText
 
 /// Reads one column's values in a row group, decompressing one page at a time.
 struct ColumnReader {
@@ -7,12 +7,12 @@ struct ColumnReader {
     private var cursor: ByteCursor
     /// The number of values in the unread pages.
     private var left: Int
-    private var dictionary: [ConnectValue]?
+    private var dictionary: [ParquetValue]?
 
     // The current page. A level array is empty if that level is constant.
     private var repetitions: [UInt32] = []
     private var definitions: [UInt32] = []
-    private var values: [ConnectValue] = []
+    private var values: [ParquetValue] = []
     private var count = 0
     private var next = 0
     private var nextValue = 0
@@ -27,7 +27,7 @@ struct ColumnReader {
     }
 
     /// Returns the levels of the next value, or nil after the last one.
-    mutating func levels() throws -> (repetition: Int, definition: Int)? {
+    mutating func levels() throws(DataError) -> (repetition: Int, definition: Int)? {
         while next == count {
             guard left > 0 else { return nil }
             try readPage()
@@ -39,7 +39,7 @@ struct ColumnReader {
     }
 
     /// Consumes and returns the next value, which is null if it is not defined.
-    mutating func take() throws -> ConnectValue {
+    mutating func take() throws(DataError) -> ParquetValue {
         guard let levels = try levels() else {
             throw cursor.damaged("\(column.path.joined(separator: ".")) has too few values")
         }
@@ -51,7 +51,7 @@ struct ColumnReader {
 
     // MARK: Pages
 
-    private mutating func readPage() throws {
+    private mutating func readPage() throws(DataError) {
         let place = cursor.place
         let header = try ThriftValue(&cursor)
         guard let size = header.number(2), let packedSize = header.number(3),
@@ -72,7 +72,7 @@ struct ColumnReader {
     }
 
     private func unpacked(_ page: [UInt8], _ size: Int, _ place: Int) throws -> ByteCursor {
-        let plain = try PageUnpacking.unpack(page, codec: codec, size: size)
+        let plain = try PageDecompression.unpack(page, codec: codec, size: size)
         return ByteCursor(plain, origin: place, isUnpacked: true)
     }
 
@@ -100,8 +100,8 @@ struct ColumnReader {
             }
             let bytes = try content.take(Int(try content.fixed(UInt32.self)))
             var part = ByteCursor(Array(bytes), origin: place, isUnpacked: true)
-            return try SmallNumbers.decode(
-                &part, width: SmallNumbers.width(largest), count: count)
+            return try RLEBitPacking.decode(
+                &part, width: RLEBitPacking.width(largest), count: count)
         }
         repetitions = try levels(column.repetition, header?.number(4))
         definitions = try levels(column.definition, header?.number(3))
@@ -120,8 +120,8 @@ struct ColumnReader {
         func levels(_ largest: Int, _ size: Int) throws -> [UInt32] {
             var part = ByteCursor(Array(try front.take(size)), origin: place, isUnpacked: true)
             guard largest > 0 else { return [] }
-            return try SmallNumbers.decode(
-                &part, width: SmallNumbers.width(largest), count: count)
+            return try RLEBitPacking.decode(
+                &part, width: RLEBitPacking.width(largest), count: count)
         }
         repetitions = try levels(column.repetition, repetitionSize)
         definitions = try levels(column.definition, definitionSize)

@@ -2,9 +2,9 @@ import KafkaRecords
 
 /// Writes a Parquet file: records are split into columns, columns are collected in row groups, and
 /// the footer records their locations.
-struct ParquetWriter {
+package struct ParquetWriter {
     /// The magic bytes at the start and end of a file.
-    static let mark = Array("PAR1".utf8)
+    package static let magic = Array("PAR1".utf8)
 
     private var footer: ParquetFooter
     /// The in-memory size in bytes at which a row group is written.
@@ -12,13 +12,21 @@ struct ParquetWriter {
     private var chunks: [ColumnChunk] = []
     private var rowCount = 0
     /// The number of bytes written so far.
-    private var position = mark.count
+    private var position = magic.count
     /// The memory used by the rows of the current row group, in bytes.
-    private(set) var size = 0
+    package private(set) var size = 0
 
-    /// - Parameter groupSize: the memory budget for one row group, in bytes.
-    init(_ layout: ParquetLayout, _ codec: ParquetCodec, avroSchema: String?, groupSize: Int) {
-        footer = ParquetFooter(layout: layout, codec: codec, avroSchema: avroSchema)
+    /// Creates a writer for the bytes that follow `magic`.
+    ///
+    /// - Parameters:
+    ///   - createdBy: the name and version of the writing program.
+    ///   - groupSize: the memory budget for one row group, in bytes.
+    package init(
+        _ layout: ParquetLayout, _ codec: ParquetCodec, createdBy: String, avroSchema: String?,
+        groupSize: Int
+    ) {
+        footer = ParquetFooter(
+            layout: layout, codec: codec, createdBy: createdBy, avroSchema: avroSchema)
         self.groupSize = groupSize
         begin()
     }
@@ -29,7 +37,7 @@ struct ParquetWriter {
     }
 
     /// Adds a row. Returns the encoded row group if this row filled it, otherwise no bytes.
-    mutating func append(_ row: ParquetRow) throws(CompressionError) -> [UInt8] {
+    package mutating func append(_ row: ParquetRow) throws(CompressionError) -> [UInt8] {
         for cell in row.cells { chunks[cell.column].append(cell) }
         rowCount += 1
         // An estimate that is corrected whenever a page ends.
@@ -42,7 +50,7 @@ struct ParquetWriter {
     }
 
     /// Encodes the buffered rows as a row group. Returns no bytes if there are none.
-    mutating func endGroup() throws(CompressionError) -> [UInt8] {
+    package mutating func endGroup() throws(CompressionError) -> [UInt8] {
         guard rowCount > 0 else { return [] }
         var bytes: [UInt8] = []
         var summaries: [ColumnChunk.Summary] = []
@@ -58,7 +66,7 @@ struct ParquetWriter {
     }
 
     /// Returns the last row group and the footer.
-    mutating func end() throws(CompressionError) -> [UInt8] {
+    package mutating func end() throws(CompressionError) -> [UInt8] {
         let group = try endGroup()
         return group + footer.bytes
     }
@@ -67,7 +75,10 @@ struct ParquetWriter {
 extension ParquetRow.Cell {
     /// The cell's approximate memory use, in bytes.
     fileprivate var size: Int {
-        if case .bytes(let bytes) = value { return 8 + bytes.count }
-        return 8
+        switch value {
+        case .string(let text): 8 + text.utf8.count
+        case .bytes(let bytes): 8 + bytes.count
+        default: 8
+        }
     }
 }

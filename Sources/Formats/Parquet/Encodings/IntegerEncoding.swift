@@ -1,4 +1,4 @@
-/// The integer encodings of Avro and Parquet.
+/// The integer encodings of Parquet and Thrift.
 extension [UInt8] {
     /// Appends an unsigned varint: seven bits per byte, least significant first.
     mutating func append(variable number: UInt64) {

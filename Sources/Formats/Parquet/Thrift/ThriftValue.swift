@@ -1,4 +1,4 @@
-import MartletConnect
+import KafkaText
 
 /// A value in the subset of Thrift's compact protocol that Parquet uses.
 indirect enum ThriftValue {

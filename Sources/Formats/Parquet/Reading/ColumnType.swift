@@ -1,20 +1,17 @@
-import MartletConnect
+import KafkaText
 
-/// A column's physical type and its mapping to Connect values.
+/// A column's physical type and the logical type that annotates it.
 struct ColumnType {
-    /// Raw values are the format's numbers.
-    enum Storage: Int { case boolean, int32, int64, int96, float, double, bytes, fixedBytes }
-
     private enum Meaning {
         case plain, text, uuid, date
         /// The associated value is the number of units per millisecond.
         case time(Int64)
         case timestamp(Int64)
-        case decimal(Int32)
-        case whole(SchemaType, isSigned: Bool)
+        case decimal(precision: Int, scale: Int)
+        case integer(ParquetType, isSigned: Bool)
     }
 
-    let storage: Storage
+    let storage: PhysicalType
     /// The length of a `fixedBytes` value.
     let length: Int
     private let meaning: Meaning
@@ -22,7 +19,7 @@ struct ColumnType {
     /// - Parameter element: a column in the schema of the file.
     init(_ element: ThriftValue) throws(DataError) {
         let name = element.text(4) ?? ""
-        guard let storage = element.number(1).flatMap({ Storage(rawValue: $0) }) else {
+        guard let storage = element.number(1).flatMap({ PhysicalType(rawValue: $0) }) else {
             throw DataError("the column \(name) has values of no known kind")
         }
         self.storage = storage
@@ -33,7 +30,7 @@ struct ColumnType {
         meaning = Self.meaning(element, storage)
     }
 
-    private static func meaning(_ element: ThriftValue, _ storage: Storage) -> Meaning {
+    private static func meaning(_ element: ThriftValue, _ storage: PhysicalType) -> Meaning {
         let isText = storage == .bytes
         if storage == .int96 { return .timestamp(1) }
         if let (kind, details) = element[10]?.choice {
@@ -45,11 +42,11 @@ struct ColumnType {
                 }
             switch kind {
             case 1 where isText, 4 where isText, 12 where isText: return .text
-            case 5: return .decimal(Int32(clamping: details.number(1) ?? 0))
+            case 5: return .decimal(precision: details.number(2) ?? 0, scale: details.number(1) ?? 0)
             case 6: return .date
             case 7: return .time(perMillisecond)
             case 8: return .timestamp(perMillisecond)
-            case 10: return whole(details.number(1) ?? 0, isSigned: details.number(2) != 0)
+            case 10: return integer(details.number(1) ?? 0, isSigned: details.number(2) != 0)
             case 14 where storage == .fixedBytes: return .uuid
             default: return .plain
             }
@@ -57,50 +54,46 @@ struct ColumnType {
         // Older files have only a converted type.
         switch element.number(6) {
         case 0 where isText, 4 where isText, 19 where isText: return .text
-        case 5: return .decimal(Int32(clamping: element.number(7) ?? 0))
+        case 5: return .decimal(precision: element.number(8) ?? 0, scale: element.number(7) ?? 0)
         case 6: return .date
         case 7: return .time(1)
         case 8: return .time(1000)
         case 9: return .timestamp(1)
         case 10: return .timestamp(1000)
         case let number? where (11...14).contains(number):
-            return whole(8 << (number - 11), isSigned: false)
+            return integer(8 << (number - 11), isSigned: false)
         case let number? where (15...18).contains(number):
-            return whole(8 << (number - 15), isSigned: true)
+            return integer(8 << (number - 15), isSigned: true)
         default: return .plain
         }
     }
 
-    /// Maps an integer type. Unsigned integers are widened to the next type, because Connect has
-    /// only signed ones.
-    private static func whole(_ bits: Int, isSigned: Bool) -> Meaning {
+    /// Maps an integer type. Unsigned integers are widened to the next signed type.
+    private static func integer(_ bits: Int, isSigned: Bool) -> Meaning {
         switch (bits, isSigned) {
-        case (8, true): .whole(.int8, isSigned: true)
-        case (8, false), (16, true): .whole(.int16, isSigned: isSigned)
-        case (16, false), (32, true): .whole(.int32, isSigned: isSigned)
-        default: .whole(.int64, isSigned: isSigned)
+        case (8, true): .integer(.int8, isSigned: true)
+        case (8, false), (16, true): .integer(.int16, isSigned: isSigned)
+        case (16, false), (32, true): .integer(.int32, isSigned: isSigned)
+        default: .integer(.int64, isSigned: isSigned)
         }
     }
 
-    var schema: ConnectSchema {
+    var logicalType: ParquetType {
         switch meaning {
         case .text, .uuid: return .string
         case .date: return .date
         case .time: return .time
         case .timestamp: return .timestamp
-        case .decimal(let scale): return .decimal(scale: scale)
-        case .whole(.int8, _): return .int8
-        case .whole(.int16, _): return .int16
-        case .whole(.int32, _): return .int32
-        case .whole: return .int64
+        case .decimal(let precision, let scale): return .decimal(precision: precision, scale: scale)
+        case .integer(let type, _): return type
         case .plain: break
         }
         switch storage {
         case .boolean: return .boolean
         case .int32: return .int32
         case .int64, .int96: return .int64
-        case .float: return .float32
-        case .double: return .float64
+        case .float: return .float
+        case .double: return .double
         case .bytes, .fixedBytes: return .bytes
         }
     }
@@ -108,39 +101,25 @@ struct ColumnType {
     // MARK: Values
 
     /// Converts a value that is stored as an integer.
-    func value(_ number: Int64) throws(DataError) -> ConnectValue {
+    func value(_ number: Int64) throws(DataError) -> ParquetValue {
         switch meaning {
-        case .date:
-            let (time, isTooLarge) = number.multipliedReportingOverflow(by: 86_400_000)
-            guard !isTooLarge else { throw DataError("there is no day \(number)") }
-            return .date(time)
         case .time(let unit), .timestamp(let unit):
-            return .date(number / unit - (number % unit < 0 ? 1 : 0))
-        case .decimal(let scale): return .decimal(ConnectDecimal(number, scale: scale))
-        case .whole(let type, let isSigned):
-            let whole = isSigned || storage == .int64 ? number : number & 0xffff_ffff
-            guard isSigned || whole >= 0 else {
+            return .integer(number / unit - (number % unit < 0 ? 1 : 0))
+        case .integer(_, isSigned: false):
+            guard storage != .int64 || number >= 0 else {
                 throw DataError("\(UInt64(bitPattern: number)) is too large for int64")
             }
-            switch type {
-            case .int8: return .int8(Int8(truncatingIfNeeded: whole))
-            case .int16: return .int16(Int16(truncatingIfNeeded: whole))
-            case .int32: return .int32(Int32(truncatingIfNeeded: whole))
-            default: return .int64(whole)
-            }
-        case .plain, .text, .uuid:
-            return storage == .int32 ? .int32(Int32(truncatingIfNeeded: number)) : .int64(number)
+            return .integer(storage == .int64 ? number : number & 0xffff_ffff)
+        default: return .integer(number)
         }
     }
 
     /// Converts a value that is stored as bytes.
-    func value(_ bytes: ArraySlice<UInt8>) -> ConnectValue {
+    func value(_ bytes: ArraySlice<UInt8>) -> ParquetValue {
         switch meaning {
-        case .text: return .string(String(decoding: bytes, as: UTF8.self))
-        case .decimal(let scale):
-            return .decimal(ConnectDecimal(unscaled: Array(bytes), scale: scale))
-        case .uuid: return .string(Self.uuid(bytes))
-        default: return .bytes(Array(bytes))
+        case .text: .string(String(decoding: bytes, as: UTF8.self))
+        case .uuid: .string(Self.uuid(bytes))
+        default: .bytes(Array(bytes))
         }
     }
 

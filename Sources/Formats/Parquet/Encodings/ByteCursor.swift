@@ -1,4 +1,4 @@
-import MartletConnect
+import KafkaText
 
 /// Reads bytes of a Parquet file, and reports errors with their file position.
 struct ByteCursor {

@@ -1,7 +1,7 @@
-import MartletConnect
+import KafkaText
 
 /// Decoding of the RLE/bit-packing hybrid and delta encodings.
-extension SmallNumbers {
+extension RLEBitPacking {
     /// - Parameter width: bits of each number, up to 32.
     static func decode(
         _ cursor: inout ByteCursor, width: Int, count: Int
