@@ -14,6 +14,8 @@ public final class ByteConnection: Sendable {
         var pulse: (bytes: [UInt8], every: TimeAmount)?
         /// The maximum time without data from the server.
         var silenceLimit: TimeAmount?
+        /// The interval at which a waiting `read` returns, and the next time that it does.
+        var wake: (every: TimeAmount, next: NIODeadline)?
     }
     private static let clock = TimeAmount.milliseconds(250)
 
@@ -25,13 +27,14 @@ public final class ByteConnection: Sendable {
     /// Opens a connection. The TLS handshake continues in the background; if it fails, `read`
     /// throws the error.
     ///
-    /// - Parameter patience: the connect timeout, and the read timeout until `keepAlive` changes
-    ///   it.
+    /// - Parameters:
+    ///   - patience: the connect timeout, and the read timeout until `keepAlive` changes it.
+    ///   - readAhead: the number of unread bytes at which socket reads pause.
     /// - Throws: `ConnectionFailure`.
     public static func open(
-        _ address: ServerAddress, tls: NIOSSLContext?, patience: Duration
+        _ address: ServerAddress, tls: NIOSSLContext?, patience: Duration, readAhead: Int = 1 << 20
     ) async throws(ConnectionFailure) -> ByteConnection {
-        let inbox = Inbox()
+        let inbox = Inbox(address, readAhead: readAhead)
         let bootstrap = ClientBootstrap(group: .singletonMultiThreadedEventLoopGroup)
             .connectTimeout(TimeAmount(patience))
             .channelOption(.socketOption(.so_keepalive), value: 1)
@@ -69,7 +72,27 @@ public final class ByteConnection: Sendable {
     /// False once the connection has ended, though bytes may be left to read.
     public var isOpen: Bool { inbox.isOpen }
 
-    /// Waits for data and returns all bytes that are available.
+    /// Switches a plaintext connection to TLS. The handshake continues in the background; if it
+    /// fails, `read` throws the error.
+    ///
+    /// - Throws: `ConnectionFailure`, also if unread plaintext remains: an attacker could have
+    ///   injected it, and the caller would take it for encrypted data.
+    public func startTLS(_ tls: NIOSSLContext) async throws(ConnectionFailure) {
+        do {
+            try await channel.eventLoop.submit { [self] in
+                guard inbox.isEmpty else { throw ConnectionFailure("the server sent unencrypted data") }
+                try channel.pipeline.syncOperations.addHandler(
+                    try NIOSSLClientHandler(context: tls, asking: address.host), position: .first)
+            }.get()
+        } catch { throw ConnectionFailure("cannot start TLS with \(address): \(reason(error))") }
+    }
+
+    /// Makes a waiting `read` return no bytes once per `interval`.
+    public func wakeReader(every interval: Duration) {
+        upkeep.withLock { $0.wake = (TimeAmount(interval), .now() + TimeAmount(interval)) }
+    }
+
+    /// Waits for data and returns all bytes that are available. See also `wakeReader`.
     ///
     /// - Throws: `ConnectionFailure` when the connection has ended, `CancellationError`.
     public func read() async throws -> [UInt8] {
@@ -82,7 +105,7 @@ public final class ByteConnection: Sendable {
         switch outcome {
         case .bytes(let buffer): return Array(buffer.readableBytesView)
         case .cancelled: throw CancellationError()
-        case .ended(let reason): throw ConnectionFailure("connection to \(address): \(reason)")
+        case .ended(let failure): throw failure
         }
     }
 
@@ -130,21 +153,31 @@ public final class ByteConnection: Sendable {
             return (pulse.bytes, upkeep.silenceLimit)
         }
         if let pulse { write(pulse) }
+        let isWakeDue = upkeep.withLock { upkeep in
+            guard let wake = upkeep.wake, wake.next <= now else { return false }
+            upkeep.wake?.next = now + wake.every
+            return true
+        }
+        if isWakeDue { inbox.wake() }
         if let limit, inbox.isSilent(since: now - limit) {
             inbox.end("no answer for \(limit.nanoseconds / 1_000_000) ms")
             close()
         }
     }
 
-    /// Closes the connection. Unsent bytes are lost.
+    /// Closes the connection. Bytes that the socket does not accept at once are lost.
     public func close() { channel.close(promise: nil) }
 }
 
 /// The connection could not be established or was lost.
 public struct ConnectionFailure: Error, CustomStringConvertible {
     public let description: String
+    /// Whether the server's certificate failed verification, which a retry does not fix.
+    public let isUntrusted: Bool
 
-    init(_ description: String) { self.description = description }
+    init(_ description: String, isUntrusted: Bool = false) {
+        (self.description, self.isUntrusted) = (description, isUntrusted)
+    }
 
     fileprivate init(connecting address: ServerAddress, _ error: any Error) {
         guard let error = error as? NIOConnectionError else {

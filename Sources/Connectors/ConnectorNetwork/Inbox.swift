@@ -16,7 +16,7 @@ import Synchronization
 final class Inbox: Sendable {
     enum Outcome {
         case bytes(ByteBuffer)
-        case ended(String)
+        case ended(ConnectionFailure)
         case cancelled
     }
     typealias Reader = CheckedContinuation<Outcome, Never>
@@ -25,7 +25,7 @@ final class Inbox: Sendable {
         var buffer = ByteBuffer()
         var reader: Reader?
         /// The reason that the stream ended; nil while it is open.
-        var end: String?
+        var end: ConnectionFailure?
         var isReadHeld = false
         var lastRead = NIODeadline.now()
 
@@ -38,8 +38,15 @@ final class Inbox: Sendable {
         }
     }
     /// The number of buffered bytes at which socket reads pause.
-    private static let readAhead = 1 << 20
+    private let readAhead: Int
+    private let address: ServerAddress
     private let state = Mutex(State())
+
+    init(_ address: ServerAddress, readAhead: Int) {
+        (self.address, self.readAhead) = (address, readAhead)
+    }
+
+    var isEmpty: Bool { state.withLock { $0.buffer.readableBytes == 0 } }
 
     var isOpen: Bool { state.withLock { $0.end == nil } }
 
@@ -57,6 +64,11 @@ final class Inbox: Sendable {
         state.withLock { $0.reader.take() }?.resume(returning: .cancelled)
     }
 
+    /// Resumes a waiting reader with no bytes.
+    func wake() {
+        state.withLock { $0.reader.take() }?.resume(returning: .bytes(ByteBuffer()))
+    }
+
     func receive(_ bytes: inout ByteBuffer) {
         let waiting = state.withLock { state -> (Reader, Outcome)? in
             state.lastRead = .now()
@@ -69,18 +81,20 @@ final class Inbox: Sendable {
     }
 
     /// Ends the stream. Only the first reason is kept.
-    func end(_ reason: String) {
+    func end(_ reason: String, isUntrusted: Bool = false) {
+        let failure = ConnectionFailure(
+            "connection to \(address) failed: \(reason)", isUntrusted: isUntrusted)
         let reader = state.withLock { state in
-            state.end = state.end ?? reason
+            state.end = state.end ?? failure
             return state.reader.take()
         }
-        reader?.resume(returning: .ended(reason))
+        reader?.resume(returning: .ended(failure))
     }
 
     /// Returns whether socket reads must pause until `releaseRead` returns true.
     func holdsRead() -> Bool {
         state.withLock { state in
-            state.isReadHeld = state.buffer.readableBytes >= Self.readAhead
+            state.isReadHeld = state.buffer.readableBytes >= readAhead
             return state.isReadHeld
         }
     }
@@ -88,7 +102,7 @@ final class Inbox: Sendable {
     /// Returns true if socket reads were paused and should now resume.
     func releaseRead() -> Bool {
         state.withLock { state in
-            guard state.isReadHeld, state.buffer.readableBytes < Self.readAhead else {
+            guard state.isReadHeld, state.buffer.readableBytes < readAhead else {
                 return false
             }
             state.isReadHeld = false
@@ -126,14 +140,17 @@ final class InboxHandler: ChannelDuplexHandler {
     }
 
     func channelInactive(context: ChannelHandlerContext) {
-        inbox.end("the server has closed it")
+        inbox.end("the server closed the connection")
         context.fireChannelInactive()
     }
 
     func errorCaught(context: ChannelHandlerContext, error: any Error) {
         // Many servers close TLS without sending `close_notify`.
         if case NIOSSLError.uncleanShutdown? = error as? NIOSSLError { return }
-        inbox.end(reason(error))
+        let isUntrusted =
+            error as? NIOSSLExtraError == .failedToValidateHostname
+            || TLSFailure.name(of: error) == "CERTIFICATE_VERIFY_FAILED"
+        inbox.end(reason(error), isUntrusted: isUntrusted)
         context.close(promise: nil)
     }
 }

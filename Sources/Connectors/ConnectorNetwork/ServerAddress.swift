@@ -14,6 +14,11 @@ public struct ServerAddress: Sendable, Hashable, CustomStringConvertible {
         host.contains(":") ? "[\(host)]:\(port)" : "\(host):\(port)"
     }
 
+    /// Creates the address of a plain TCP server.
+    public init(host: String, port: Int) {
+        (scheme, self.host, self.port, path, options) = ("tcp", host, port, "", [:])
+    }
+
     /// Parses a URL.
     ///
     /// - Parameter ports: the default port of each accepted scheme.

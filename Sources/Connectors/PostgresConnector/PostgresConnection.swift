@@ -1,20 +1,26 @@
+import ConnectorNetwork
 import KafkaSecurity
-import KafkaTLS
-import NIOCore
-import NIOPosix
-import NIOSSL
 import PostgresWire
+import Synchronization
 
 /// A connection to a PostgreSQL server, for one task at a time. It closes when its last reference
 /// is released.
 final class PostgresConnection: Sendable {
-    private let channel: any Channel
-    private let inbox: MessageInbox
-    private let clock: RepeatedTask
+    private struct Input {
+        var splitter = MessageSplitter()
+        /// Set once a read has failed or was cancelled. Later responses could then no longer be
+        /// matched to their requests.
+        var failure: (any Error)?
+    }
+
+    private let socket: ByteConnection
+    private let input = Mutex(Input())
     private let reportsErrorDetail: Bool
 
     /// The interval at which `receive` returns even if no message has arrived.
-    private static let pause = TimeAmount.seconds(5)
+    private static let wakeInterval = Duration.seconds(5)
+    /// The number of unread bytes at which socket reads pause.
+    private static let readAhead = 4 << 20
     /// Session settings that make the server send values in the text formats that `ColumnType`
     /// parses.
     private static let session = [
@@ -22,19 +28,15 @@ final class PostgresConnection: Sendable {
         ("extra_float_digits", "3"), ("bytea_output", "hex"), ("lc_monetary", "C"),
     ]
 
-    private init(_ channel: any Channel, _ inbox: MessageInbox, reportsErrorDetail: Bool) {
+    private init(_ socket: ByteConnection, reportsErrorDetail: Bool) {
+        self.socket = socket
         self.reportsErrorDetail = reportsErrorDetail
-        self.channel = channel
-        self.inbox = inbox
-        clock = channel.eventLoop.scheduleRepeatedTask(
-            initialDelay: Self.pause, delay: Self.pause
-        ) { [weak inbox] _ in inbox?.wake() }
+        socket.wakeReader(every: Self.wakeInterval)
     }
 
     deinit {
-        clock.cancel()
-        channel.writeAndFlush(ByteBuffer(bytes: ClientMessage.terminate), promise: nil)
-        channel.close(promise: nil)
+        socket.write(ClientMessage.terminate)
+        socket.close()
     }
 
     /// Connects and authenticates.
@@ -44,65 +46,45 @@ final class PostgresConnection: Sendable {
     static func open(
         _ address: PostgresAddress, isReplication: Bool = false
     ) async throws -> PostgresConnection {
-        let group = MultiThreadedEventLoopGroup.singleton
-        let asks = address.encryption.isAskedFor
-        let answer = group.next().makePromise(of: Bool.self)
-        let channel: any Channel
+        let connection = PostgresConnection(
+            try await connect(address), reportsErrorDetail: address.reportsErrorDetail)
+        try await connection.logIn(address, isReplication)
+        if !isReplication { try await connection.prepareSession(address) }
+        return connection
+    }
+
+    private static func connect(_ address: PostgresAddress) async throws -> ByteConnection {
+        let socket: ByteConnection
+        do throws(ConnectionFailure) {
+            socket = try await ByteConnection.open(
+                ServerAddress(host: address.host, port: address.port), tls: nil,
+                patience: .seconds(address.connectTimeoutSeconds), readAhead: readAhead)
+        } catch { throw PostgresError(error) }
+        // A statement may run for any length of time.
+        socket.keepAlive(silenceLimit: nil)
         do {
-            channel = try await ClientBootstrap(group: group)
-                .connectTimeout(.seconds(address.connectTimeoutSeconds))
-                .channelOption(.socketOption(.tcp_nodelay), value: 1)
-                .channelOption(.socketOption(.so_keepalive), value: 1)
-                .channelInitializer { channel in
-                    channel.eventLoop.makeCompletedFuture {
-                        guard asks else { return }
-                        try channel.pipeline.syncOperations.addHandler(EncryptionRequest(answer))
-                    }
-                }
-                .connect(host: address.host, port: address.port).get()
+            if address.encryption.isAskedFor { try await negotiateTLS(socket, address) }
+            return socket
         } catch {
-            answer.fail(error)
-            throw PostgresError.disconnected("\(address.host):\(address.port): \(error)")
-        }
-        if !asks { answer.succeed(false) }
-        do {
-            let inbox = try await encrypt(
-                channel, address, agreed: try await answer.futureResult.get())
-            let connection = PostgresConnection(
-                channel, inbox, reportsErrorDetail: address.reportsErrorDetail)
-            try await connection.logIn(address, isReplication)
-            if !isReplication { try await connection.prepareSession(address) }
-            return connection
-        } catch {
-            channel.close(promise: nil)
-            throw error
+            socket.close()
+            throw (error as? ConnectionFailure).map(PostgresError.init) ?? error
         }
     }
 
-    private static func encrypt(
-        _ channel: any Channel, _ address: PostgresAddress, agreed: Bool
-    ) async throws -> MessageInbox {
-        guard agreed || !address.encryption.isRequired else {
+    private static func negotiateTLS(_ socket: ByteConnection, _ address: PostgresAddress) async throws {
+        socket.write(ClientMessage.tlsRequest)
+        let response = try await socket.read()
+        // Bytes after the one-byte response could only be injected by an attacker posing as the
+        // encrypted server.
+        guard response.count == 1 else {
+            throw PostgresError.malformed("the response to SSLRequest is longer than one byte")
+        }
+        if response[0] == UInt8(ascii: "S") {
+            try await socket.startTLS(try address.tls())
+        } else if address.encryption.isRequired {
             throw PostgresError.login(
                 "the server has no TLS, which sslmode=\(address.encryption.rawValue) asks for")
         }
-        let inbox = MessageInbox()
-        let context = agreed ? try address.tls() : nil
-        try await channel.eventLoop.submit {
-            let pipeline = channel.pipeline.syncOperations
-            if address.encryption.isAskedFor {
-                let request = try pipeline.context(handlerType: EncryptionRequest.self)
-                pipeline.removeHandler(context: request, promise: nil)
-            }
-            if let context {
-                try pipeline.addHandler(
-                    NIOSSLClientHandler(
-                        context: context,
-                        serverHostname: NIOSSLClientHandler.name(toAsk: address.host)))
-            }
-            try pipeline.addHandler(MessageHandler(inbox))
-        }.get()
-        return inbox
     }
 
     private func logIn(_ address: PostgresAddress, _ isReplication: Bool) async throws {
@@ -152,13 +134,22 @@ final class PostgresConnection: Sendable {
         return .server(code: code, message: text, detail: nil, hint: nil)
     }
 
-    func send(_ bytes: [UInt8]) {
-        channel.writeAndFlush(ByteBuffer(bytes: bytes), promise: nil)
-    }
+    func send(_ bytes: [UInt8]) { socket.write(bytes) }
 
     /// Returns the received messages, or none after a few idle seconds.
     func receive() async throws -> [ServerMessage] {
-        try await inbox.take { channel.read() }
+        if let failure = input.withLock({ $0.failure }) { throw failure }
+        do {
+            while true {
+                let bytes = try await socket.read()
+                let messages = try input.withLock { try $0.splitter.take(bytes) }
+                if !messages.isEmpty || bytes.isEmpty { return messages }
+            }
+        } catch {
+            let failure = (error as? ConnectionFailure).map(PostgresError.init) ?? error
+            input.withLock { $0.failure = failure }
+            throw failure
+        }
     }
 
     // MARK: Queries
@@ -225,6 +216,17 @@ final class PostgresConnection: Sendable {
                 }
             }
         }
+    }
+}
+
+extension PostgresError {
+    /// A certificate that fails verification is a permanent error. Other I/O errors are retried.
+    fileprivate init(_ failure: ConnectionFailure) {
+        self =
+            failure.isUntrusted
+            ? .login(
+                "cannot verify the server's certificate; check sslrootcert and the host: \(failure)")
+            : .disconnected(failure.description)
     }
 }
 
