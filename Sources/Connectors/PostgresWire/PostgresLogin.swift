@@ -13,6 +13,7 @@ public struct PostgresLogin: Sendable {
     private let user: String
     private let password: Secret?
     private let nonce: String
+    /// The SCRAM exchange in progress; nil before it, and once the server has proved its identity.
     private var sasl: SaslClient?
     /// The startup message, which is sent first.
     public let startup: [UInt8]
@@ -34,7 +35,9 @@ public struct PostgresLogin: Sendable {
     public mutating func take(_ message: ServerMessage) throws(PostgresError) -> Step {
         switch message.kind {
         case .errorResponse: throw message.error
-        case .readyForQuery: return .done
+        case .readyForQuery:
+            guard sasl == nil else { throw Self.incompleteSCRAM }
+            return .done
         case .authentication: return try authenticate(message.body)
         default: return .wait
         }
@@ -42,7 +45,9 @@ public struct PostgresLogin: Sendable {
 
     private mutating func authenticate(_ body: [UInt8]) throws(PostgresError) -> Step {
         var reader = MessageReader(body)
-        switch try reader.integer(Int32.self) {
+        let kind = try reader.integer(Int32.self)
+        guard sasl == nil || kind == 11 || kind == 12 else { throw Self.incompleteSCRAM }
+        switch kind {
         case 0: return .wait
         case 3:
             var bytes = Array(try known().text.utf8)
@@ -60,14 +65,21 @@ public struct PostgresLogin: Sendable {
             return .send(try beginSASL(offered))
         case 11, 12:
             do throws(SaslError) {
-                guard case .send(let bytes)? = try sasl?.take(reader.rest()) else { return .wait }
+                guard case .send(let bytes)? = try sasl?.take(reader.rest()) else {
+                    sasl = nil
+                    return .wait
+                }
                 return .send(ClientMessage.password(bytes))
             } catch { throw .login("\(error)") }
-        case let kind:
+        default:
             throw .login(
                 "the server wants authentication \(kind); scram-sha-256, md5 and password work")
         }
     }
+
+    /// A server that skips the end of SCRAM may be an impostor that does not know the password.
+    private static let incompleteSCRAM = PostgresError.login(
+        "the server ended the SCRAM exchange without proving that it knows the password")
 
     private func known() throws(PostgresError) -> Secret {
         guard let password else { throw .login("the server asks \(user) for a password") }
