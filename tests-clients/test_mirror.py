@@ -29,7 +29,7 @@ def mirror(tmp_path, clusters):
             "east->west.enabled": "true", "west->east.enabled": "true", "replication.factor": 1,
             "sync.group.offsets.enabled": "true", "offset.lag.max": 0, "emit.checkpoints.interval.seconds": 1,
             "refresh.topics.interval.seconds": 1, "refresh.groups.interval.seconds": 1,
-            "sync.topic.configs.interval.seconds": 1, "offset.flush.interval.ms": 500,
+            "sync.group.offsets.interval.seconds": 1, "sync.topic.configs.interval.seconds": 1, "offset.flush.interval.ms": 500,
         } | {f"{topic}.replication.factor": 1 for topic in (
             "checkpoints.topic", "heartbeats.topic", "offset-syncs.topic", "offset.storage", "status.storage",
             "config.storage")} | more

@@ -125,3 +125,22 @@ import Testing
         } catch { #expect(error.description.contains(key)) }
     }
 }
+
+@Suite struct CheckpointScheduleTests {
+    /// Returns the first jobs as their initials and times in seconds.
+    private func jobs(checkpoints: Int, syncs: Int?) -> String {
+        var schedule = CheckpointSchedule(
+            checkpointInterval: .seconds(checkpoints), syncInterval: syncs.map { .seconds($0) })
+        return (0..<5).map { _ in
+            let (job, due) = schedule.next
+            schedule.start(job, now: due)
+            return "\(job == .emitCheckpoints ? "c" : "s")\(due.components.seconds)"
+        }.joined(separator: " ")
+    }
+
+    @Test func syncsGroupOffsetsAtTheirOwnInterval() {
+        #expect(jobs(checkpoints: 1, syncs: 3) == "c1 c2 c3 s3 c4")
+        #expect(jobs(checkpoints: 3, syncs: 1) == "s1 s2 c3 s3 s4")
+        #expect(jobs(checkpoints: 2, syncs: nil) == "c2 c4 c6 c8 c10")
+    }
+}

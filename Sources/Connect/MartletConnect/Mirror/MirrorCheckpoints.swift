@@ -16,11 +16,21 @@ struct MirrorCheckpoints: SourceConnector {
     private let target: Admin
     private let syncs: SharedTopic
     private let state: State
+    private let startTime = ContinuousClock.now
 
     private final class State: Sendable {
         let translation = Mutex(OffsetTranslation())
         /// The last emitted checkpoints, by group.
         let told = Mutex(UTF8Dictionary<[TopicPartition: Checkpoint]>())
+        let schedule: Mutex<CheckpointSchedule>
+
+        init(_ settings: MirrorSettings) {
+            let syncsGroups = settings.syncsGroups && settings.syncGroupsSeconds >= 0
+            schedule = Mutex(
+                CheckpointSchedule(
+                    checkpointInterval: .interval(seconds: settings.checkpointSeconds),
+                    syncInterval: syncsGroups ? .interval(seconds: settings.syncGroupsSeconds) : nil))
+        }
     }
 
     static func check(_ settings: MirrorSettings) -> [(key: String, error: String)] {
@@ -49,7 +59,7 @@ struct MirrorCheckpoints: SourceConnector {
     init(_ settings: MirrorSettings, _ task: TaskContext) async throws {
         self.settings = settings
         log = task.log
-        let state = State()
+        let state = State(settings)
         self.state = state
         source = try settings.admin("source", log)
         target = try settings.admin("target", log)
@@ -82,14 +92,19 @@ struct MirrorCheckpoints: SourceConnector {
 
     func batches(after offsets: SourceOffsets) -> AsyncThrowingStream<[SourceRecord], any Error> {
         AsyncThrowingStream {
-            try await Task.sleep(for: .interval(seconds: settings.checkpointSeconds))
+            let (job, due) = state.schedule.withLock { $0.next }
+            try await Task.sleep(until: startTime + due)
+            state.schedule.withLock { $0.start(job, now: .now - startTime) }
             do {
+                guard job == .emitCheckpoints else {
+                    for group in settings.taskGroups { try await commit(group) }
+                    return []
+                }
                 try await syncs.refresh()
                 var records: [SourceRecord] = []
                 for group in settings.taskGroups {
                     let checkpoints = try await checkpoints(of: group)
                     records += try checkpoints.map(record)
-                    if settings.syncsGroups { try await commit(group) }
                 }
                 return records
             } catch let error as ClientError where error.isRetriable {
