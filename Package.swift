@@ -11,6 +11,7 @@ let swiftTargets: [Target] = [
     core("Wire/KafkaConfig", ["KafkaText"]),
     core("Wire/KafkaProtocol", ["KafkaWire"]),
     core("Wire/KafkaRecords", ["CCompression", "KafkaWire"]),
+    core("Formats/Parquet", ["KafkaRecords", "KafkaText"]),
     core("Formats/SchemaLanguages", ["KafkaSecurity", "KafkaText", "KafkaWire"]),
     shell(
         "Network/HTTPServer",
@@ -121,12 +122,13 @@ let swiftTargets: [Target] = [
     shell(
         "Connectors/PostgresConnector",
         [
-            "ConnectCore", "ConnectWorkerCore", "KafkaConfig", "KafkaSecurity", "KafkaTLS",
-            "KafkaText", "Logging", "MartletConnect", "NIOCore", "NIOPosix", "NIOSSL",
-            "PostgresWire",
+            "ConnectCore", "ConnectWorkerCore", "ConnectorNetwork", "KafkaConfig", "KafkaSecurity",
+            "KafkaText", "Logging", "MartletConnect", "NIOSSL", "PostgresWire",
         ]),
     core("Connectors/PostgresWire", ["Crypto", "KafkaSecurity"]),
-    shell("Connectors/S3Connector", ["Crypto", "KafkaRecords", "KafkaText", "MartletConnect"]),
+    shell(
+        "Connectors/S3Connector",
+        ["Crypto", "KafkaRecords", "KafkaText", "MartletConnect", "Parquet", "SchemaLanguages"]),
     shell(
         "Gateway/MartletConsole",
         [
@@ -264,6 +266,7 @@ let testTargets: [Target] = [
     tests("Wire/KafkaConfig", ["KafkaConfig", "KafkaText"]),
     tests("Wire/KafkaProtocol", ["KafkaProtocol", "KafkaWire"], data: ["Golden"]),
     tests("Wire/KafkaRecords", ["KafkaRecords", "KafkaWire", "TestSupport"]),
+    tests("Formats/Parquet", ["KafkaText", "Parquet"]),
     tests("Formats/SchemaLanguages", ["KafkaText", "SchemaLanguages"]),
     tests(
         "Network/KafkaConnection",
@@ -350,9 +353,9 @@ let testTargets: [Target] = [
     tests("Connectors/MQTTConnector", ["MQTTConnector", "MartletConnect"]),
     tests(
         "Connectors/PostgresConnector",
-        ["ConnectCore", "Logging", "PostgresConnector", "PostgresWire"]),
-    tests("Connectors/PostgresWire", ["PostgresWire"]),
-    tests("Connectors/S3Connector", ["MartletConnect", "S3Connector"]),
+        ["ConnectCore", "Logging", "MartletConnect", "PostgresConnector", "PostgresWire"]),
+    tests("Connectors/PostgresWire", ["KafkaSecurity", "PostgresWire"]),
+    tests("Connectors/S3Connector", ["MartletConnect", "Parquet", "S3Connector"]),
     tests(
         "Gateway/MartletConsole",
         [

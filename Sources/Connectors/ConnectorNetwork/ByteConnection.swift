@@ -80,7 +80,9 @@ public final class ByteConnection: Sendable {
     public func startTLS(_ tls: NIOSSLContext) async throws(ConnectionFailure) {
         do {
             try await channel.eventLoop.submit { [self] in
-                guard inbox.isEmpty else { throw ConnectionFailure("the server sent unencrypted data") }
+                guard inbox.isEmpty else {
+                    throw ConnectionFailure("the server sent unencrypted data")
+                }
                 try channel.pipeline.syncOperations.addHandler(
                     try NIOSSLClientHandler(context: tls, asking: address.host), position: .first)
             }.get()

@@ -1,6 +1,7 @@
 import ConnectWorkerCore
 import KafkaConfig
 import KafkaSecurity
+import MartletConnect
 
 /// The config of the JDBC sink connectors.
 struct JDBCSinkSettings: ConnectorSettings {
@@ -119,7 +120,7 @@ struct JDBCSinkSettings: ConnectorSettings {
 
     /// - Throws: `JDBCError` for an unknown time zone.
     func zones() throws(JDBCError) -> SQLText.Zones {
-        guard let zone = DatabaseZone(zoneName) else {
+        guard let zone = TimeZoneOffsets(zoneName) else {
             throw JDBCError(
                 "unknown time zone '\(zoneName)': give a name such as Europe/Berlin or +01:00",
                 key: CodingKeys.zoneName.rawValue)

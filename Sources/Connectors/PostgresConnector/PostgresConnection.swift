@@ -71,7 +71,9 @@ final class PostgresConnection: Sendable {
         }
     }
 
-    private static func negotiateTLS(_ socket: ByteConnection, _ address: PostgresAddress) async throws {
+    private static func negotiateTLS(_ socket: ByteConnection, _ address: PostgresAddress)
+        async throws
+    {
         socket.write(ClientMessage.tlsRequest)
         let response = try await socket.read()
         // Bytes after the one-byte response could only be injected by an attacker posing as the
@@ -225,7 +227,8 @@ extension PostgresError {
         self =
             failure.isUntrusted
             ? .login(
-                "cannot verify the server's certificate; check sslrootcert and the host: \(failure)")
+                "cannot verify the server's certificate; check sslrootcert and the host: \(failure)"
+            )
             : .disconnected(failure.description)
     }
 }

@@ -1,10 +1,11 @@
 import ConnectCore
+import MartletConnect
 
 /// Maps Connect values to PostgreSQL's text format, and schemas to column types.
 enum SQLText {
     /// The time zone in which dates and times are written.
     struct Zones: Sendable {
-        let zone: DatabaseZone
+        let zone: TimeZoneOffsets
         /// False writes dates in UTC.
         let appliesToDates: Bool
     }
@@ -66,7 +67,7 @@ enum SQLText {
     /// The local time with its offset, which columns without a time zone ignore.
     private static func time(_ moment: Int64, _ schema: ConnectSchema, _ zones: Zones) -> String {
         let isUTC = schema.logicalType == .date && !zones.appliesToDates
-        let offset = isUTC ? 0 : zones.zone.local(moment &* 1000).offset
+        let offset = isUTC ? 0 : zones.zone.local(microseconds: moment &* 1000).offset
         let milliseconds = moment &+ offset / 1000
         let offsetText =
             offset == 0

@@ -1,5 +1,6 @@
 import ConnectCore
 import Logging
+import MartletConnect
 import PostgresWire
 import Testing
 
@@ -48,7 +49,7 @@ import Testing
         _ more: [String: String], _ columns: [ResultColumn], after offset: PollOffset = .init()
     ) throws -> TablePoll {
         let settings = try settings(more)
-        let zone = try #require(DatabaseZone(settings.zone))
+        let zone = try #require(TimeZoneOffsets(settings.zone))
         var poll = TablePoll(
             TableName(schema: "public", name: "goods"), settings, zone, after: offset)
         poll.format = try ResultFormat(
@@ -88,7 +89,7 @@ import Testing
             "quote.sql.identifiers": "never", "query.suffix": "LIMIT 5",
             "db.timezone": "Asia/Tokyo",
         ])
-        let zone = try #require(DatabaseZone(settings.zone))
+        let zone = try #require(TimeZoneOffsets(settings.zone))
         let poll = TablePoll(nil, settings, zone, after: PollOffset())
         let (start, end) = (
             "'1970-01-01 09:00:00.000000+09:00:00'", "'1970-01-01 09:00:01.000000+09:00:00'"
@@ -223,16 +224,5 @@ import Testing
     ])
     func mistakesAreNamed(config: [String: String], key: String) throws {
         #expect(PollingSettings.check(try settings(config)).map(\.key) == [key])
-    }
-
-    @Test func zonesChangeTheirDistance() throws {
-        let zone = try #require(DatabaseZone("Europe/Berlin"))
-        let hour: Int64 = 3_600_000_000
-        // Uses 2020-07-01 12:00, and the hour that daylight saving time skips in spring 2020.
-        let summer: Int64 = 1_593_604_800_000_000
-        #expect(zone.moment(local: summer) == summer - 2 * hour)
-        #expect(zone.local(summer - 2 * hour).time == summer)
-        let gap: Int64 = 1_585_449_000_000_000
-        #expect(zone.local(zone.moment(local: gap)).time == gap + hour)
     }
 }

@@ -55,7 +55,8 @@ import Testing
         var count = SchemaBuilder(SchemaType.int32)
         count.defaultValue = .int32(7)
         let schema = ConnectSchema.struct(["ref": reference, "count": try count.build()])
-        let value = ConnectStruct(schema, [.struct(ConnectStruct(reference, [.null, "a"])), .null])
+        let value = ConnectStruct(
+            schema, [.struct(ConnectStruct(reference, [.null, "a"])), .null])
         let (header, bytes) = try write(.struct(value), schema)
         #expect(header.contains(#"{"name":"ref","type":["null","int","string"],"default":null}"#))
         #expect(header.contains(#""connect.default":7},"default":7}"#))

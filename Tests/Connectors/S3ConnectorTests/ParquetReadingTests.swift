@@ -28,7 +28,8 @@ import Testing
     private func file(_ count: Int64, _ codec: ParquetCodec = .none) throws -> [UInt8] {
         let layout = try ParquetLayout(Self.bird)
         // Uses small row groups, so that a file has several.
-        var writer = ParquetWriter(layout, codec, createdBy: "test", avroSchema: nil, groupSize: 4000)
+        var writer = ParquetWriter(
+            layout, codec, createdBy: "test", avroSchema: nil, groupSize: 4000)
         var bytes = ParquetWriter.magic
         for number in 0..<count {
             let row = try #require(value(number).struct)

@@ -36,7 +36,8 @@ import Testing
             let text = String(repeating: "9", count: digits)
             let number = ConnectDecimal(text) ?? ConnectDecimal(0)
             #expect(number.description == text)
-            _ = try ParquetRow(ConnectStruct(schema, [.decimal(number)]), schema, ParquetLayout(schema))
+            _ = try ParquetRow(
+                ConnectStruct(schema, [.decimal(number)]), schema, ParquetLayout(schema))
         }
         try row(38)
         #expect(throws: DataError.self) { try row(39) }

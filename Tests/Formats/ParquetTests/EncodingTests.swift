@@ -22,7 +22,8 @@ import Testing
     @Test func decodesHybridAndDeltaEncodings() throws {
         for (numbers, width) in [([UInt32](0..<8), 3), ([4, 4, 4, 4, 4, 4, 4, 4, 4, 1, 300], 9)] {
             var cursor = ByteCursor(RLEBitPacking.encode(numbers, width: width), origin: 0)
-            #expect(try RLEBitPacking.decode(&cursor, width: width, count: numbers.count) == numbers)
+            #expect(
+                try RLEBitPacking.decode(&cursor, width: width, count: numbers.count) == numbers)
         }
         // Encodes 7, 5, 3, 1, 2, 3, 4, 5 in blocks of 8 with one miniblock, a minimum delta of -2
         // and two bits per delta.

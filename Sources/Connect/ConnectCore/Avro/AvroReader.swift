@@ -281,7 +281,8 @@ package struct AvroReader: Sendable {
 
         func expectEnd(at end: Int) throws(DataError) {
             guard reader.position < end else { return }
-            throw DataError("invalid Avro data: \(end - reader.position) bytes remain after the value")
+            throw DataError(
+                "invalid Avro data: \(end - reader.position) bytes remain after the value")
         }
 
         mutating func text() throws(DataError) -> String {

@@ -30,7 +30,8 @@ package enum AvroWriter {
         case .date(let milliseconds):
             let number = try schema.logicalType?.number(ofDate: milliseconds)
             bytes.append(zigZag: number ?? milliseconds)
-        case .array(let elements) where schema.type == .array: try write(elements, schema, to: &bytes)
+        case .array(let elements) where schema.type == .array:
+            try write(elements, schema, to: &bytes)
         case .map(let map) where schema.type == .map: try write(map, schema, to: &bytes)
         case .struct(let fields) where schema.type == .struct: try write(fields, schema, to: &bytes)
         default: throw mismatch(value, schema)

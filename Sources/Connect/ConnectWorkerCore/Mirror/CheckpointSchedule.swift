@@ -14,7 +14,9 @@ package struct CheckpointSchedule: Sendable {
 
     /// The job that is due first. At a tie, checkpoints go first, because a sync commits them.
     package var next: (job: Job, due: Duration) {
-        guard let syncs, syncs.due < checkpoints.due else { return (.emitCheckpoints, checkpoints.due) }
+        guard let syncs, syncs.due < checkpoints.due else {
+            return (.emitCheckpoints, checkpoints.due)
+        }
         return (.syncGroupOffsets, syncs.due)
     }
 

@@ -29,7 +29,8 @@ struct MirrorCheckpoints: SourceConnector {
             schedule = Mutex(
                 CheckpointSchedule(
                     checkpointInterval: .interval(seconds: settings.checkpointSeconds),
-                    syncInterval: syncsGroups ? .interval(seconds: settings.syncGroupsSeconds) : nil))
+                    syncInterval: syncsGroups ? .interval(seconds: settings.syncGroupsSeconds) : nil
+                ))
         }
     }
 

@@ -1,4 +1,5 @@
 import ConnectCore
+import MartletConnect
 
 /// The read position in a table, stored with the same field names as in the JDBC connectors.
 struct PollOffset: Sendable, Equatable {
@@ -49,12 +50,4 @@ struct PollOffset: Sendable, Equatable {
     }
 
     static let queryPartition: ConnectMap = ["query": "query"]
-}
-
-extension Int64 {
-    /// Rounds down to a multiple of `step`.
-    func roundedDown(to step: Int64) -> Int64 {
-        let rest = self % step
-        return self - (rest < 0 ? rest + step : rest)
-    }
 }

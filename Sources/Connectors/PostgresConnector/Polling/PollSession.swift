@@ -1,16 +1,17 @@
 import Logging
+import MartletConnect
 import PostgresWire
 
 /// A polling source's connection and its cached type catalog.
 struct PollSession {
     let connection: PostgresConnection
     let settings: PollingSettings
-    let zone: DatabaseZone
+    let zone: TimeZoneOffsets
     private(set) var types: PostgresTypes
     /// Whether the current result's columns have yet to be inspected.
     private var isNew = false
 
-    init(_ settings: PollingSettings, _ zone: DatabaseZone) async throws {
+    init(_ settings: PollingSettings, _ zone: TimeZoneOffsets) async throws {
         self.settings = settings
         self.zone = zone
         connection = try await PostgresConnection.open(settings.address())

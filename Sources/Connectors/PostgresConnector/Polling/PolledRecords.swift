@@ -7,7 +7,7 @@ import PostgresWire
 /// Polls each table repeatedly and returns its new rows as records.
 struct PolledRecords: AsyncSequence {
     let settings: PollingSettings
-    let zone: DatabaseZone
+    let zone: TimeZoneOffsets
     let polls: [TablePoll]
     let log: Logger
 

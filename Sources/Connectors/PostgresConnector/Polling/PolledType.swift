@@ -1,4 +1,5 @@
 import ConnectCore
+import MartletConnect
 import PostgresWire
 
 /// Maps a column's values as the JDBC source connectors do through PostgreSQL's JDBC driver.
@@ -18,7 +19,7 @@ struct PolledType {
     /// Returns nil for a type that those connectors omit.
     init?(
         _ column: ResultColumn, _ types: PostgresTypes, _ settings: PollingSettings,
-        _ zone: DatabaseZone
+        _ zone: TimeZoneOffsets
     ) {
         guard let (entry, modifier) = types.resolve(column.type, column.modifier),
             entry.element == 0
@@ -41,14 +42,17 @@ struct PolledType {
             self = .text
         case "bytea": self.init(.bytes) { .bytes(ColumnText.bytes($0)) }
         case "date": self.init(.date) { .date(days: ColumnType.days($0)) }
-        case "time": self.init(.time) { Self.ofDay(zone.moment(local: ColumnType.ofDay($0))) }
+        case "time":
+            self.init(.time) { Self.ofDay(zone.instant(localMicroseconds: ColumnType.ofDay($0))) }
         case "timetz":
             self.init(.time) {
                 var reader = TimeText($0)
                 return Self.ofDay(reader.time() - reader.zone())
             }
         case "timestamp":
-            self = .time(settings.granularity, zone) { zone.moment(local: ColumnType.moment($0)) }
+            self = .time(settings.granularity, zone) {
+                zone.instant(localMicroseconds: ColumnType.moment($0))
+            }
         case "timestamptz": self = .time(settings.granularity, zone) { ColumnType.moment($0) }
         default: return nil
         }
@@ -146,13 +150,13 @@ struct PolledType {
 
     /// - Parameter moment: parses a value to µs since 1970.
     private static func time(
-        _ form: PollingSettings.Times, _ zone: DatabaseZone,
+        _ form: PollingSettings.Times, _ zone: TimeZoneOffsets,
         _ moment: @escaping @Sendable (ArraySlice<UInt8>) -> Int64
     ) -> PolledType {
         func iso(_ zeros: String) -> PolledType {
             PolledType(.string) { text in
-                let local = zone.local(moment(text)).time
-                return .string(DatabaseZone.text(local, separator: "T", digits: 6) + zeros)
+                let local = zone.local(microseconds: moment(text)).time
+                return .string(TimeZoneOffsets.text(local, separator: "T", digits: 6) + zeros)
             }
         }
         switch form {

@@ -2,6 +2,7 @@ import ConnectWorkerCore
 import KafkaConfig
 import KafkaSecurity
 import KafkaText
+import MartletConnect
 
 /// The config of the JDBC source connectors.
 struct PollingSettings: ConnectorSettings {
@@ -251,7 +252,7 @@ extension PollingSettings {
             .tablesExclude, when: !settings.tables.isEmpty && !settings.tablesExclude.isEmpty,
             "Set table.whitelist or table.blacklist, not both")
         refuse(
-            .zone, when: DatabaseZone(settings.zone) == nil,
+            .zone, when: TimeZoneOffsets(settings.zone) == nil,
             "There is no time zone '\(settings.zone)': give a name such as Europe/Berlin or +01:00")
         for type in settings.types where !TableSearch.knows(type) {
             errors.append(

@@ -16,7 +16,7 @@ struct PollingSource<Name: ClassName>: SourceConnector {
     static var className: String { Name.text }
 
     private let settings: PollingSettings
-    private let zone: DatabaseZone
+    private let zone: TimeZoneOffsets
     private let task: TaskContext
     /// The initial offset for tables without a stored one.
     private let start: PollOffset
@@ -24,7 +24,7 @@ struct PollingSource<Name: ClassName>: SourceConnector {
     init(_ settings: PollingSettings, _ task: TaskContext) async throws {
         try requireValidConfig(Self.check(settings))
         try settings.address().warnOfIgnoredOptions(task.log)
-        guard let zone = DatabaseZone(settings.zone) else {
+        guard let zone = TimeZoneOffsets(settings.zone) else {
             throw RunFailure("db.timezone: there is no time zone '\(settings.zone)'")
         }
         self.settings = settings

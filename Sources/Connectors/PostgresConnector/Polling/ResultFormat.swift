@@ -1,5 +1,6 @@
 import ConnectCore
 import Logging
+import MartletConnect
 import PostgresWire
 
 /// Converts the rows of a query result to record values.
@@ -19,7 +20,7 @@ struct ResultFormat {
     /// - Parameter name: the table name, used as the schema name; nil for a query.
     init(
         _ name: String?, _ columns: [ResultColumn], required: [Bool], _ types: PostgresTypes,
-        _ settings: PollingSettings, _ zone: DatabaseZone, _ log: Logger
+        _ settings: PollingSettings, _ zone: TimeZoneOffsets, _ log: Logger
     ) throws(DataError) {
         self.columns = columns
         self.required = required

@@ -11,7 +11,7 @@ struct TablePoll {
     let topic: String
     private let partition: ConnectMap
     private let settings: PollingSettings
-    private let zone: DatabaseZone
+    private let zone: TimeZoneOffsets
     /// The offset that covers all rows emitted so far.
     private(set) var offset: PollOffset
     var columns: TrackedColumns?
@@ -26,7 +26,7 @@ struct TablePoll {
     private var mode: PollingSettings.Mode { settings.mode }
 
     init(
-        _ table: TableName?, _ settings: PollingSettings, _ zone: DatabaseZone,
+        _ table: TableName?, _ settings: PollingSettings, _ zone: TimeZoneOffsets,
         after offset: PollOffset
     ) {
         self.table = table
@@ -140,7 +140,7 @@ struct TablePoll {
     private func moment(_ value: RowText.Value, _ column: ResultColumn) -> Int64? {
         guard case .text(let text) = value else { return nil }
         let time = ColumnType.moment(text)
-        return column.type == Self.zonedType ? time : zone.moment(local: time)
+        return column.type == Self.zonedType ? time : zone.instant(localMicroseconds: time)
     }
     /// The oid of `timestamptz`.
     private static let zonedType: UInt32 = 1184

@@ -1,5 +1,6 @@
 import ConnectCore
 import ConnectWorkerCore
+import MartletConnect
 import PostgresWire
 
 /// A chunk of a table's rows, read between two watermarks in the WAL.
@@ -77,7 +78,7 @@ actor ChunkReader {
 
     private static var time: String {
         let now = WallClock.microseconds
-        return DatabaseZone.text(now, separator: "T", digits: 6) + "Z"
+        return TimeZoneOffsets.text(now, separator: "T", digits: 6) + "Z"
     }
 
     private func mark(

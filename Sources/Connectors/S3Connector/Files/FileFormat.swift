@@ -81,7 +81,8 @@ struct FileFormat {
         guard let schema = record.value.schema else { return (PackedBody(packing), []) }
         if kind == .parquet {
             let writer = ParquetWriter(
-                try layout(of: schema), codec, createdBy: "martlet version \(ConnectVersion.kafka)", avroSchema: Self.avroText(of: schema),
+                try layout(of: schema), codec, createdBy: "martlet version \(ConnectVersion.kafka)",
+                avroSchema: Self.avroText(of: schema),
                 groupSize: groupSize)
             return (ParquetBody(writer), ParquetWriter.magic)
         }

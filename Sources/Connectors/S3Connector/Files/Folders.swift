@@ -107,7 +107,7 @@ struct Folders {
             }
             return names.joined(separator: delimiter)
         case .time(let duration, let path):
-            return path.text(offsets.local(time).roundedDown(to: duration))
+            return path.text(offsets.local(milliseconds: time).roundedDown(to: duration))
         }
     }
 }

@@ -32,7 +32,7 @@ struct Rotation {
         /// Returns the next scheduled rotation time. The schedule restarts each midnight.
         mutating func nextScheduled(after now: Int64) -> Int64? {
             guard let schedule else { return nil }
-            let local = offsets.local(now)
+            let local = offsets.local(milliseconds: now)
             let midnight = local.roundedDown(to: 86_400_000)
             let passed = (local - midnight) / schedule + 1
             return now + midnight + min(passed * schedule, 86_400_000) - local

@@ -18,7 +18,9 @@ extension ParquetLayout {
 extension ParquetRow {
     /// - Parameter layout: the layout of `schema`.
     /// - Throws: `DataError` for a value that does not match its schema.
-    init(_ record: ConnectStruct, _ schema: ConnectSchema, _ layout: ParquetLayout) throws(DataError) {
+    init(_ record: ConnectStruct, _ schema: ConnectSchema, _ layout: ParquetLayout)
+        throws(DataError)
+    {
         try self.init(try schema.parquetValues(record), layout)
     }
 }
@@ -34,7 +36,9 @@ extension ConnectSchema {
     }
 
     fileprivate func parquetFields() throws(DataError) -> [ParquetType.Field] {
-        try fields.map { field throws(DataError) in .init(field.name, try field.schema.parquetType()) }
+        try fields.map { field throws(DataError) in
+            .init(field.name, try field.schema.parquetType())
+        }
     }
 
     private func parquetType() throws(DataError) -> ParquetType {

@@ -76,13 +76,16 @@ extension ParquetValue {
             }
             var map = UniqueEntries()
             for case .group(let entry) in values {
-                map.set(try entry[0].connectValue(keySchema), try entry[1].connectValue(valueSchema))
+                map.set(
+                    try entry[0].connectValue(keySchema), try entry[1].connectValue(valueSchema))
             }
             return .map(ConnectMap(uniqueEntries: map.entries))
         }
     }
 
-    private static func connectValue(_ number: Int64, _ schema: ConnectSchema) throws -> ConnectValue {
+    private static func connectValue(_ number: Int64, _ schema: ConnectSchema) throws
+        -> ConnectValue
+    {
         switch (schema.logicalType, schema.type) {
         case (.date?, _):
             let (time, overflow) = number.multipliedReportingOverflow(by: 86_400_000)

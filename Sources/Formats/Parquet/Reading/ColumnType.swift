@@ -42,7 +42,8 @@ struct ColumnType {
                 }
             switch kind {
             case 1 where isText, 4 where isText, 12 where isText: return .text
-            case 5: return .decimal(precision: details.number(2) ?? 0, scale: details.number(1) ?? 0)
+            case 5:
+                return .decimal(precision: details.number(2) ?? 0, scale: details.number(1) ?? 0)
             case 6: return .date
             case 7: return .time(perMillisecond)
             case 8: return .timestamp(perMillisecond)

@@ -49,7 +49,8 @@ struct ParquetSchema {
     private static func group(_ fields: [Field], _ level: Level) -> ParquetNode {
         let first = fields.first?.node.columns.lowerBound ?? 0
         return ParquetNode(
-            type: .group(fields.map { .init($0.name, $0.node.type) }), kind: .group(fields.map(\.node)),
+            type: .group(fields.map { .init($0.name, $0.node.type) }),
+            kind: .group(fields.map(\.node)),
             columns: first..<(fields.last?.node.columns.upperBound ?? first),
             definition: level.definition, repetition: level.repetition)
     }
@@ -97,7 +98,8 @@ struct ParquetSchema {
             }
         }
 
-        private static func makeList(_ element: ParquetNode, _ definition: Int, _ repetition: Int) -> ParquetNode
+        private static func makeList(_ element: ParquetNode, _ definition: Int, _ repetition: Int)
+            -> ParquetNode
         {
             ParquetNode(
                 type: .list(element.type), kind: .list(element), columns: element.columns,

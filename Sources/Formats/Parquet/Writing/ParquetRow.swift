@@ -26,7 +26,8 @@ package struct ParquetRow {
         _ layout: ParquetLayout
     ) throws(DataError) {
         guard values.count == fields.count else {
-            throw DataError("a struct has \(values.count) fields, but its schema has \(fields.count)")
+            throw DataError(
+                "a struct has \(values.count) fields, but its schema has \(fields.count)")
         }
         for (value, node) in zip(values, fields) { try add(value, node, repetition, layout) }
     }
