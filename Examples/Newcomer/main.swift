@@ -1,8 +1,8 @@
 import MartletClient
 
 let producer = try Producer(bootstrap: "localhost:9092")
-let place = try await producer.send("hello, bird", to: "greetings")
-print("written to partition \(place.partition)")
+let written = try await producer.send("hello, bird", to: "greetings")
+print("written to partition \(written.partition)")
 try await producer.close()
 
 let consumer = try Consumer(bootstrap: "localhost:9092") { $0.offsetReset = .earliest }
