@@ -260,7 +260,7 @@ let programs: [Target] = [
 let testTargets: [Target] = [
     support("TestSupport", []),
     support("ToolTestSupport", ["KafkaProtocol", "KafkaWire", "ToolSupport"]),
-    tests("Base/KafkaText", ["KafkaText"]),
+    tests("Base/KafkaText", ["KafkaText"], data: ["Golden"]),
     tests("Base/KafkaWire", ["KafkaWire"]),
     tests("Base/ProcessSignals", ["ProcessSignals"]),
     tests("Wire/KafkaConfig", ["KafkaConfig", "KafkaText"]),

@@ -206,20 +206,21 @@ private struct AllowedPaths {
 /// `allowlist.pattern`: a regular expression that an environment variable's whole name must match.
 private struct AllowedVariables {
     static let parameter = "allowlist.pattern"
-    private var pattern: Regex<AnyRegexOutput>?
+    private var pattern: JavaBacktrackingPattern?
 
     /// - Throws: `ConfigError` for an invalid regular expression.
     init(_ text: String?, _ name: String) throws(ConfigError) {
         guard let text else { return }
         do {
-            pattern = try Regex(text)
+            pattern = try JavaBacktrackingPattern(text)
         } catch {
-            throw .invalidValue(name: name, value: text, reason: "Not a regular expression")
+            throw .invalidValue(
+                name: name, value: text, reason: "Invalid regular expression: \(error)")
         }
     }
 
     func contains(_ variable: String) -> Bool {
         guard let pattern else { return true }
-        return (try? pattern.wholeMatch(in: variable)) != nil
+        return pattern.matches(variable) == true
     }
 }

@@ -12,30 +12,46 @@ struct BacktrackingSearch {
 
     private let program: PatternProgram
     private let input: PatternInput
+    private let dialect: PatternDialect
     private var registers: [Int]
     private var stack: [Entry] = []
 
-    init(_ program: PatternProgram, _ input: PatternInput) {
+    init(_ program: PatternProgram, _ input: PatternInput, dialect: PatternDialect) {
         self.program = program
         self.input = input
+        self.dialect = dialect
         registers = Array(repeating: -1, count: program.registerCount)
     }
 
-    /// Returns whether the pattern matches. The result is meaningless once the work is exhausted.
-    mutating func run() -> Bool {
-        for position in 0...input.scalars.count where input.work >= 0 {
-            if match(program.start, at: position, isBackward: false) != nil { return true }
+    /// Returns the registers of the first match at or after `start`; group 0 is the match itself.
+    /// The result is meaningless once the work is exhausted.
+    mutating func find(from start: Int) -> [Int]? {
+        for position in start...input.scalars.count where input.work >= 0 {
+            guard let end = match(program.start, at: position, isBackward: false) else { continue }
+            var found = registers
+            (found[0], found[1]) = (position, end)
+            // Resets the registers for the next search.
+            _ = backtrack(to: 0)
+            return found
         }
-        return false
+        return nil
+    }
+
+    /// Returns whether the whole input matches. The result is meaningless once the work is
+    /// exhausted.
+    mutating func matchesWhole() -> Bool {
+        match(program.start, at: 0, isBackward: false, mustEndAt: input.scalars.count) != nil
     }
 
     /// Runs the program from an instruction. Returns the position at which the match ends.
-    private mutating func match(_ start: Int, at position: Int, isBackward: Bool) -> Int? {
+    private mutating func match(
+        _ start: Int, at position: Int, isBackward: Bool, mustEndAt end: Int? = nil
+    ) -> Int? {
         let base = stack.count
         var index = start
         var position = position
         while input.work >= 0 {
-            if index == 0 {
+            if index == 0, end == nil || position == end {
                 discardAlternatives(from: base)
                 return position
             }
@@ -55,13 +71,15 @@ struct BacktrackingSearch {
     /// Executes one instruction. Returns the next one, or nil if this path fails.
     private mutating func execute(_ index: Int, at position: inout Int, isBackward: Bool) -> Int? {
         switch program.instructions[index] {
-        case .match: return index
+        case .match: return nil
         case .take(let set, let then):
             guard input.matches(set, at: isBackward ? position - 1 : position) else { return nil }
             position += isBackward ? -1 : 1
             return then
         case .require(let assertion, let then):
             return input.satisfies(assertion, at: position) ? then : nil
+        case .anchor(let anchor, let then):
+            return anchor.holds(in: input, at: position) ? then : nil
         case .either(let first, let second):
             stack.append(.resume(instruction: Int32(second), position: position))
             return first
@@ -83,12 +101,14 @@ struct BacktrackingSearch {
         }
     }
 
-    /// Consumes the characters that a group captured; none if the group has not matched.
+    /// Consumes the characters that a group captured. A group that has not matched fails in Java
+    /// and is empty in ECMA-262.
     private func consume(
         _ group: Int, at position: inout Int, _ ignoresCase: Bool, _ isBackward: Bool
     ) -> Bool {
+        guard group <= program.groupCount else { return false }
         let (first, second) = (registers[2 * group], registers[2 * group + 1])
-        guard first >= 0, second >= 0 else { return true }
+        guard first >= 0, second >= 0 else { return !dialect.isJava }
         let count = abs(second - first)
         let start = isBackward ? position - count : position
         guard start >= 0, start + count <= input.scalars.count else { return false }

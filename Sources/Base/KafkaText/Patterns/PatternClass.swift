@@ -5,6 +5,7 @@ package struct PatternClass: Sendable {
         case range(ClosedRange<UInt32>)
         /// An index into `PatternParser.properties`.
         case property(Int)
+        case matching(@Sendable (Unicode.Scalar) -> Bool)
         case excluding([Term])
         case ignoringCase([Term])
     }
@@ -43,6 +44,12 @@ package struct PatternClass: Sendable {
         for byte in 0..<UInt8(128) where isMember(Unicode.Scalar(byte)) {
             insert(UInt32(byte)...UInt32(byte))
         }
+    }
+
+    /// Creates the set of all characters for which `isMember` holds.
+    init(allWhere isMember: @escaping @Sendable (Unicode.Scalar) -> Bool) {
+        self.init(where: isMember)
+        terms = [.matching(isMember)]
     }
 
     /// Returns whether the set has an ASCII character.
@@ -89,12 +96,18 @@ package struct PatternClass: Sendable {
         return result
     }
 
-    /// The set with both cases of each of its letters.
-    var foldingCase: PatternClass {
+    /// The set with both cases of each of its ASCII letters.
+    var foldingASCIICase: PatternClass {
         // `A` to `Z` are bits 1 to 26 of `high`, and `a` to `z` are 32 bits above them.
         let letters = (high | high >> 32) & 0x07ff_fffe
         var result = self
         result.high |= letters | letters << 32
+        return result
+    }
+
+    /// The set with both cases of each of its letters.
+    var foldingCase: PatternClass {
+        var result = foldingASCIICase
         if !terms.isEmpty { result.terms = [.ignoringCase(terms)] }
         return result
     }

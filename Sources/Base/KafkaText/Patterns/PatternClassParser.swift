@@ -3,6 +3,7 @@ extension PatternParser {
     /// Reads one character, plain or escaped, and returns its value.
     mutating func character() throws(PatternSyntaxError) -> UInt32 {
         if dialect == .ecma, let value = try scanner.takeECMAEscape() { return value }
+        if dialect.isJava, let value = try scanner.takeJavaEscape() { return value }
         return try scanner.takeCharacter().value
     }
 
@@ -11,6 +12,7 @@ extension PatternParser {
         var set = PatternClass()
         set.insert(value...value)
         guard flags.ignoresCase else { return set }
+        if dialect.isJava { return cased(set) }
         // The two characters beyond ASCII that equal an ASCII letter but for their case.
         if value == 0x212A { set.insert(0x6B...0x6B) }
         if value == 0x17F { set.insert(0x73...0x73) }
@@ -19,6 +21,7 @@ extension PatternParser {
 
     /// Parses a class in brackets, after its `[`.
     mutating func bracketed() throws(PatternSyntaxError) -> PatternClass {
+        if dialect.isJava { return try javaBracketed() }
         let isInverted = scanner.skip("^")
         var set = PatternClass()
         var required: PatternClass?
@@ -67,6 +70,7 @@ extension PatternParser {
     /// Parses an escaped class such as `\d` or `\pL`, if one is next.
     mutating func namedClass() throws(PatternSyntaxError) -> PatternClass? {
         guard scanner.peek == "\\" else { return nil }
+        if dialect.isJava { return try javaNamedClass() }
         for (name, set) in dialect == .re2 ? Self.re2Classes : Self.ecmaClasses
         where scanner.skip(name) { return set }
         let isInverted = scanner.skip("\\P")

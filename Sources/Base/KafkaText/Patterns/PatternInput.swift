@@ -4,6 +4,8 @@ final class PatternInput {
     let scalars: [Unicode.Scalar]
     /// Remaining instructions. The search stops once this is negative.
     var work: Int
+    /// The position at which `\G` matches.
+    var previousMatchEnd = 0
     private let properties: UnicodeProperties
 
     init(_ text: String, _ properties: UnicodeProperties, work: Int) {
@@ -11,6 +13,9 @@ final class PatternInput {
         self.properties = properties
         self.work = work
     }
+
+    /// Returns a part of the input.
+    func text(_ range: Range<Int>) -> String { String(String.UnicodeScalarView(scalars[range])) }
 
     /// Returns whether there is a character at `position` and the set contains it.
     func matches(_ set: PatternClass, at position: Int) -> Bool {
@@ -48,6 +53,7 @@ final class PatternInput {
             case .property(let index):
                 work -= UnicodeProperties.lookupCost
                 return properties.contains(scalar, index)
+            case .matching(let isMember): return isMember(scalar)
             case .excluding(let terms): return !contains(scalar, terms)
             case .ignoringCase(let terms): return cases(of: scalar).contains { contains($0, terms) }
             }

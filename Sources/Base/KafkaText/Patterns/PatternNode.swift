@@ -2,6 +2,7 @@
 package indirect enum PatternNode {
     case characters(PatternClass)
     case assertion(PatternAssertion)
+    case anchor(JavaAnchor)
     case sequence([PatternNode])
     case choice([PatternNode])
     case repeated(PatternNode, min: Int, max: Int?, isLazy: Bool)
@@ -25,6 +26,12 @@ package enum PatternDialect: Sendable {
     /// ECMA-262, which JSON Schema specifies, with the Java extensions that schemas written for
     /// Confluent's registry use: inline flags, atomic groups, possessive repetition and `&&[…]`.
     case ecma
+    /// `java.util.regex`.
+    case java
+    /// `java.util.regex` up to Java 18, in which `\b` treats all Unicode letters as word characters.
+    case java17
+
+    var isJava: Bool { self == .java || self == .java17 }
 }
 
 /// A regular expression is invalid or exceeds a size limit.
@@ -36,4 +43,7 @@ package struct PatternSyntaxError: Error, Equatable, Sendable {
 
     /// The compiled pattern would exceed its size limit.
     package static let tooLarge = PatternSyntaxError("expression too large")
+    /// In Java, a `{` must start a repetition count.
+    package static let unbalancedBrace = PatternSyntaxError(
+        "'{' does not start a valid repetition count; write a literal brace as \\{")
 }

@@ -11,6 +11,10 @@ package struct PatternParser {
         var dotIsAll = false
         var isMultiline = false
         var allowsComments = false
+        /// Java's `d`, `u` and `U`.
+        var hasUnixLines = false
+        var hasUnicodeCase = false
+        var hasUnicodeClasses = false
     }
 
     let dialect: PatternDialect
@@ -22,8 +26,9 @@ package struct PatternParser {
     private(set) var groupCount = 0
     /// Whether the pattern has lookaround, backreferences or atomic groups.
     private(set) var needsBacktracking = false
-    private var highestBackreference = 0
-    private var groupNumbers: UTF8Dictionary<Int> = [:]
+    /// The highest group number that a backreference names, or 0.
+    private(set) var highestBackreference = 0
+    private(set) var groupNumbers: UTF8Dictionary<Int> = [:]
 
     /// Creates a parser for `text`.
     package init(_ text: String, dialect: PatternDialect) {
@@ -35,7 +40,8 @@ package struct PatternParser {
     package mutating func parse() throws(PatternSyntaxError) -> PatternNode {
         let node = try choice()
         guard scanner.isAtEnd else { throw PatternSyntaxError("unexpected )") }
-        guard highestBackreference <= groupCount else {
+        // In Java, a reference to a group that does not exist is valid but never matches.
+        guard highestBackreference <= groupCount || dialect.isJava else {
             throw PatternSyntaxError("invalid backreference")
         }
         return node
@@ -44,7 +50,8 @@ package struct PatternParser {
     /// Counts one more level of nesting. The caller decrements `nesting` afterward.
     mutating func nest() throws(PatternSyntaxError) {
         nesting += 1
-        guard nesting <= Self.maxNesting else {
+        // The whole pattern is the first level, which Java's limit does not count.
+        guard nesting <= (dialect.isJava ? JavaPattern.maxNesting + 1 : Self.maxNesting) else {
             throw PatternSyntaxError("expression nests too deeply")
         }
     }
@@ -89,7 +96,10 @@ package struct PatternParser {
         if scanner.skip("*") { return (0, nil) }
         if scanner.skip("+") { return (1, nil) }
         if scanner.skip("?") { return (0, 1) }
-        guard let bounds = scanner.takeBounds() else { return nil }
+        guard let bounds = scanner.takeBounds() else {
+            if dialect.isJava, scanner.peek == "{" { throw .unbalancedBrace }
+            return nil
+        }
         let limit = dialect == .re2 ? Self.maxRE2Repeat : .max
         guard bounds.min <= limit, bounds.max.map({ $0 <= limit && $0 >= bounds.min }) ?? true
         else { throw PatternSyntaxError("invalid repeat count") }
@@ -97,7 +107,7 @@ package struct PatternParser {
     }
 
     private mutating func repeated(_ node: PatternNode, _ min: Int, _ max: Int?) -> PatternNode {
-        guard dialect == .ecma, scanner.skip("+") else {
+        guard dialect != .re2, scanner.skip("+") else {
             return .repeated(node, min: min, max: max, isLazy: scanner.skip("?"))
         }
         needsBacktracking = true
@@ -109,9 +119,11 @@ package struct PatternParser {
         if scanner.skip("(") { return try group() }
         if scanner.skip("[") { return .characters(try bracketed()) }
         if scanner.skip(".") {
-            let excluded = dialect == .re2 ? PatternClass.newline : .lineTerminator
+            let excluded: PatternClass =
+                dialect.isJava ? javaLineTerminators : dialect == .re2 ? .newline : .lineTerminator
             return .characters(flags.dotIsAll ? .all : excluded.inverted)
         }
+        if dialect.isJava, let anchor = javaAnchor() { return .anchor(anchor) }
         if scanner.skip("^") { return .assertion(flags.isMultiline ? .lineStart : .start) }
         if scanner.skip("$") { return .assertion(flags.isMultiline ? .lineEnd : .end) }
         if scanner.peek == "\\", let node = try escape() { return node }
@@ -125,10 +137,11 @@ package struct PatternParser {
         if scanner.skip("\\b") { return .assertion(.wordBoundary) }
         if scanner.skip("\\B") { return .assertion(.noWordBoundary) }
         if let named = try namedClass() { return .characters(named) }
-        guard dialect == .ecma else { return nil }
+        guard dialect != .re2 else { return nil }
         if scanner.skip("\\R") {
             let pair = "\r\n".unicodeScalars.map { PatternNode.characters(literal($0.value)) }
-            return .choice([.sequence(pair), .characters(.lineTerminator)])
+            let single: PatternClass = dialect.isJava ? .verticalSpace : .lineTerminator
+            return .choice([.sequence(pair), .characters(single)])
         }
         if scanner.skip("\\Z") {
             needsBacktracking = true
@@ -136,9 +149,12 @@ package struct PatternParser {
             return .lookaround(
                 .sequence([newline, .assertion(.end)]), isBehind: false, isNegated: false)
         }
-        var number = scanner.takeBackreference()
+        var number =
+            dialect.isJava
+            ? scanner.takeJavaBackreference(groupCount: groupCount) : scanner.takeBackreference()
         if number == nil, scanner.skip("\\k") {
-            number = try scanner.takeGroupName().flatMap { groupNumbers[$0] } ?? .max
+            number = try scanner.takeGroupName().flatMap { groupNumbers[$0] }
+            if number == nil { throw PatternSyntaxError("invalid backreference") }
         }
         guard let number else { return nil }
         needsBacktracking = true
@@ -150,13 +166,20 @@ package struct PatternParser {
 
     private mutating func group() throws(PatternSyntaxError) -> PatternNode? {
         let outer = flags
-        if dialect == .ecma, let wrap = backtrackingGroup() {
+        if dialect != .re2, let wrap = backtrackingGroup() {
             needsBacktracking = true
             return wrap(try groupBody(restoring: outer))
+        }
+        if dialect == .java17, scanner.isAt("?P") {
+            throw PatternSyntaxError("invalid named capture")
         }
         if scanner.skip("?") {
             guard let name = try scanner.takeGroupName() else {
                 return try switchFlags() ? try groupBody(restoring: outer) : nil
+            }
+            let isAlphanumeric = name.first?.isLetter == true && !name.contains("_")
+            guard isAlphanumeric || dialect != .java17 else {
+                throw PatternSyntaxError("invalid named capture")
             }
             guard groupNumbers.updateValue(groupCount + 1, forKey: name) == nil else {
                 throw PatternSyntaxError("duplicate capture group name")
@@ -197,7 +220,10 @@ package struct PatternParser {
             case "i": flags.ignoresCase = isOn
             case "s": flags.dotIsAll = isOn
             case "m": flags.isMultiline = isOn
-            case "x" where dialect == .ecma: flags.allowsComments = isOn
+            case "x" where dialect != .re2: flags.allowsComments = isOn
+            case "d" where dialect.isJava: flags.hasUnixLines = isOn
+            case "u" where dialect.isJava: flags.hasUnicodeCase = isOn
+            case "U" where dialect.isJava: flags.hasUnicodeClasses = isOn
             // Case is always compared by Unicode's rules.
             case "u" where dialect == .ecma: break
             // Swaps greedy and lazy repetition, which does not affect a match of the whole input.
@@ -207,7 +233,7 @@ package struct PatternParser {
             case ")" where isComplete: return false
             default: throw PatternSyntaxError("invalid or unsupported Perl syntax")
             }
-            isComplete = next != "-"
+            isComplete = next != "-" || dialect.isJava
         }
         throw PatternSyntaxError("missing closing )")
     }

@@ -15,6 +15,7 @@ package struct PatternProgram: Sendable {
         case backreference(Int, ignoresCase: Bool, then: Int)
         case lookaround(start: Int, isBehind: Bool, isNegated: Bool, then: Int)
         case atomic(start: Int, then: Int)
+        case anchor(JavaAnchor, then: Int)
     }
 
     /// The instructions; the first is `match`.
@@ -23,12 +24,19 @@ package struct PatternProgram: Sendable {
     package private(set) var start = 0
     /// The number of registers; 0 unless the program is for backtracking.
     private(set) var registerCount: Int
+    /// The number of capturing groups that have registers.
+    let groupCount: Int
     /// The number of nodes compiled. Bounds the time that nested repetitions of nothing would take.
     private(set) var size = 0
     private let maxSize: Int
     private let maxInputLength: Int
     /// Within a lookbehind, the input is read backward.
     private var isBackward = false
+    private let nestedWeight: Int
+    /// The amount that the next node adds to `size`.
+    private var weight = 1
+    /// The index at which the body of each lookaround and atomic group starts, by instruction.
+    private var bodyStarts: [Int: Int] = [:]
 
     /// Compiles a pattern.
     ///
@@ -36,11 +44,15 @@ package struct PatternProgram: Sendable {
     ///   - maxSize: the maximum number of nodes once repetitions are expanded.
     ///   - maxInputLength: a bound on the input. Larger repetition counts need no expansion.
     ///   - groupCount: the number of capturing groups, to compile for backtracking.
+    ///   - nestedWeight: the size of a node within a lookaround or an atomic group.
     package init(
-        _ node: PatternNode, maxSize: Int, maxInputLength: Int = .max, groupCount: Int? = nil
+        _ node: PatternNode, maxSize: Int, maxInputLength: Int = .max, groupCount: Int? = nil,
+        nestedWeight: Int = 1
     ) throws(PatternSyntaxError) {
         self.maxSize = maxSize
+        self.nestedWeight = nestedWeight
         self.maxInputLength = maxInputLength
+        self.groupCount = groupCount ?? 0
         registerCount = groupCount.map { 2 * ($0 + 1) } ?? 0
         start = try write(node, then: 0)
     }
@@ -49,11 +61,12 @@ package struct PatternProgram: Sendable {
     private mutating func write(
         _ node: PatternNode, then next: Int
     ) throws(PatternSyntaxError) -> Int {
-        size += 1
+        size += weight
         guard size <= maxSize else { throw .tooLarge }
         switch node {
         case .characters(let set): return add(.take(set, then: next))
         case .assertion(let assertion): return add(.require(assertion, then: next))
+        case .anchor(let anchor): return add(.anchor(anchor, then: next))
         case .sequence(let nodes):
             var first = next
             for node in isBackward ? nodes : nodes.reversed() {
@@ -78,15 +91,29 @@ package struct PatternProgram: Sendable {
         case .backreference(let number, let ignoresCase):
             return add(.backreference(number, ignoresCase: ignoresCase, then: next))
         case .lookaround(let node, let isBehind, let isNegated):
-            let outer = isBackward
-            isBackward = isBehind
-            let body = try write(node, then: 0)
-            isBackward = outer
+            let body = try writeNested(node, isBackward: isBehind)
             return add(
                 .lookaround(start: body, isBehind: isBehind, isNegated: isNegated, then: next))
-        case .atomic(let node): return add(.atomic(start: try write(node, then: 0), then: next))
+        case .atomic(let node):
+            return add(.atomic(start: try writeNested(node, isBackward: isBackward), then: next))
         }
     }
+
+    /// Writes the body of the lookaround or atomic group that is added next.
+    private mutating func writeNested(
+        _ node: PatternNode, isBackward: Bool
+    ) throws(PatternSyntaxError) -> Int {
+        let outer = (self.isBackward, weight)
+        let first = instructions.count
+        (self.isBackward, weight) = (isBackward, nestedWeight)
+        let entry = try write(node, then: 0)
+        (self.isBackward, weight) = outer
+        bodyStarts[instructions.count] = first
+        return entry
+    }
+
+    /// Returns the instructions of the body of the lookaround or atomic group at `index`.
+    func body(ofNested index: Int) -> Range<Int> { (bodyStarts[index] ?? 0)..<index }
 
     /// Writes up to `count` repetitions of `node`, or any number of them for nil.
     private mutating func writeOptional(

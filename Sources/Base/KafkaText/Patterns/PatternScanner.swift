@@ -17,11 +17,23 @@ struct PatternScanner {
     /// Consumes `text` if it is next.
     @discardableResult
     mutating func skip(_ text: String) -> Bool {
-        guard peek == text.unicodeScalars.first,
-            scalars[position...].starts(with: text.unicodeScalars)
-        else { return false }
+        guard isAt(text) else { return false }
         position += text.unicodeScalars.count
         return true
+    }
+
+    /// Returns whether `text` is next.
+    func isAt(_ text: String) -> Bool {
+        peek == text.unicodeScalars.first && scalars[position...].starts(with: text.unicodeScalars)
+    }
+
+    /// Consumes a backslash and one of `letters` if they are next, and returns the letter.
+    mutating func takeEscape(among letters: String) -> Unicode.Scalar? {
+        guard peek == "\\", position + 1 < scalars.count,
+            letters.unicodeScalars.contains(scalars[position + 1])
+        else { return nil }
+        position += 2
+        return scalars[position - 1]
     }
 
     /// Whether a `-` and the upper bound of a class range are next.

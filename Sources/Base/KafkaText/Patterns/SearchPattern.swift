@@ -34,8 +34,8 @@ package struct SearchPattern {
         if program.registerCount == 0 {
             isFound = searchInLinearTime(input)
         } else {
-            var search = BacktrackingSearch(program, input)
-            isFound = search.run()
+            var search = BacktrackingSearch(program, input, dialect: .ecma)
+            isFound = search.find(from: 0) != nil
         }
         return input.work < 0 ? nil : isFound
     }
@@ -60,7 +60,9 @@ package struct SearchPattern {
                     current.append(first)
                     current.append(second)
                 case .match: return true
-                default: preconditionFailure("a backtracking instruction in a linear program")
+                default:
+                    preconditionFailure(
+                        "a linear-time search cannot execute a backtracking instruction")
                 }
             }
             swap(&current, &next)

@@ -17,7 +17,7 @@ enum UnicodeClasses {
             PatternClass()
         default:
             categories[name].map { category in
-                PatternClass { $0.properties.generalCategory == category }
+                PatternClass(where: { $0.properties.generalCategory == category })
             }
         }
     }

@@ -2,7 +2,10 @@
 ///
 /// The standard library exposes scripts only through `Regex`, so each property is a `Regex` that
 /// is applied to one scalar at a time, which takes constant time.
-struct UnicodeProperties {
+struct UnicodeProperties: @unchecked Sendable {
+    // Sendable: a `Regex` that is compiled from a string has no closures, and matching is
+    // thread-safe.
+
     /// Maximum number of distinct properties in a pattern.
     static let maxCount = 64
     /// The work of one lookup, in matcher instructions.
@@ -24,7 +27,7 @@ struct UnicodeProperties {
             expressions.append(try Regex("\\p{\(name)}").matchingSemantics(.unicodeScalar))
         } catch { return nil }
         let index = expressions.count - 1
-        let ascii = UnicodeClasses.named(name) ?? PatternClass { contains($0, index) }
+        let ascii = UnicodeClasses.named(name) ?? PatternClass(where: { contains($0, index) })
         classes[name] = ascii.extended(byProperty: index)
         return classes[name]
     }

@@ -12,8 +12,8 @@ struct KerberosNames: Sendable {
     private struct Rule: Sendable {
         let parts: Int
         let format: String
-        var pattern: JavaPattern?
-        var substitution: (from: JavaPattern, to: String, isGlobal: Bool)?
+        var pattern: JavaBacktrackingPattern?
+        var substitution: (from: JavaBacktrackingPattern, to: String, isGlobal: Bool)?
         let conversion: CaseConversion
     }
 
@@ -52,11 +52,11 @@ struct KerberosNames: Sendable {
         else { return nil }
         var rule = Rule(parts: parts, format: String(match.2), conversion: conversion)
         if let source = match.3 {
-            guard let pattern = JavaPattern(String(source)) else { return nil }
+            guard let pattern = try? JavaBacktrackingPattern(String(source)) else { return nil }
             rule.pattern = pattern
         }
         if let source = match.4, let replacement = match.5 {
-            guard let pattern = JavaPattern(String(source)) else { return nil }
+            guard let pattern = try? JavaBacktrackingPattern(String(source)) else { return nil }
             rule.substitution = (pattern, String(replacement), match.6 == "g")
         }
         return rule
@@ -76,7 +76,10 @@ struct KerberosNames: Sendable {
             }
             guard rule.parts == values.count - 1 else { continue }
             guard let base = Self.fill(rule.format, with: values) else { return nil }
-            guard rule.pattern?.matches(base) ?? true else { continue }
+            if let pattern = rule.pattern {
+                guard let isMatch = pattern.matches(base) else { return nil }
+                guard isMatch else { continue }
+            }
             var user: String? = base
             if let (from, to, isGlobal) = rule.substitution {
                 user = from.replacing(in: base, with: to, all: isGlobal)

@@ -1,4 +1,5 @@
 import BrokerCore
+import KafkaText
 
 /// Maps the subject of a client certificate to a user name (`ssl.principal.mapping.rules`). The
 /// first matching rule applies.
@@ -45,13 +46,15 @@ struct PrincipalRules: Sendable {
     }
 
     /// Returns the user name for `subject`, or `nil` if the client must be rejected: no rule
-    /// matches, or the first matching rule has an invalid replacement.
+    /// matches, the first matching rule has an invalid replacement, or a pattern exceeds its step
+    /// limit.
     func name(of subject: String) -> String? {
         for rule in rules {
             switch rule {
             case .unchanged: return subject
             case .replacing(let replacement):
-                if replacement.pattern.matches(subject) { return replacement.name(of: subject) }
+                guard let isMatch = replacement.pattern.matches(subject) else { return nil }
+                if isMatch { return replacement.name(of: subject) }
             }
         }
         return nil
@@ -60,7 +63,7 @@ struct PrincipalRules: Sendable {
 
 /// One `RULE:PATTERN/REPLACEMENT/`.
 private struct Replacement: Sendable {
-    let pattern: JavaPattern
+    let pattern: JavaBacktrackingPattern
     private let template: String
     private let conversion: CaseConversion
 
@@ -69,7 +72,7 @@ private struct Replacement: Sendable {
         guard text.starts(with: "RULE:".unicodeScalars) else { return nil }
         var rest = text.dropFirst("RULE:".count)
         guard let source = Self.part(&rest), let replacement = Self.part(&rest),
-            let pattern = JavaPattern(source)
+            let pattern = try? JavaBacktrackingPattern(source)
         else { return nil }
         conversion = rest.first.flatMap { CaseConversion(rawValue: String($0)) } ?? .none
         self.pattern = pattern

@@ -1,4 +1,5 @@
 import KafkaConfig
+import KafkaText
 
 /// Regular expressions for topics in the configs of transforms and predicates.
 extension JavaPattern {

@@ -1,5 +1,6 @@
 import ConnectCore
 import KafkaConfig
+import KafkaText
 
 /// The config keys common to all connectors, all sources, or all sinks.
 struct ConnectorKeys {

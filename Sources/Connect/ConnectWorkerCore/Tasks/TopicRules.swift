@@ -1,5 +1,6 @@
 import ConnectCore
 public import KafkaConfig
+import KafkaText
 
 /// The rules for creating a source's topics: `topic.creation.*` (KIP-158).
 public struct TopicRules: Sendable {

@@ -1,6 +1,7 @@
 import ConnectCore
 import ConnectWorkerCore
 import KafkaConfig
+import KafkaText
 import KafkaWire
 import MartletClient
 import Synchronization

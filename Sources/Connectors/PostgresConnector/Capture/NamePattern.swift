@@ -22,26 +22,21 @@ enum NamePattern {
         return (patterns + [String(pattern)]).map { $0.javaTrimmed }
     }
 
-    /// Whether a `{` starts no quantifier. Java rejects that, but Swift matches it literally.
-    private static func hasUnbalancedBrace(_ pattern: String) -> Bool {
-        let escapes = #/\\Q.*?(?:\\E|$)|\\[pPxN]\{[^}]*\}|\\./#
-        let classesAndQuantifiers = #/\[\^?\]?[^\]]*\]|\{[0-9]+(?:,[0-9]*)?\}/#
-        return pattern.contains("{")
-            && pattern.replacing(escapes, with: "_").replacing(classesAndQuantifiers, with: "_")
-                .contains("{")
-    }
-
     /// Returns one validation error for each pattern that does not compile.
     static func errors(in patterns: [String], key: String) -> [(key: String, error: String)] {
         patterns.compactMap { pattern in
-            if hasUnbalancedBrace(pattern) {
+            var problem = JavaPattern.problem(in: pattern)
+            if problem == PatternSyntaxError.unbalancedBrace.reason {
                 let remedy = #"Write a comma within a pattern as \, and a literal brace as \{"#
                 return (key, "\(key): '\(pattern)' has an unbalanced brace. \(remedy)")
             }
-            do { _ = try Regex(pattern) } catch {
-                return (key, "\(key): '\(pattern)' is not a valid regular expression")
+            // Java reads `[[:digit:]]` as a list of characters, so a filter would silently miss.
+            if pattern.contains(#/\[:\^?[a-z]+:\]/#) {
+                problem = #"write a POSIX class as in Java, such as \p{Digit}"#
             }
-            return nil
+            return problem.map {
+                (key, "\(key): '\(pattern)' is not a valid regular expression: \($0)")
+            }
         }
     }
 }
@@ -56,9 +51,7 @@ extension String {
                 $1 == UInt8(ascii: ".") || $0 | 32 == $1 | 32
             }
         }
-        guard let regex = try? Regex(pattern).ignoresCase().matchingSemantics(.unicodeScalar)
-        else { return false }
-        return (try? regex.wholeMatch(in: self)) != nil
+        return (try? JavaPattern("(?iU)" + pattern))?.matches(self) ?? false
     }
 
     /// Whether the string has only ASCII letters, digits, underscores and dots.

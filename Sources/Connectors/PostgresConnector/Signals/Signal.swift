@@ -1,4 +1,5 @@
 import ConnectCore
+import KafkaText
 
 /// The command in a row of the signal table.
 enum Signal: Equatable {
@@ -77,7 +78,7 @@ enum Signal: Equatable {
             throw DataError("data-collections has to be a list of texts")
         }
         let texts = names.compactMap(\.string)
-        for text in texts where (try? Regex(text)) == nil {
+        for text in texts where JavaPattern.problem(in: text) != nil {
             throw DataError("'\(text)' of data-collections is no regular expression")
         }
         return texts
@@ -87,7 +88,7 @@ enum Signal: Equatable {
         var conditions: [Condition] = []
         for entry in data["additional-conditions"]?.array ?? [] {
             guard let tables = entry.map?["data-collection"]?.string,
-                let filter = entry.map?["filter"]?.string, (try? Regex(tables)) != nil
+                let filter = entry.map?["filter"]?.string, JavaPattern.problem(in: tables) == nil
             else {
                 throw DataError(
                     "additional-conditions has to be a list of "

@@ -1,3 +1,4 @@
+import KafkaText
 import MartletConnect
 
 /// A file to read, and the destination of its records.

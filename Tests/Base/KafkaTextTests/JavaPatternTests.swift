@@ -1,6 +1,6 @@
+import Foundation
+import KafkaText
 import Testing
-
-@testable import ConnectCore
 
 @Suite struct JavaPatternTests {
     private func result(_ pattern: String, _ text: String) throws -> String {
@@ -12,7 +12,11 @@ import Testing
     }
 
     @Test func agreesWithJava() throws {
-        let lines = try GoldenFile.lines("patterns.tsv", inputs: 0)
+        let file = URL(fileURLWithPath: #filePath).deletingLastPathComponent()
+            .appendingPathComponent("Golden/patterns.tsv")
+        let lines = try String(contentsOf: file, encoding: .utf8).textLines.map { line in
+            line.split(separator: "\t", omittingEmptySubsequences: false).map(String.init)
+        }
         #expect(lines.count > 200)
         for line in lines {
             #expect(try result(line[0], line[1]) == line[2], "\(line[0]) on \(line[1])")
@@ -29,10 +33,31 @@ import Testing
         #expect(try !JavaPattern(pattern).matches(String(repeating: "a", count: 248) + "!"))
     }
 
+    /// A pattern, a string, and the result of Java 17's `replaceAll("[$0]")`.
+    @Test(arguments: [
+        (#"(a|b)\1"#, "abba", "a[bb]a"), (#"(a)?b\1"#, "b", "b"), ("a*", "baa", "[]b[aa][]"),
+        (#"\Ga"#, "aaba", "[a][a]ba"), ("(?i)\u{e9}k", "\u{c9}K\u{e9}K", "\u{c9}K[\u{e9}K]"),
+        ("(?iu)k", "\u{212a}", "[\u{212a}]"), (#"(?U)\w+"#, "a\u{e9}-", "[a\u{e9}]-"),
+        (#"\w+"#, "a\u{e9}", "[a]\u{e9}"), ("a$", "a\r\n", "[a]\r\n"),
+        (#"\0141\cJ"#, "a\n", "[a\n]"),
+        ("[a-c&&[^b]]", "abc", "[a]b[c]"), (#"\p{IsGreek}"#, "a\u{3b1}", "a[\u{3b1}]"),
+    ])
+    func backtrackingReplacesAsJavaDoes(pattern: String, text: String, expected: String) throws {
+        let found = try JavaBacktrackingPattern(pattern).replacing(
+            in: text, with: "[$0]", all: true)
+        #expect(found == expected)
+    }
+
+    @Test func backtrackingHasNoResultBeyondItsStepLimit() throws {
+        let pattern = try JavaBacktrackingPattern("(a|a)+b")
+        #expect(pattern.matches(String(repeating: "a", count: 10)) == false)
+        #expect(pattern.matches(String(repeating: "a", count: 40)) == nil)
+    }
+
     @Test func enforcesItsLimits() throws {
-        // The sequence and the repetition count too.
-        #expect(JavaPattern.problem(in: "a{\(JavaPattern.maxSize - 2)}") == nil)
-        #expect(JavaPattern.problem(in: "a{\(JavaPattern.maxSize - 1)}") != nil)
+        // The repetition counts too.
+        #expect(JavaPattern.problem(in: "a{\(JavaPattern.maxSize - 1)}") == nil)
+        #expect(JavaPattern.problem(in: "a{\(JavaPattern.maxSize)}") != nil)
         #expect(JavaPattern.problem(in: "(((a{999}){999}){999}){999}") != nil)
         func nested(_ depth: Int) -> String {
             String(repeating: "(", count: depth) + String(repeating: ")", count: depth)
