@@ -16,15 +16,18 @@ let swiftTargets: [Target] = [
     shell(
         "Network/HTTPServer",
         ["Hummingbird", "HummingbirdCore", "KafkaTLS", "Logging", "NIOCore", "NIOPosix", "NIOSSL"]),
-    core("Network/KafkaConnection", ["KafkaProtocol", "KafkaSecurity", "KafkaWire"]),
-    core("Network/KafkaSecurity", ["Crypto", "CryptoExtras", "KafkaText"]),
+    core("Network/KafkaConnection", ["KafkaProtocol", "KafkaSASL", "KafkaWire"]),
+    core("Network/KafkaSASL", ["KafkaText"]),
+    core("Network/KafkaSecurity", ["Crypto", "CryptoExtras", "KafkaSASL", "KafkaText"]),
     shell(
         "Network/KafkaTLS",
         ["Crypto", "CryptoExtras", "KafkaText", "NIOCore", "NIOPosix", "NIOSSL", "SwiftASN1"]),
     shell(
         "Network/PooledHTTP", ["AsyncHTTPClient", "NIOCore", "NIOHTTP1", "NIOSSL", "SimpleHTTP"]),
     shell("Network/RegistryClient", ["KafkaText"]),
-    shell("Network/SimpleHTTP", ["KafkaTLS", "NIOCore", "NIOHTTP1", "NIOPosix", "NIOSSL"]),
+    shell(
+        "Network/SimpleHTTP",
+        ["KafkaTLS", "KafkaText", "NIOCore", "NIOHTTP1", "NIOPosix", "NIOSSL"]),
     core("Storage/LogStorage", ["KafkaProtocol", "KafkaRecords", "KafkaText", "KafkaWire"]),
     shell("Storage/PosixFiles", ["CFileCalls", "LogStorage"]),
     core(
@@ -62,10 +65,7 @@ let swiftTargets: [Target] = [
     shell("Broker/MartletTesting", ["BrokerCore", "KafkaWire", "Logging", "MartletServer"]),
     core(
         "Client/ClientCore",
-        [
-            "KafkaConnection", "KafkaProtocol", "KafkaRecords", "KafkaSecurity", "KafkaText",
-            "KafkaWire",
-        ]),
+        ["KafkaConnection", "KafkaProtocol", "KafkaRecords", "KafkaSASL", "KafkaText", "KafkaWire"]),
     shell(
         "Client/MartletClient",
         [
@@ -79,10 +79,12 @@ let swiftTargets: [Target] = [
     shell(
         "Streams/MartletStreams",
         [
-            "ClientCore", "CoreMetrics", "HTTPServer", "Hummingbird", "KafkaSecurity", "KafkaText",
-            "KafkaWire", "Logging", "MartletClient", "NIOCore", "NIOPosix", "ProcessSignals",
-            "RegistryClient", "SchemaLanguages", "SimpleHTTP", "StreamsCore",
+            "ClientCore", "CoreMetrics", "HTTPServer", "Hummingbird", "KafkaSASL", "KafkaTLS",
+            "KafkaText", "KafkaWire", "Logging", "MartletClient", "MartletTopology", "NIOCore",
+            "NIOPosix", "ProcessSignals", "RegistryClient", "SchemaLanguages", "SimpleHTTP",
+            "StreamsCore",
         ]),
+    shell("Streams/MartletTopology", ["ClientCore", "KafkaWire", "StreamsCore"]),
     core(
         "Streams/StreamsCore",
         ["ClientCore", "HeapModule", "KafkaProtocol", "KafkaRecords", "KafkaText", "KafkaWire"],
@@ -272,7 +274,8 @@ let testTargets: [Target] = [
         "Network/KafkaConnection",
         ["KafkaConnection", "KafkaProtocol", "KafkaSecurity", "KafkaWire"]),
     tests("Network/KafkaSecurity", ["KafkaSecurity", "KafkaText"]),
-    tests("Network/KafkaTLS", ["KafkaTLS", "NIOSSL"], data: ["Golden"]),
+    tests("Network/KafkaTLS", ["KafkaTLS", "NIOCore", "NIOSSL"], data: ["Golden"]),
+    tests("Network/SimpleHTTP", ["NIOCore", "NIOHTTP1", "NIOPosix", "SimpleHTTP", "TestSupport"]),
     tests(
         "Storage/LogStorage",
         ["KafkaProtocol", "KafkaRecords", "KafkaWire", "LogStorage", "PosixFiles"]),
@@ -332,6 +335,7 @@ let testTargets: [Target] = [
             "DiskStates", "HTTPServer", "KafkaWire", "Logging", "MartletClient", "MartletStreams",
             "MartletTesting", "MetricsTestKit", "RegistryService", "StreamsCore", "TestSupport",
         ], data: ["Golden"]),
+    tests("Streams/MartletTopology", ["MartletTopology"]),
     tests("Streams/StreamsCore", ["ClientCore", "KafkaWire", "StreamsCore"]),
     tests("Connect/ConnectCore", ["ConnectCore", "KafkaConfig"], data: ["Golden"]),
     tests(

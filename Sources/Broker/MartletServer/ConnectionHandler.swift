@@ -1,5 +1,6 @@
 import BrokerCore
 import KafkaProtocol
+import KafkaTLS
 import KafkaWire
 import LogStorage
 import NIOCore
@@ -89,7 +90,11 @@ final class ConnectionHandler: ChannelInboundHandler, ChannelOutboundHandler {
     }
 
     func errorCaught(context: ChannelHandlerContext, error: any Error) {
-        loop.log.connectionError(id, "\(error)")
+        if error.isConnectionReset {
+            loop.log.connectionReset(context.channel)
+        } else {
+            loop.log.connectionError(id, error.reason)
+        }
         close()
     }
 
@@ -254,7 +259,7 @@ final class ConnectionHandler: ChannelInboundHandler, ChannelOutboundHandler {
         do {
             guard try slice.append(to: &joined) else { return breakOff() }
         } catch {
-            loop.log.connectionError(id, "reading records failed: \(error)")
+            loop.log.connectionError(id, "cannot read the records for a response: \(error.reason)")
             return close()
         }
         if joined.readableBytes > Self.mostJoined { writeJoined(context) }

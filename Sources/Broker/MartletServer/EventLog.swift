@@ -1,7 +1,9 @@
 import BrokerCore
 import BrokerMetrics
+import KafkaText
 import Logging
 import NIOConcurrencyHelpers
+import NIOCore
 
 /// Writes the node's events to its log, filtered by level and rate-limited.
 final class EventLog: @unchecked Sendable {
@@ -50,6 +52,13 @@ final class EventLog: @unchecked Sendable {
     /// Logs a transport-level failure of a connection.
     func connectionError(_ id: ConnectionID, _ reason: String) {
         report(.connection(.failed(id.rawValue, reason: reason)))
+    }
+
+    /// Logs at debug level that the client reset a connection, which must not be closed yet.
+    func connectionReset(_ channel: any Channel) {
+        let peer = channel.remoteAddress
+        let address = HostPort(host: peer?.ipAddress ?? "unknown", port: peer?.port ?? 0)
+        report(.connection(.reset(address: address.description)))
     }
 }
 

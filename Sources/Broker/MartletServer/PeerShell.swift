@@ -142,17 +142,9 @@ final class PeerShell: @unchecked Sendable {
                 switch result {
                 case .success(let channel): connected(id, channel)
                 case .failure(let error):
-                    closed(id, Self.reason(error), wasRefused: Self.isRefusal(error))
+                    closed(id, error.reason, wasRefused: Self.isRefusal(error))
                 }
             }
-    }
-
-    private static func reason(_ error: any Error) -> String {
-        guard let failure = error as? NIOConnectionError else { return "\(error)" }
-        let causes = failure.connectionErrors.map { "\($0.error)" }
-        return
-            (causes + [failure.dnsAError, failure.dnsAAAAError].compactMap { $0.map { "\($0)" } })
-            .joined(separator: "; ")
     }
 
     /// Returns whether connecting failed with `ECONNREFUSED` on every address of the host.
@@ -206,7 +198,7 @@ private final class PeerHandler: ChannelInboundHandler {
     }
 
     func errorCaught(context: ChannelHandlerContext, error: any Error) {
-        reason = TLSFailure.name(of: error)
+        reason = error.reason
         context.close(promise: nil)
     }
 }

@@ -38,19 +38,15 @@ public struct BrokerAddress: Hashable, Comparable, Sendable, CustomStringConvert
     }
 
     private init?(_ text: String) {
-        var rest = Substring(text)
-        if let slash = rest.lastIndex(of: "/") { rest = rest[rest.index(after: slash)...] }
-        guard let colon = rest.lastIndex(of: ":"),
-            let port = UInt16(rest[rest.index(after: colon)...]), port > 0
+        let last = text.split(separator: "/", omittingEmptySubsequences: false).last
+        guard let address = last.flatMap({ HostPort(anyHost: $0) }), !address.host.isEmpty,
+            address.port > 0
         else { return nil }
-        var host = rest[..<colon]
-        if host.first == "[", host.last == "]" { host = host.dropFirst().dropLast() }
-        guard !host.isEmpty else { return nil }
-        self.init(host: String(host), port: port)
+        self.init(host: address.host, port: UInt16(address.port))
     }
 
     public static func < (a: BrokerAddress, b: BrokerAddress) -> Bool {
         (a.host, a.port) < (b.host, b.port)
     }
-    public var description: String { host.contains(":") ? "[\(host)]:\(port)" : "\(host):\(port)" }
+    public var description: String { HostPort(host: host, port: Int(port)).description }
 }

@@ -1,4 +1,5 @@
 import ClientCore
+import KafkaTLS
 import NIOCore
 import NIOTLS
 
@@ -105,7 +106,7 @@ final class FrameHandler: ChannelInboundHandler {
     }
 
     func errorCaught(context: ChannelHandlerContext, error: any Error) {
-        reason = "\(error)"
+        reason = error.reason
         failure = failure ?? SecurityFailure(error)
         context.close(promise: nil)
     }

@@ -1,5 +1,5 @@
 package import KafkaProtocol
-package import KafkaSecurity
+package import KafkaSASL
 
 /// An error that makes a connection unusable.
 package enum ConnectionFault: Error, Equatable {

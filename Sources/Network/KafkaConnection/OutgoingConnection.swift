@@ -1,5 +1,5 @@
 package import KafkaProtocol
-package import KafkaSecurity
+package import KafkaSASL
 package import KafkaWire
 
 /// The protocol state of one open outgoing connection. Clients, brokers and controllers use it to

@@ -15,9 +15,6 @@ public struct ScramCredential: Equatable, Sendable {
 }
 
 extension ScramHash {
-    /// The iteration counts that brokers accept.
-    public static let iterations = ScramClient.iterations
-
     /// Creates the hash for a mechanism name such as `SCRAM-SHA-256`, or returns `nil` for any
     /// other mechanism.
     public init?(mechanism: String) {

@@ -1,4 +1,3 @@
-import Foundation
 import KafkaText
 
 /// A schema registry client. The owner supplies the HTTP transport.
@@ -131,7 +130,7 @@ package struct SchemaRequests: Sendable {
     private func ask(
         _ method: String, _ path: [String], query: String = "", _ body: JSONValue? = nil
     ) async throws -> JSONValue {
-        let path = path.map(Self.encoded).joined(separator: "/") + query
+        let path = path.map { PercentEncoding.encode($0) }.joined(separator: "/") + query
         var headers = [("Accept", Self.type)]
         if body != nil { headers.append(("Content-Type", Self.type)) }
         var failure = RegistryAway("schema.registry.url names no registry")
@@ -159,17 +158,11 @@ package struct SchemaRequests: Sendable {
         throw failure
     }
 
-    private static func encoded(_ part: String) -> String {
-        let plain = CharacterSet(
-            charactersIn: "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-._~")
-        return part.addingPercentEncoding(withAllowedCharacters: plain) ?? part
-    }
-
     /// Splits an address into the URL without credentials and the credentials.
     private static func split(_ address: String) -> (url: String, login: String?) {
         var url = address
         while url.hasSuffix("/") { url.removeLast() }
-        guard let start = url.range(of: "://")?.upperBound,
+        guard let start = url.firstRange(of: "://")?.upperBound,
             let at = url[start...].prefix(while: { $0 != "/" }).lastIndex(of: "@")
         else { return (url, nil) }
         let login = String(url[start..<at])

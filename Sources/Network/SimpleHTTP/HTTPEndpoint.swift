@@ -1,3 +1,5 @@
+import KafkaText
+
 /// The URL of a resource on an HTTP server.
 public struct HTTPEndpoint: Equatable, Sendable, CustomStringConvertible {
     /// Whether the scheme is `https`.
@@ -22,7 +24,7 @@ public struct HTTPEndpoint: Equatable, Sendable, CustomStringConvertible {
     }
 
     /// `host:port`, with an IPv6 address in brackets.
-    var authority: String { host.contains(":") ? "[\(host)]:\(port)" : "\(host):\(port)" }
+    var authority: String { HostPort(host: host, port: port).description }
 
     public var description: String { "http\(isEncrypted ? "s" : "")://\(authority)\(path)" }
 }

@@ -47,6 +47,14 @@ import Testing
         #expect(numbers(result, "b") == [0, 1] && numbers(result, "a") == [2, 3])
     }
 
+    @Test func laterGenerationWinsOverTiedStaleClaims() {
+        let members = [
+            member("a", owns: [0], generation: 3), member("b", owns: [0], generation: 3),
+            member("c", owns: [0], generation: 5),
+        ]
+        #expect(numbers(Assignor.sticky.assign(members, counts: ["t": 3]), "c") == [0])
+    }
+
     @Test func cooperativeGivesNothingThatAnotherHasNotGivenUp() {
         let result = Assignor.cooperativeSticky.assign(
             [member("a", owns: [0, 1, 2, 3]), member("b")], counts: ["t": 4])

@@ -21,7 +21,8 @@ struct ModelSasl {
         case .plain(let username, let password):
             .success(.plain(username: username, password: password))
         case .scram(let hash, let username, let password):
-            .success(.scram(hash, username: username, password: password, nonce: "nonce"))
+            .success(
+                .scram(ScramProver(hash), username: username, password: password, nonce: "nonce"))
         case .oauthBearer: .success(.oauthBearer(OAuthToken("token")))
         }
     }

@@ -2,6 +2,8 @@
 public enum ConnectionEvent: Sendable {
     case closed(UInt64, reason: String)
     case failed(UInt64, reason: String)
+    /// The client reset the connection, as when its process ends.
+    case reset(address: String)
     case refused(address: String, limit: String)
     /// TLS with a client has failed.
     case notEncrypted(address: String, listener: String, reason: String)
@@ -29,6 +31,10 @@ public enum ConnectionEvent: Sendable {
             Self.words(
                 "connection-failed", "connection failed: \(reason)",
                 [("connection", "\(id)"), ("reason", reason)])
+        case .reset(let address):
+            Self.words(
+                "connection-reset", "Connection from \(address) was reset", [("address", address)],
+                level: .debug)
         case .refused(let address, let key):
             Self.words(
                 "connection-refused", "connection from \(address) refused: \(key)",

@@ -2,6 +2,7 @@ import BrokerCore
 import Foundation
 import KafkaProtocol
 import KafkaSecurity
+import KafkaText
 import NIOConcurrencyHelpers
 
 /// Appends a line of JSON to a file for each authorization decision (`martlet.audit.log`).
@@ -110,8 +111,7 @@ private struct AuditLine: Encodable {
     let allowed: Bool
 
     init(_ event: AuditEvent) {
-        time = Date(timeIntervalSince1970: Double(event.now) / 1000)
-            .formatted(Date.ISO8601FormatStyle(includingFractionalSeconds: true))
+        time = ISOInstant(milliseconds: event.now).text(.milliseconds)
         principal = event.requester.principal.description
         host = event.requester.host
         listener = event.listener

@@ -1,3 +1,4 @@
+import KafkaText
 import NIOSSL
 import SwiftASN1
 import X509
@@ -28,11 +29,8 @@ enum CertificateSubject {
         guard let keyword = keywords[attribute.type], let value = String(attribute.value) else {
             var value = DER.Serializer()
             try value.serialize(ASN1Any(attribute.value))
-            let digits = value.serializedBytes.map { byte in
-                (byte < 16 ? "0" : "") + String(byte, radix: 16)
-            }
             let type = attribute.type.oidComponents.map { "\($0)" }.joined(separator: ".")
-            return "\(type)=#\(digits.joined())"
+            return "\(type)=#\(Hex.encode(value.serializedBytes))"
         }
         return "\(keyword)=\(escaped(value))"
     }

@@ -37,7 +37,7 @@ struct StoreRotation {
         } catch {
             throw NodeError(
                 "nodes with the current stores of the listener \(listener) could not connect to "
-                    + "nodes with the new ones (\(TLSFailure.name(of: error))): add the new "
+                    + "nodes with the new ones (\(error.reason)): add the new "
                     + "certificate authority to the trust stores first, and remove the old one last"
             )
         }

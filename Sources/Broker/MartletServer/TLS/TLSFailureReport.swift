@@ -26,6 +26,8 @@ final class TLSFailureReport: ChannelInboundHandler {
         if let reason = TLSFailure.reason(ofClient: error) {
             log.report(
                 .connection(.notEncrypted(address: address, listener: listener, reason: reason)))
+        } else {
+            log.connectionReset(context.channel)
         }
         context.close(promise: nil)
     }

@@ -1,3 +1,5 @@
+import KafkaText
+
 /// Which records a consumer sees (`isolation.level`).
 public enum IsolationLevel: Int8, Sendable {
     case readUncommitted = 0

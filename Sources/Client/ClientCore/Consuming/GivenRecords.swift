@@ -19,6 +19,12 @@ extension ConsumerBatch {
                 (place.valueStart, place.valueSize) = (Int32(bytes.count), Int32(value.count))
                 bytes += value
             }
+            if !record.headers.isEmpty {
+                place.headerCount = Int32(record.headers.count)
+                place.headersStart = Int32(bytes.count)
+                bytes += Self.encoded(record.headers)
+                place.headersEnd = Int32(bytes.count)
+            }
             places.append(place)
         }
         let source = RecordSource(
@@ -26,5 +32,15 @@ extension ConsumerBatch {
         self.init(
             partition: partition, records: Records(source: source, places: places),
             nextOffset: first + Int64(records.count), leaderEpoch: LeaderEpoch(0), generation: 0)
+    }
+
+    /// Encodes headers as in a record batch, without their count.
+    private static func encoded(_ headers: [RecordHeader]) -> [UInt8] {
+        var writer = WireWriter()
+        for field in headers.flatMap({ [Array($0.key.utf8), $0.value] }) {
+            writer.writeVarint(Int32(field?.count ?? -1))
+            if let field { writer.writeRaw(field) }
+        }
+        return writer.toArray()
     }
 }

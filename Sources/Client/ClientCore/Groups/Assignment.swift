@@ -111,7 +111,7 @@ struct StickyAssignment {
     }
 
     /// Keeps the members' owned partitions, and returns the unassigned ones. If two members claim a
-    /// partition, the later generation wins.
+    /// partition, the later generation wins; in a tie, neither does.
     private mutating func keepOwned(
         _ members: [MemberSubscription], _ counts: UTF8Dictionary<Int>
     ) -> [TopicPartition] {
@@ -124,7 +124,11 @@ struct StickyAssignment {
             {
                 if let other = owner[partition] {
                     if other.generation > member.generation { continue }
-                    if other.generation == member.generation { contested.insert(partition) }
+                    if other.generation == member.generation {
+                        contested.insert(partition)
+                    } else {
+                        contested.remove(partition)
+                    }
                 }
                 owner[partition] = (member.memberID, member.generation)
             }

@@ -1,6 +1,6 @@
 import KafkaConnection
 import KafkaProtocol
-import KafkaSecurity
+import KafkaSASL
 import KafkaWire
 
 /// Connection setup: version negotiation and, if configured, SASL authentication. The shell fetches

@@ -1,4 +1,4 @@
-public import KafkaSecurity
+public import KafkaSASL
 public import KafkaWire
 
 /// Identifies one connection attempt to a broker, successful or not. Ids are never reused.

@@ -1,4 +1,4 @@
-import KafkaSecurity
+import KafkaSASL
 
 /// Parses a client's `sasl.jaas.config`.
 extension JAASEntry {

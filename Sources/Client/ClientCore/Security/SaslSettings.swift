@@ -1,4 +1,4 @@
-public import KafkaSecurity
+public import KafkaSASL
 
 /// A client's SASL mechanism (`sasl.mechanism`) and its credentials.
 public enum SaslSettings: Sendable {

@@ -1,4 +1,4 @@
-import KafkaSecurity
+import KafkaSASL
 import KafkaText
 
 extension NetworkSettings {

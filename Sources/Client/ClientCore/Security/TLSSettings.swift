@@ -1,4 +1,4 @@
-public import KafkaSecurity
+public import KafkaSASL
 
 /// A client's TLS settings: its trust store, key store and protocol options.
 public struct TLSSettings: Sendable {

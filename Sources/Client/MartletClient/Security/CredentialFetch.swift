@@ -31,7 +31,9 @@ extension SaslSettings {
         case .scram(let hash, let username, let password):
             answer(
                 .success(
-                    .scram(hash, username: username, password: password, nonce: Self.newNonce())))
+                    .scram(
+                        ScramProver(hash), username: username, password: password,
+                        nonce: Self.newNonce())))
         case .oauthBearer(let source): source.ask { answer($0.map { .oauthBearer($0) }) }
         }
     }

@@ -32,18 +32,6 @@ extension TLSSettings {
         }
     }
 
-    /// Reads the stores and returns a configuration for a library that creates its own context.
-    ///
-    /// - Throws: `invalidSetting` for unreadable stores and for unusable versions or suites.
-    package func configuration() throws(ClientError) -> TLSConfiguration {
-        var configuration = try configurationWithStores()
-        let choice = try choice()
-        do throws(StoreError) { try choice.apply(to: &configuration) } catch {
-            throw invalidSuites(error)
-        }
-        return configuration
-    }
-
     private func choice() throws(ClientError) -> TLSChoice {
         let protocols = (allowsTLS12 ? ["TLSv1.2"] : []) + (allowsTLS13 ? ["TLSv1.3"] : [])
         guard !protocols.isEmpty else {
@@ -105,16 +93,15 @@ extension SecurityFailure {
     init?(_ error: any Error) {
         if let error = error as? NIOSSLExtraError {
             guard error == .failedToValidateHostname else { return nil }
-            self = .wrongHostName("\(error)")
+            self = .wrongHostName(
+                "connect by a name in the certificate, or add the name to the certificate")
             return
         }
         let text = "\(error)"
         guard error is NIOSSLError || error is BoringSSLError, text.contains("sslError"),
             !text.contains("EOF during handshake")
         else { return nil }
-        let reason = TLSFailure.name(of: error)
-        self = reason == Self.notVerified ? .untrustedCertificate(reason) : .tls(reason)
+        let isUntrusted = TLSFailure.isUntrustedCertificate(error)
+        self = isUntrusted ? .untrustedCertificate(error.reason) : .tls(error.reason)
     }
-
-    private static let notVerified = "CERTIFICATE_VERIFY_FAILED"
 }

@@ -8,7 +8,7 @@ internal import KafkaWire
 /// It rejoins only after the owner has stopped the revoked work (`released`), so no other worker
 /// starts that work early. A worker that cannot reach its coordinator for a session timeout revokes
 /// everything, since others may then run it.
-package struct ConnectMember: ClientMachine {
+package struct ConnectMember: MemberMachine {
     package struct Settings: Sendable {
         package var group: WorkerGroup.Settings
         package var groupID: String
@@ -43,10 +43,10 @@ package struct ConnectMember: ClientMachine {
     package typealias Member = GroupMember<GroupCall>
 
     private let settings: Settings
-    private var network: Network<GroupCall>
+    package var network: Network<GroupCall>
     private var member: Member
     private var group: WorkerGroup
-    private var outputs: [Output] = []
+    package var outputs: [Output] = []
     private var lastNumber: UInt64 = 0
     /// The number of the assignment whose revoked work has not stopped yet.
     private var releasing: UInt64?
@@ -60,7 +60,7 @@ package struct ConnectMember: ClientMachine {
     private var isReady = false
     private var isLeaving = false
     private var hasEnded = false
-    package private(set) var nextWake: ClientInstant?
+    package var nextWake: ClientInstant?
 
     package init(_ settings: Settings, _ network: NetworkSettings, seed: UInt64) {
         self.settings = settings
@@ -89,12 +89,6 @@ package struct ConnectMember: ClientMachine {
 
     /// Leaves the group, then outputs `left`. Call it after all tasks have stopped.
     package mutating func leave() { isLeaving = true }
-
-    package mutating func shutDown(now: ClientInstant) {
-        network.close(now: now)
-        _ = network.takeCompletions()
-        nextWake = nil
-    }
 
     // MARK: Timers
 
@@ -237,25 +231,6 @@ package struct ConnectMember: ClientMachine {
         giveUp()
         outputs.append(.failed(error))
     }
-
-    // MARK: Common state machine interface
-
-    package var telemetry: ClientTelemetry {
-        get { network.telemetry }
-        _modify { yield &network.telemetry }
-    }
-    package mutating func handle(_ event: ConnectionEvent, now: ClientInstant) {
-        network.handle(event, now: now)
-    }
-    package mutating func takeEffects() -> [ConnectionEffect] { network.takeEffects() }
-    package mutating func takeOutputs() -> [Output] {
-        defer { outputs = [] }
-        return outputs
-    }
-    package mutating func takeMeasures(now: ClientInstant, timestamp: Int64) -> ClientMeasures {
-        network.takeMeasures()
-    }
-    package mutating func metrics(now: ClientInstant) -> [ClientMetric] { network.metrics(now) }
 }
 
 /// A worker's assignment in its group.

@@ -1,5 +1,6 @@
 import ClientCore
-import KafkaSecurity
+import KafkaSASL
+import KafkaText
 import NIOCore
 import SimpleHTTP
 import StreamsCore
@@ -17,7 +18,7 @@ struct PeerCall: Sendable {
     func ask(
         _ query: StateQuery, in state: String, of task: TaskID, staleness: Duration?
     ) async throws(QueryError) -> StateAnswer {
-        var path = "/states/\(QueryPath.encoded(state))/\(task)"
+        var path = "/states/\(PercentEncoding.encode(state))/\(task)"
         if let staleness { path += "?behind=\(staleness / .seconds(1))" }
         let body = try await post(query.bytes, to: path)
         do throws(FormatError) { return try StateAnswer(body) } catch {

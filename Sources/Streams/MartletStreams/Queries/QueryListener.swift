@@ -1,7 +1,7 @@
-import Foundation
 import HTTPServer
 import Hummingbird
-import KafkaSecurity
+import KafkaSASL
+import KafkaTLS
 import KafkaText
 import Logging
 import NIOCore
@@ -13,10 +13,6 @@ enum QueryPath {
     case state(String, TaskID)
     /// `/checkpoints/TASK`
     case checkpoint(TaskID)
-
-    static func encoded(_ name: String) -> String {
-        name.addingPercentEncoding(withAllowedCharacters: .urlHostAllowed) ?? name
-    }
 
     init?(_ path: String) {
         let parts = path.split(separator: "/").map { $0.percentDecoded ?? String($0) }

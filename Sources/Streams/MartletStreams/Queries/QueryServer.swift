@@ -1,5 +1,5 @@
 public import ClientCore
-public import KafkaSecurity
+public import KafkaSASL
 public import StreamsCore
 
 /// The HTTP endpoint on which other instances of the application query this instance's state

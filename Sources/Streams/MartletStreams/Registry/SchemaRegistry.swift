@@ -1,5 +1,5 @@
 public import ClientCore
-public import KafkaSecurity
+public import KafkaSASL
 import KafkaText
 import MartletClient
 import NIOCore

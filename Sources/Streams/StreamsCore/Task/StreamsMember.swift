@@ -7,7 +7,7 @@ package import KafkaWire
 /// A member first releases revoked tasks and reports that through `own`; only then do other members
 /// receive them. Commits carry the member's identity, so it cannot commit for tasks that it no
 /// longer owns.
-package struct StreamsMember: ClientMachine {
+package struct StreamsMember: MemberMachine {
     package enum Output: Sendable {
         /// The member's target assignment.
         case assigned(TaskShare)
@@ -44,16 +44,16 @@ package struct StreamsMember: ClientMachine {
     private let endpoint: BrokerAddress?
     /// The epoch of the known endpoints. The coordinator sends new ones if it differs.
     private var endpointEpoch: Int32 = -1
-    private var network: Network<GroupCall>
+    package var network: Network<GroupCall>
     private var member: Member
     private var owned = TaskShare()
     /// The tasks last reported to the coordinator.
     private var told: TaskShare?
     private var obstacles: [Obstacle] = []
-    private var outputs: [Output] = []
+    package var outputs: [Output] = []
     private var isLeaving = false
     private var hasEnded = false
-    package private(set) var nextWake: ClientInstant?
+    package var nextWake: ClientInstant?
 
     /// - Parameters:
     ///   - processID: the ID shared by all members of one process.
@@ -95,12 +95,6 @@ package struct StreamsMember: ClientMachine {
 
     /// Leaves the group, so that its tasks are reassigned immediately. Outputs `left` when done.
     package mutating func leave() { isLeaving = true }
-
-    package mutating func shutDown(now: ClientInstant) {
-        network.close(now: now)
-        _ = network.takeCompletions()
-        nextWake = nil
-    }
 
     // MARK: Timers
 
@@ -237,25 +231,6 @@ package struct StreamsMember: ClientMachine {
         for fetch in member.dropOffsetFetches() { take(.fetched(fetch, .failure(error))) }
         outputs.append(.failed(error))
     }
-
-    // MARK: Common state machine interface
-
-    package var telemetry: ClientTelemetry {
-        get { network.telemetry }
-        _modify { yield &network.telemetry }
-    }
-    package mutating func handle(_ event: ConnectionEvent, now: ClientInstant) {
-        network.handle(event, now: now)
-    }
-    package mutating func takeEffects() -> [ConnectionEffect] { network.takeEffects() }
-    package mutating func takeOutputs() -> [Output] {
-        defer { outputs = [] }
-        return outputs
-    }
-    package mutating func takeMeasures(now: ClientInstant, timestamp: Int64) -> ClientMeasures {
-        network.takeMeasures()
-    }
-    package mutating func metrics(now: ClientInstant) -> [ClientMetric] { network.metrics(now) }
 }
 
 /// A member's query endpoint, and the partitions whose stores it holds.

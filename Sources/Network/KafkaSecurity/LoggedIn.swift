@@ -1,36 +1,4 @@
-/// A SASL mechanism that a server supports. The raw values are those of `sasl.enabled.mechanisms`.
-public enum LoginMechanism: String, Sendable, CaseIterable {
-    case scramSHA512 = "SCRAM-SHA-512"
-    case scramSHA256 = "SCRAM-SHA-256"
-    case gssapi = "GSSAPI"
-    case oauthBearer = "OAUTHBEARER"
-    case plain = "PLAIN"
-
-    /// The name of Java's login module for it, without its package.
-    public var loginModule: String {
-        switch self {
-        case .plain: "PlainLoginModule"
-        case .scramSHA256, .scramSHA512: "ScramLoginModule"
-        case .oauthBearer: "OAuthBearerLoginModule"
-        case .gssapi: "Krb5LoginModule"
-        }
-    }
-}
-
-extension SaslMechanism {
-    /// The name of Java's login module for it, without its package.
-    public var loginModule: String { atServers.loginModule }
-
-    /// The corresponding server-side mechanism.
-    public var atServers: LoginMechanism {
-        switch self {
-        case .plain: .plain
-        case .scramSHA256: .scramSHA256
-        case .scramSHA512: .scramSHA512
-        case .oauthBearer: .oauthBearer
-        }
-    }
-}
+public import KafkaSASL
 
 /// The identity of an authenticated client.
 public struct LoggedIn: Equatable, Sendable {

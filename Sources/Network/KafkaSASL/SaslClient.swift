@@ -12,15 +12,14 @@ public enum SaslCredentials: Sendable, Equatable {
     /// RFC 4616.
     case plain(username: String, password: Secret)
     /// RFC 5802. The nonce must be fresh, unpredictable, and printable ASCII without a comma.
-    case scram(ScramHash, username: String, password: Secret, nonce: String)
+    case scram(ScramProver, username: String, password: Secret, nonce: String)
     /// RFC 7628.
     case oauthBearer(OAuthToken)
 
     public var mechanism: SaslMechanism {
         switch self {
         case .plain: .plain
-        case .scram(.sha256, _, _, _): .scramSHA256
-        case .scram(.sha512, _, _, _): .scramSHA512
+        case .scram(let prover, _, _, _): prover.hash == .sha256 ? .scramSHA256 : .scramSHA512
         case .oauthBearer: .oauthBearer
         }
     }
@@ -80,9 +79,9 @@ public struct SaslClient: Sendable {
         switch credentials {
         case .plain(let username, let password):
             exchange = .plain(username: username, password: password)
-        case .scram(let hash, let username, let password, let nonce):
+        case .scram(let prover, let username, let password, let nonce):
             exchange = .scram(
-                ScramClient(hash, username: username, password: password, nonce: nonce))
+                ScramClient(prover, username: username, password: password, nonce: nonce))
         case .oauthBearer(let token): exchange = .oauthBearer(OAuthBearerClient(token))
         }
     }

@@ -12,19 +12,14 @@ struct ScramClient: Sendable {
         case done
     }
 
-    /// The accepted iteration counts, which are the range that Kafka's brokers store. Fewer would
-    /// make it cheap to guess the password from a captured message; more would let a server waste
-    /// the client's CPU time.
-    static let iterations = 4096...16_384
-
-    private let hash: ScramHash
+    private let prover: ScramProver
     private let username: String
     private let password: Secret
     private let nonce: String
     private var state = State.begun
 
-    init(_ hash: ScramHash, username: String, password: Secret, nonce: String) {
-        self.hash = hash
+    init(_ prover: ScramProver, username: String, password: Secret, nonce: String) {
+        self.prover = prover
         self.username = username
         self.password = password
         self.nonce = nonce
@@ -87,43 +82,43 @@ struct ScramClient: Sendable {
         guard let count = attributes["i"].flatMap({ Int($0) }) else {
             throw .unacceptableChallenge("it has no number of iterations")
         }
-        guard Self.iterations.contains(count) else {
-            let (low, high) = (Self.iterations.lowerBound, Self.iterations.upperBound)
+        guard ScramHash.iterations.contains(count) else {
+            let (low, high) = (ScramHash.iterations.lowerBound, ScramHash.iterations.upperBound)
             throw .unacceptableChallenge("\(count) iterations; \(low) to \(high) are acceptable")
         }
         let binding = Base64.encode(Array(Self.bindingHeader.utf8))
         let withoutProof = "c=\(binding),r=\(all)"
-        let proof = hash.prove(
-            password: Array(password.text.utf8), salt: salt, iterations: count,
-            message: Array("\(firstBare),\(text),\(withoutProof)".utf8))
+        let proof = prover.prove(
+            Array(password.text.utf8), salt, count,
+            Array("\(firstBare),\(text),\(withoutProof)".utf8))
         state = .proven(serverSignature: proof.serverSignature)
         return Array("\(withoutProof),p=\(Base64.encode(proof.client))".utf8)
     }
 }
 
 /// The `a=…,b=…` attributes of a SCRAM message. If an attribute is repeated, the first one wins.
-struct ScramAttributes {
+package struct ScramAttributes {
     private let parts: [Substring]
 
-    init(_ text: String) {
+    package init(_ text: String) {
         parts = text.splitScalars(separator: ",", omittingEmptySubsequences: false)
     }
 
-    subscript(_ name: String) -> Substring? {
+    package subscript(_ name: String) -> Substring? {
         parts.lazy.compactMap { $0.droppingBytePrefix(name + "=") }.first
     }
 
     /// The value of the last attribute, if it has that name.
-    func last(_ name: String) -> Substring? {
+    package func last(_ name: String) -> Substring? {
         parts.last?.droppingBytePrefix(name + "=")
     }
 
     /// All but the last attribute.
-    var withoutLast: String { parts.dropLast().joined(separator: ",") }
+    package var withoutLast: String { parts.dropLast().joined(separator: ",") }
 }
 
 /// Compares in constant time: the duration does not depend on where the arrays differ.
-func areEqual(_ a: [UInt8], _ b: [UInt8]) -> Bool {
+package func areEqual(_ a: [UInt8], _ b: [UInt8]) -> Bool {
     guard a.count == b.count else { return false }
     return zip(a, b).reduce(UInt8(0)) { $0 | ($1.0 ^ $1.1) } == 0
 }

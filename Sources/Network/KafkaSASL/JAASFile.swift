@@ -28,14 +28,17 @@ public struct JAASFile: Sendable {
     /// - Parameter properties: the values for `${property}` in option values.
     /// - Throws: `DataError` with the line number. It never quotes the file, which holds passwords.
     public init(_ text: String, properties: JavaSystemProperties) throws(DataError) {
-        var tokens = JAASTokenizer(text)
+        var tokens = JAASTokenizer(text, .file)
         while !(try tokens.take(.end)) {
             let name = try tokens.text("the name of an entry")
             guard entries[name] == nil else { throw tokens.error("an entry is defined twice") }
             try tokens.expect("{")
             var modules: [Module] = []
             while !(try tokens.take(.symbol("}"))) {
-                modules.append(try Self.module(&tokens, properties))
+                let (className, flag, pairs) = try tokens.module { Self.expand($0, properties) }
+                var options = UTF8Dictionary<String>()
+                for (name, value) in pairs { options[name] = value }
+                modules.append(Module(className: className, flag: flag, options: options))
             }
             try tokens.expect(";")
             entries[name] = modules
@@ -47,25 +50,6 @@ public struct JAASFile: Sendable {
     public func modules(for name: String) -> [Module] {
         if let modules = entries[name], !modules.isEmpty { return modules }
         return entries["other"] ?? []
-    }
-
-    private static func module(
-        _ tokens: inout JAASTokenizer, _ properties: JavaSystemProperties
-    ) throws(DataError) -> Module {
-        let className = try tokens.text("the class of a login module")
-        guard let flag = ControlFlag(rawValue: try tokens.text("a control flag").lowercased())
-        else { throw tokens.error("expected required, requisite, sufficient or optional") }
-        var options = UTF8Dictionary<String>()
-        while !(try tokens.take(.symbol(";"))) {
-            let name = try tokens.text("an option or ';'")
-            try tokens.expect("=")
-            let value = try tokens.text("an option value (quote it unless it is a single word)")
-            guard let expanded = expand(value, properties) else {
-                throw tokens.error("an option uses a ${property} that KAFKA_OPTS does not set")
-            }
-            options[name] = expanded
-        }
-        return Module(className: className, flag: flag, options: options)
     }
 
     /// Replaces `${name}` and `${/}`; `${{…}}` stays. Returns nil if a property is not set.

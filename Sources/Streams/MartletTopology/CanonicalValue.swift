@@ -33,7 +33,7 @@ private let scalarTypes = Set(
 
 extension Encodable {
     /// Like `encode(to:)`, but sorts the members if `self` is an unordered collection.
-    func encodeSorted(to encoder: any Encoder) throws {
+    package func encodeSorted(to encoder: any Encoder) throws {
         guard let members = try (self as? any UnorderedCollection)?.sortedMembers() else {
             return try encode(to: encoder)
         }

@@ -1,26 +1,27 @@
 import Crypto
 import CryptoExtras
 
-/// The hash function of a SCRAM mechanism.
-public enum ScramHash: Sendable, Equatable {
-    case sha256
-    case sha512
+extension ScramProver {
+    public static let sha256 = ScramProver(.sha256)
+    public static let sha512 = ScramProver(.sha512)
 
-    /// The proofs that the client and the server exchange.
-    struct Proof: Equatable {
-        /// `ClientProof`
-        var client: [UInt8]
-        /// `ServerSignature`
-        var serverSignature: [UInt8]
+    /// Creates the prover for a mechanism's hash function.
+    public init(_ hash: ScramHash) {
+        self.init(hash) { hash.prove(password: $0, salt: $1, iterations: $2, message: $3) }
     }
+}
 
-    /// RFC 5802, section 3; `message` is its `AuthMessage`.
-    func prove(password: [UInt8], salt: [UInt8], iterations: Int, message: [UInt8]) -> Proof {
+extension ScramHash {
+    /// Returns `ClientProof` and `ServerSignature` for an `AuthMessage` (RFC 5802, section 3).
+    func prove(
+        password: [UInt8], salt: [UInt8], iterations: Int, message: [UInt8]
+    ) -> (client: [UInt8], serverSignature: [UInt8]) {
         let (clientKey, serverKey) = keys(saltedPassword(password, salt, iterations))
         let signature = code(of: message, key: digest(clientKey))
-        return Proof(
+        return (
             client: zip(clientKey, signature).map { $0 ^ $1 },
-            serverSignature: code(of: message, key: serverKey))
+            serverSignature: code(of: message, key: serverKey)
+        )
     }
 
     /// Returns `ServerSignature` if the client's proof is valid, otherwise `nil`.

@@ -1,0 +1,15 @@
+public import KafkaWire
+
+// The export of a single type does not carry its operators, and an export of all of KafkaWire would
+// add names such as `SplitMix64` to every program. This module is exported whole, so it repeats the
+// two operators. Code that imports KafkaWire uses the originals.
+
+/// Returns the offset `count` records later.
+@_disfavoredOverload @inlinable public func + (offset: Offset, count: Int64) -> Offset {
+    Offset(offset.rawValue + count)
+}
+
+/// Returns the number of offsets by which `a` is ahead of `b`.
+@_disfavoredOverload @inlinable public func - (a: Offset, b: Offset) -> Int64 {
+    a.rawValue - b.rawValue
+}
