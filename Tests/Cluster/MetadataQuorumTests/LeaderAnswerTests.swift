@@ -304,4 +304,27 @@ private final class LoneMember {
         #expect(votes.allSatisfy { $0.topics[0].partitions[0].replicaEpoch == epoch.rawValue + 1 })
         #expect(Set(votes.map(\.voterID)) == [1, 3])
     }
+
+    /// Member 2 and a rival grant each other a pre-vote. Only the lower id starts an election.
+    @Test(arguments: [(Int32(1), false), (3, true)])
+    func simultaneousPreVotesProduceOneCandidate(rival: Int32, becomesCandidate: Bool) throws {
+        let lone = try LoneMember()
+        let epoch = lone.member.epoch.rawValue
+        let own = try [lone.next(.vote), lone.next(.vote)]
+        let partition = VoteRequest.PartitionData(
+            partitionIndex: 0, replicaEpoch: epoch, replicaID: rival,
+            replicaDirectoryID: LoneMember.key(rival).directoryID,
+            voterDirectoryID: LoneMember.key(2).directoryID, lastOffsetEpoch: epoch,
+            lastOffset: lone.member.endOffset.rawValue, preVote: true)
+        let request = VoteRequest(
+            clusterID: "c", voterID: 2,
+            topics: [.init(topicName: "__cluster_metadata", partitions: [partition])])
+        lone.member.receive(.vote(request), version: 2, ticket: QuorumTicket(1), now: lone.now)
+        let grant = VoteResponse.PartitionData(
+            partitionIndex: 0, errorCode: 0, leaderID: -1, leaderEpoch: epoch, voteGranted: true)
+        try lone.answer(
+            try #require(own.first { $0.endpoint == LoneMember.endpoint(rival) }),
+            VoteResponse(topics: [.init(topicName: "__cluster_metadata", partitions: [grant])]))
+        #expect(lone.member.epoch.rawValue == (becomesCandidate ? epoch + 1 : epoch))
+    }
 }

@@ -37,6 +37,9 @@ extension QuorumReplica {
         let isGranted =
             asked.preVote
             ? grantsPreVote(isUpToDate) : try grantsVote(to: candidate, isUpToDate)
+        if asked.preVote, isGranted, candidate.id < nodeID, case .prospective(let role) = role {
+            role.hasYielded = true
+        }
         sometimes(.preVoteRefused, when: asked.preVote && !isGranted)
         return voteAnswer(.none, isGranted, version)
     }

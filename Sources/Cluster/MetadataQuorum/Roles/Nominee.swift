@@ -104,7 +104,7 @@ extension QuorumReplica {
         switch role {
         case .prospective(let role) where isPreVote:
             role.votes.record(voter, granted: answer.voteGranted)
-            if role.votes.isWon { try becomeCandidate() }
+            if role.votes.isWon, !role.hasYielded { try becomeCandidate() }
         case .candidate(let role) where !isPreVote:
             role.votes.record(voter, granted: answer.voteGranted)
             if role.votes.isWon { try becomeLeader(grantedBy: role.votes.granted) }

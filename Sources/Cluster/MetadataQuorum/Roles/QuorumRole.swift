@@ -60,6 +60,10 @@ final class NomineeRole {
     /// The epoch's leader before the fetch timeout. The member follows it again if the pre-vote is
     /// lost.
     let formerLeader: BrokerID?
+    /// Whether this prospective granted a pre-vote to a member with a lower id. It then does not
+    /// become a candidate in this round: if both did, the vote would split, and the quorum would
+    /// have no leader for a whole election timeout.
+    var hasYielded = false
 
     init(_ votes: ElectionVotes, electionDeadline: QuorumInstant, formerLeader: BrokerID? = nil) {
         self.votes = votes
