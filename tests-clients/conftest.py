@@ -1,22 +1,45 @@
 import itertools
+import os
 import subprocess
+import sys
 
 import pytest
 from confluent_kafka.admin import AdminClient, NewTopic
 
 from cluster import Cluster
+from connect_worker import ConnectWorker
 from martlet_server import BINARY, ROOT, Server
 
 names = itertools.count(1)
 
+# The clients are installed without bytecode. Container images often forbid writing it, and then
+# every worker and every client process would compile them again, which takes seconds each time.
+sys.dont_write_bytecode = False
+os.environ.pop("PYTHONDONTWRITEBYTECODE", None)
+
 
 def pytest_configure(config):
     config.addinivalue_line("markers", "slow: minutes long; run by hand with -m slow")
+    config.addinivalue_line("markers", "timing: asserts an upper bound on real time; `make bench`")
+
+
+def pytest_collection_modifyitems(config, items):
+    """Deselects the tests with a bound on real time unless `-m` names their marker."""
+    if "timing" not in config.option.markexpr:
+        config.hook.pytest_deselected(items=[one for one in items if one.get_closest_marker("timing")])
+        items[:] = [one for one in items if not one.get_closest_marker("timing")]
 
 
 def pytest_sessionstart(session):
     if not BINARY.exists():
         raise pytest.UsageError(f"{BINARY} is not there: run `make build` first")
+
+
+@pytest.fixture(params=[
+    pytest.param(False, id="untimed"), pytest.param(True, id="timed", marks=pytest.mark.timing)])
+def timed(request):
+    """Whether to assert the test's bounds on real time, which only `make bench` does."""
+    return request.param
 
 
 @pytest.fixture
@@ -75,6 +98,24 @@ def new_topic(admin):
         return name
 
     return create
+
+
+@pytest.fixture
+def worker_properties():
+    """Additional properties of `worker`. A test file may override this fixture."""
+    return {}
+
+
+@pytest.fixture
+def worker(tmp_path, server, worker_properties):
+    """A standalone Connect worker, not yet started."""
+    # A killed worker stays in its sinks' consumer groups until its sessions expire.
+    worker = ConnectWorker(
+        tmp_path / "worker", server.bootstrap, consumer_session_timeout_ms=6000, **worker_properties)
+    yield worker
+    # A clean shutdown leaves those groups, which the next test's sinks may use too.
+    if worker.process is not None and worker.process.poll() is None:
+        worker.stop()
 
 
 class Java:

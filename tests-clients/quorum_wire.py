@@ -12,7 +12,7 @@ def compact(data):
     return varint(len(data) + 1) + data
 
 
-def ask(port, key, version, body, timeout=10.0):
+def ask(port, key, version, body, timeout=30.0):
     """The body of an answer to a flexible request."""
     with wire.connect(port, timeout) as connection:
         connection.sendall(wire.request(key, version, 9, body, flexible=True))

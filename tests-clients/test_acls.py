@@ -120,7 +120,7 @@ def test_clients_do_what_they_may(guarded):
     errors = []
     def send():
         producer.produce("orders", b"x", on_delivery=lambda error, _: errors.append(error))
-        producer.flush(10)
+        producer.flush(30)
         return errors[-1]
     assert send() is None
     assert node.acls("--add", "--deny-principal", "User:alice", "--operation", "write",

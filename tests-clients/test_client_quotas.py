@@ -54,21 +54,29 @@ def produce(settings, topic="events"):
 LEAST = RECORDS * SIZE / RATE - 2
 
 
-def test_a_client_id_keeps_its_rates(node):
+def test_a_client_id_keeps_its_rates(node, timed):
     limit(node, "--entity-type", "clients", "--entity-name", "slow",
           producer_byte_rate=RATE, consumer_byte_rate=RATE)
     slow = {"bootstrap.servers": node.bootstrap, "client.id": "slow"}
     produce(slow | {"client.id": "other"}, "warm")
     seconds, waited = produce(slow)
-    assert LEAST < seconds < 4 * LEAST + 3 and waited > 0
+    # No throttle time exceeds the time that all records take at the quota.
+    assert seconds > LEAST and 0 < waited <= RECORDS * SIZE / RATE
+    if timed:
+        assert seconds < 4 * LEAST + 3
     assert produce(slow | {"client.id": "other"})[1] == 0
     begun = time.monotonic()
     readers.with_confluent(
         node.bootstrap, "events", 1, **{"client.id": "slow", "max.partition.fetch.bytes": 50_000})
     assert time.monotonic() - begun > 2 * RECORDS * SIZE / RATE - 2
+    throttled = []
+    readers.with_confluent(node.bootstrap, "events", 1, **{
+        "client.id": "other", "max.partition.fetch.bytes": 50_000, "throttle_cb": throttled.append})
+    assert throttled == []
     begun = time.monotonic()
     assert len(readers.with_kafka_python(node.bootstrap, "events", 1, client_id="other")) == 2 * RECORDS
-    assert time.monotonic() - begun < 2 * RECORDS * SIZE / RATE - 2
+    if timed:
+        assert time.monotonic() - begun < 2 * RECORDS * SIZE / RATE - 2
 
 
 def test_users_have_quotas_of_their_own(node):

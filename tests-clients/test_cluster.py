@@ -114,7 +114,7 @@ def test_a_restarted_broker_answers_clients_once_it_knows_the_metadata(cluster):
 
 def accepts(port):
     try:
-        socket.create_connection(("127.0.0.1", port), timeout=5).close()
+        socket.create_connection(("127.0.0.1", port), timeout=30).close()
     except ConnectionRefusedError:
         return False
     return True

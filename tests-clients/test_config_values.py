@@ -74,8 +74,8 @@ def test_blanks_and_capitals_in_the_file_count(start):
         "offsets.topic.segment.bytes=1000")
     # A producer's question would make the topic.
     producer = Producer({"bootstrap.servers": node.bootstrap, "log_level": 0})
-    assert producer.list_topics("unwanted", timeout=10).topics["unwanted"].error is not None
-    assert "unwanted" not in admin.list_topics(timeout=10).topics
+    assert producer.list_topics("unwanted", timeout=30).topics["unwanted"].error is not None
+    assert "unwanted" not in admin.list_topics(timeout=30).topics
     create(admin, "kept")
     assert describe(admin, "topic", "kept")["retention.ms"] == YEAR
     with pytest.raises(KafkaException, match="TOPIC_DELETION_DISABLED"):

@@ -22,7 +22,6 @@ import test_s3
 import test_s3_source
 from activemq_server import ActiveMQ, Stomp
 from confluent_kafka.admin import AdminClient, NewTopic
-from connect_worker import ConnectWorker
 from martlet_server import Server, wait_for
 from object_store import ObjectStore, SeaweedFS
 from postgres_server import PASSWORD, PostgresServer
@@ -46,13 +45,6 @@ def server(tmp_path):
     yield server
     server.reader.close()
     server.kill()
-
-
-@pytest.fixture
-def worker(tmp_path, server):
-    worker = ConnectWorker(tmp_path / "worker", server.bootstrap, consumer_session_timeout_ms=6000)
-    yield worker
-    worker.kill()
 
 
 @pytest.fixture(scope="module")

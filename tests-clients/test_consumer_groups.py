@@ -102,7 +102,7 @@ def test_thirty_members_and_a_node_that_is_killed(node, new_group):
 
 @pytest.mark.parametrize("client", ["confluent", "java"])
 @pytest.mark.parametrize("strategy", ["range", "cooperative"])
-def test_a_rolling_change_of_the_protocol(client, strategy, new_group, admin):
+def test_a_rolling_change_of_the_protocol(client, strategy, new_group, admin, timed):
     names = {
         ("confluent", "range"): "range", ("confluent", "cooperative"): "cooperative-sticky",
         ("java", "range"): "org.apache.kafka.clients.consumer.RangeAssignor",
@@ -123,10 +123,15 @@ def test_a_rolling_change_of_the_protocol(client, strategy, new_group, admin):
             group.settle()
             leaving.leave()
             group.settle()
+            settled = time.monotonic()
+            wait_for(lambda: any(event["do"] == "read" and event["t"] > settled
+                                 for one in group.alive for event in one.events()),
+                     "records after the rebalance", interval=0.02)
         wait_for(lambda: described(admin, group).type == wanted, f"group of type {wanted}")
     ended = time.monotonic()
     finish(group, feed)
-    assert group.longest_pause(began, ended) < 10
+    if timed:
+        assert group.longest_pause(began, ended) < 10
 
 
 def test_patterns_are_resolved_by_the_broker(new_group, admin):

@@ -6,7 +6,6 @@ import json
 import confluent_kafka
 import pytest
 import readers
-from connect_worker import ConnectWorker
 from martlet_server import Server, free_port, wait_for
 from search_server import SearchServer
 
@@ -30,16 +29,6 @@ def server(tmp_path_factory):
     server.start()
     yield server
     server.stop()
-
-
-@pytest.fixture
-def worker(tmp_path, server):
-    # Whoever was killed is a member of the sink's group until its session ends.
-    worker = ConnectWorker(tmp_path / "worker", server.bootstrap, consumer_session_timeout_ms=6000)
-    yield worker
-    # An orderly stop leaves the group, which the next test's sink has, too.
-    if worker.process.poll() is None:
-        worker.stop()
 
 
 def sink(search, topic, name="search", **more):

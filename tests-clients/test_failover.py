@@ -1,7 +1,8 @@
 """How long clients wait when nodes die, and that they do not when nodes are restarted in order.
 
-ROUNDS=50 python -m pytest -s -m slow tests-clients/test_failover.py prints figures that mean
-something; the short ones run with all tests. All nodes have the defaults of their configuration.
+ROUNDS=50 python -m pytest -s -m timing tests-clients/test_failover.py measures the waits with the
+default configuration. The other tests set timeouts so long that only fast failover or controlled
+shutdown can explain progress. ControllerClusterTests bounds the waits in virtual time.
 """
 
 import os
@@ -15,9 +16,10 @@ from martlet_server import wait_for
 from numbered_load import Follower, Load, check
 
 ROUNDS = int(os.environ.get("ROUNDS", "10"))
-# What issue 4 asks for, in seconds; a machine that is busy with other things needs patience.
+# The bounds, in seconds. PATIENCE scales them for a slow machine.
 PATIENCE = float(os.environ.get("PATIENCE", "1"))
 TYPICAL, WORST, CONTROLLER = 1.0 * PATIENCE, 2.0 * PATIENCE, 3.0 * PATIENCE
+NO_EXPIRY = {"broker_session_timeout_ms": 3_600_000, "replica_lag_time_max_ms": 3_600_000}
 
 
 def create(cluster, topic):
@@ -94,7 +96,7 @@ def controllers_die(cluster, rounds):
         others = [node.bootstrap for node in cluster.nodes if node is not victim]
         admin = AdminClient({
             "bootstrap.servers": ",".join(others), "log_level": 0, "retry.backoff.ms": 20})
-        admin.list_topics(timeout=10)
+        admin.list_topics(timeout=30)
         victim.kill()
         begun = time.monotonic()
         wait_for(lambda: is_created(admin, f"round-{round}"), "topic")
@@ -112,23 +114,26 @@ def is_created(admin, topic):
     return True
 
 
-def test_a_producer_does_not_wait_for_long_when_its_leader_dies(cluster):
-    _, worst = figures("leader killed", leaders_die(cluster, 2))
-    assert worst < WORST
+def test_a_producer_does_not_wait_for_long_when_its_leader_dies(new_cluster):
+    cluster = new_cluster(**NO_EXPIRY)
+    cluster.start()
+    leaders_die(cluster, 2)
 
 
-def test_a_controller_that_dies_is_replaced_at_once(cluster):
-    _, worst = figures("active controller killed", controllers_die(cluster, 1))
-    assert worst < CONTROLLER
+def test_a_controller_that_dies_is_replaced_at_once(new_cluster):
+    """The restarted node can register only if the new controller has ended its old session."""
+    cluster = new_cluster(**NO_EXPIRY)
+    cluster.start()
+    controllers_die(cluster, 1)
 
 
-@pytest.mark.slow
+@pytest.mark.timing
 def test_leaders_die_again_and_again(cluster):
     typical, worst = figures("leader killed", leaders_die(cluster, ROUNDS))
     assert typical < TYPICAL and worst < WORST
 
 
-@pytest.mark.slow
+@pytest.mark.timing
 def test_controllers_die_again_and_again(cluster):
     _, worst = figures("active controller killed", controllers_die(cluster, ROUNDS))
     assert worst < CONTROLLER
@@ -149,7 +154,9 @@ class TimedFollower(Follower):
         self.last = now
 
 
-def test_a_rolling_restart_is_not_noticed(cluster):
+def test_a_rolling_restart_is_not_noticed(new_cluster, timed):
+    cluster = new_cluster(**({} if timed else NO_EXPIRY | {"martlet_fast_failover_ms": 0}))
+    cluster.start()
     create(cluster, "load")
     load = new_load(cluster, "load")
     follower = TimedFollower(cluster, "load", 1)
@@ -169,4 +176,5 @@ def test_a_rolling_restart_is_not_noticed(cluster):
           f"{consumed:.2f} s, {len(follower.lines) - before} records; stops took "
           + " ".join(f"{stop:.2f}" for stop in stops) + " s")
     finish(cluster, load, follower)
-    assert max(produced, consumed) < TYPICAL
+    if timed:
+        assert max(produced, consumed) < TYPICAL

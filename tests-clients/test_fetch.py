@@ -78,9 +78,10 @@ def test_an_offset_past_the_end_is_out_of_range(server, new_topic):
     reader.close()
 
 
-def test_a_waiting_fetch_gets_a_record_at_once(server, new_topic):
+def test_a_waiting_fetch_gets_a_record_at_once(server, new_topic, timed):
+    """The fetch may wait far longer than the test does, so only the append can complete it."""
     topic = new_topic()
-    reader = consumer(server, fetch_wait_max_ms=20_000)
+    reader = consumer(server, fetch_wait_max_ms=200_000, socket_timeout_ms=300_000)
     reader.assign([TopicPartition(topic, 0, 0)])
     assert reader.poll(1) is None
     sent = []
@@ -91,10 +92,12 @@ def test_a_waiting_fetch_gets_a_record_at_once(server, new_topic):
 
     thread = threading.Thread(target=write)
     thread.start()
-    message = reader.poll(15)
+    message = reader.poll(60)
     took = time.monotonic() - sent[0]
     thread.join()
-    assert message is not None and took < 5, took
+    assert message is not None
+    if timed:
+        assert took < 5
     reader.close()
 
 

@@ -24,7 +24,7 @@ def start(server):
 
 
 def produce(server, acks, count=1):
-    """Answers within the socket's timeout of 10 s, or fails."""
+    """Answers within the socket's timeout of 30 s, or fails."""
     with wire.connect(server.port) as connection:
         for _ in range(count):
             connection.sendall(wire.produce("t", 0, wire.record_batch([b"x"]), acks=acks))
@@ -46,7 +46,7 @@ def test_the_latest_offset_counts_what_was_acknowledged_before(lagging):
     reader = consumer(lagging)
     for number in range(1, 6):
         produce(lagging, acks=1)
-        assert reader.get_watermark_offsets(TopicPartition("t", 0), timeout=10) == (0, number)
+        assert reader.get_watermark_offsets(TopicPartition("t", 0), timeout=30) == (0, number)
     reader.close()
 
 
@@ -55,7 +55,7 @@ def test_a_consumer_does_not_wait_for_the_interval(lagging):
     reader.assign([TopicPartition("t", 0, 0)])
     for number in range(5):
         produce(lagging, acks=1)
-        message = reader.poll(10)
+        message = reader.poll(30)
         assert message is not None and message.offset() == number
     reader.close()
 
@@ -72,5 +72,5 @@ def test_records_that_nobody_waits_for_are_synced_within_the_interval(new_server
             connection.sendall(wire.fetch("t", 0, 0, max_wait=0, max_bytes=1))
             return wire.fetch_high_watermark(wire.read_frame(connection))
 
-        wait_for(lambda: high_watermark() == 3, "high watermark of 3", 10)
+        wait_for(lambda: high_watermark() == 3, "high watermark of 3")
     server.stop()

@@ -107,7 +107,7 @@ def disturb(server, chance, draw, port=None, prepare=lambda _: None):
     steady.start()
     sent, before = 0, None
     try:
-        while sent < FRAMES:
+        while sent < FRAMES or (steady.read <= 10 and steady.is_alive()):
             frames = [draw() for _ in range(chance.choice([1, 1, 4, 16]))]
             send(port or server.port, frames, prepare)
             sent += len(frames)

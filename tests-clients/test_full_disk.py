@@ -22,12 +22,12 @@ def small_disk(tmp_path):
     subprocess.run(["umount", "-l", str(folder)], check=True)
 
 
-def produce_until_refused(server, topic, partitions, limit):
+def produce_until_refused(server, topic, partitions, limit, timeout_ms=30_000):
     """Acknowledged {(partition, offset): value} and the error codes of the rest."""
     stored, errors = {}, set()
     producer = confluent_kafka.Producer({
         "bootstrap.servers": server.bootstrap, "acks": "all", "linger.ms": 2,
-        "message.timeout.ms": 5000, "retries": 0, "log_level": 0})
+        "message.timeout.ms": timeout_ms, "retries": 0, "log_level": 0})
 
     def delivered(error, message):
         if error:
@@ -53,7 +53,7 @@ def test_a_full_disk_is_an_error_and_loses_nothing(new_server, small_disk, tmp_p
     server.start()
     admin = AdminClient({"bootstrap.servers": server.bootstrap, "log_level": 0})
     admin.create_topics([NewTopic("filling", 4, 1)])["filling"].result(30)
-    stored, errors = produce_until_refused(server, "filling", 4, 100 * MiB)
+    stored, errors = produce_until_refused(server, "filling", 4, 100 * MiB, timeout_ms=5000)
     assert errors, "the disk never filled"
     assert errors <= {
         confluent_kafka.KafkaError.KAFKA_STORAGE_ERROR,

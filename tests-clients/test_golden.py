@@ -89,7 +89,7 @@ def committed_end(bootstrap, topic, partition):
     admin = AdminClient({"bootstrap.servers": bootstrap})
     found = admin.list_offsets(
         {place: OffsetSpec.latest()}, isolation_level=confluent_kafka.IsolationLevel.READ_COMMITTED)
-    return found[place].result(10).offset
+    return found[place].result(30).offset
 
 
 @pytest.mark.parametrize("kind", ["clean", "crashed"])

@@ -154,7 +154,7 @@ class Victim(threading.Thread):
 
     def run(self):
         self.megabytes = 0
-        while self.process.poll() is None and time.monotonic() < self.begun + 40:
+        while self.process.poll() is None and time.monotonic() < self.begun + 180:
             self.megabytes = max(self.megabytes, self.peak())
             time.sleep(0.02)
         self.took = time.monotonic() - self.begun
@@ -195,14 +195,15 @@ def victims(tmp_path_factory):
 
 
 @pytest.mark.parametrize("name", ATTACKS)
-def test_clients_end_in_time_and_say_why(victims, name):
+def test_clients_end_in_time_and_say_why(victims, name, timed):
     _, _, told, megabytes = ATTACKS[name]
     for victim in victims[name]:
         about = f"{victim.name}, {victim.took:.1f} s, {victim.megabytes:.0f} MB: {victim.said}"
         print(about)
         # Neither a trap nor the patience of the test.
         assert victim.code >= 0, about
-        assert victim.took < 30, about
+        if timed:
+            assert victim.took < 30, about
         assert victim.megabytes < megabytes, about
         assert "Fatal error" not in victim.said, about
         assert told in victim.said, about

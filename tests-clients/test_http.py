@@ -8,7 +8,6 @@ import threading
 import confluent_kafka
 import pytest
 import readers
-from connect_worker import ConnectWorker
 from martlet_server import Server, free_port, wait_for
 from web_server import WebServer
 
@@ -32,14 +31,6 @@ def server(tmp_path_factory):
     server.start()
     yield server
     server.stop()
-
-
-@pytest.fixture
-def worker(tmp_path, server):
-    worker = ConnectWorker(tmp_path / "worker", server.bootstrap, consumer_session_timeout_ms=6000)
-    yield worker
-    if worker.process.poll() is None:
-        worker.stop()
 
 
 def sink(web, topic, name="http", **more):

@@ -7,7 +7,6 @@ import confluent_kafka
 import pytest
 import readers
 from activemq_server import PASSWORD, USER, ActiveMQ, Stomp
-from connect_worker import ConnectWorker
 from martlet_server import wait_for
 
 COUNT = 10_000
@@ -21,10 +20,8 @@ def activemq(tmp_path_factory):
 
 
 @pytest.fixture
-def worker(tmp_path, server):
-    worker = ConnectWorker(tmp_path / "worker", server.bootstrap, **{"value.converter.schemas.enable": "false"})
-    yield worker
-    worker.kill()
+def worker_properties():
+    return {"value.converter.schemas.enable": "false"}
 
 
 def source(activemq, queue, topic, **more):

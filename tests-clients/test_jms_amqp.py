@@ -4,7 +4,6 @@ import proton
 import pytest
 import qpid
 import readers
-from connect_worker import ConnectWorker
 from martlet_server import wait_for
 from rabbitmq_server import RabbitMQ
 from test_jms import COUNT, all_numbers, produce, size, values
@@ -27,10 +26,8 @@ def broker():
 
 
 @pytest.fixture
-def worker(tmp_path, server):
-    worker = ConnectWorker(tmp_path / "worker", server.bootstrap, **{"value.converter.schemas.enable": "false"})
-    yield worker
-    worker.kill()
+def worker_properties():
+    return {"value.converter.schemas.enable": "false"}
 
 
 def source(server, queue, topic, **more):

@@ -53,11 +53,11 @@ def test_it_stops_with_a_client_waiting(new_server):
     node.start()
     fill(node, "waited", 1)
     consumer = confluent_kafka.Consumer({
-        "bootstrap.servers": node.bootstrap, "group.id": "unused", "fetch.wait.max.ms": 60_000,
-        "log_level": 0})
+        "bootstrap.servers": node.bootstrap, "group.id": "unused", "fetch.wait.max.ms": 200_000,
+        "socket.timeout.ms": 300_000, "log_level": 0})
     consumer.assign([confluent_kafka.TopicPartition("waited", 0, 1)])
     consumer.poll(1)
-    node.stop(seconds=10)
+    node.stop()
     consumer.close()
 
 

@@ -59,7 +59,7 @@ def test_in_all_there_are_so_many_connections(new_server):
     with pytest.raises(TimeoutError):
         wire.read_frame(third)
     held.pop().close()
-    third.settimeout(10)
+    third.settimeout(30)
     assert wire.read_frame(third)
     server.stop()
 
@@ -67,7 +67,7 @@ def test_in_all_there_are_so_many_connections(new_server):
 def opened(port, count):
     """So many connections one after the other, and how long it takes until all are answered."""
     begun = time.monotonic()
-    held = [wire.connect(port, timeout=20) for _ in range(count)]
+    held = [wire.connect(port) for _ in range(count)]
     assert all([answers(one) for one in held])
     return time.monotonic() - begun, held
 
@@ -95,7 +95,7 @@ def test_a_listener_has_its_own_limits(new_server):
         wire.read_frame(third)
     opened(server.port, 5)
     held.pop().close()
-    third.settimeout(10)
+    third.settimeout(30)
     assert wire.read_frame(third)
     server.stop()
 
@@ -124,8 +124,8 @@ def test_an_address_opens_connections_at_its_rate(new_server):
 
 
 def test_idle_connections_are_closed(new_server):
-    server = started(new_server, connections_max_idle_ms=1000)
-    connection = wire.connect(server.port, timeout=20)
+    server = started(new_server, connections_max_idle_ms=3000)
+    connection = wire.connect(server.port)
     assert answers(connection)
     assert connection.recv(1) == b""
     server.stop()

@@ -1,6 +1,6 @@
 """Topics of very many partitions come and go while the quorum and the brokers' sessions hold.
 
-PARTITIONS=5000 python -m pytest -s tests-clients/test_many_partitions.py
+PARTITIONS=5000 python -m pytest -s -m timing tests-clients/test_many_partitions.py
 """
 
 import os
@@ -47,8 +47,10 @@ def troubles(cluster):
             if "asks for votes" in line or "is fenced" in line]
 
 
-def test_many_partitions_do_not_hold_up_the_quorum(new_cluster):
-    cluster = new_cluster()
+def test_many_partitions_do_not_hold_up_the_quorum(new_cluster, timed):
+    # Untimed, a stall of the machine must not cause an election or the expiry of a session.
+    cluster = new_cluster(**({} if timed else {
+        "controller_quorum_fetch_timeout_ms": 30_000, "broker_session_timeout_ms": 30_000}))
     cluster.start()
     before = troubles(cluster)
     admin = AdminClient({"bootstrap.servers": cluster.bootstrap, "log_level": 0})
@@ -79,5 +81,6 @@ def test_many_partitions_do_not_hold_up_the_quorum(new_cluster):
         watch.join()
     print(f"\n{PARTITIONS} partitions on each of 3 nodes: {'; '.join(figures)}")
     assert troubles(cluster) == before
-    assert longest < 5 * PATIENCE
+    if timed:
+        assert longest < 5 * PATIENCE
     cluster.stop()

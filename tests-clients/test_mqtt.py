@@ -10,7 +10,6 @@ import confluent_kafka
 import pytest
 import readers
 from certificates import Authority
-from connect_worker import ConnectWorker
 from martlet_server import free_port, wait_for
 
 USER, PASSWORD = "martlet", "secret"
@@ -69,13 +68,6 @@ def mosquitto(tmp_path_factory):
     server = Mosquitto(tmp_path_factory.mktemp("mosquitto")).start()
     yield server
     server.kill()
-
-
-@pytest.fixture
-def worker(tmp_path, server):
-    worker = ConnectWorker(tmp_path / "worker", server.bootstrap)
-    yield worker
-    worker.kill()
 
 
 def source(name, mosquitto, topics, topic, **more):

@@ -4,7 +4,6 @@ import json
 import shutil
 
 import pytest
-from connect_worker import ConnectWorker
 from martlet_server import wait_for
 from postgres_server import PASSWORD, PostgresServer
 from test_postgres import Topics
@@ -31,13 +30,6 @@ def postgres():
     yield server
     server.stop()
     shutil.rmtree(server.folder)
-
-
-@pytest.fixture
-def worker(tmp_path, server):
-    worker = ConnectWorker(tmp_path / "worker", server.bootstrap)
-    yield worker
-    worker.kill()
 
 
 @pytest.fixture

@@ -12,7 +12,6 @@ import confluent_kafka
 import duckdb
 import fastavro
 import pytest
-from connect_worker import ConnectWorker
 from martlet_server import Server, wait_for
 from object_store import ObjectStore
 
@@ -36,16 +35,6 @@ def server(tmp_path_factory):
     server.start()
     yield server
     server.stop()
-
-
-@pytest.fixture
-def worker(tmp_path, server):
-    # Whoever was killed is a member of the sink's group until its session ends.
-    worker = ConnectWorker(tmp_path / "worker", server.bootstrap, consumer_session_timeout_ms=6000)
-    yield worker
-    # An orderly stop leaves the group, which the next test's sink has, too.
-    if worker.process.poll() is None:
-        worker.stop()
 
 
 def sink(store, topic, **more):

@@ -13,7 +13,7 @@ import pyarrow
 import pyarrow.parquet
 import pytest
 import readers
-from connect_worker import JSON, ConnectWorker
+from connect_worker import JSON
 from martlet_server import wait_for
 from object_store import ObjectStore
 
@@ -25,14 +25,6 @@ def store():
     store = ObjectStore()
     yield store
     store.close()
-
-
-@pytest.fixture
-def worker(tmp_path, server):
-    worker = ConnectWorker(tmp_path / "worker", server.bootstrap, consumer_session_timeout_ms=6000)
-    yield worker
-    if worker.process.poll() is None:
-        worker.stop()
 
 
 def common(store, name, **more):

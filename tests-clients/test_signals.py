@@ -5,7 +5,6 @@ import shutil
 import threading
 
 import pytest
-from connect_worker import ConnectWorker
 from martlet_server import wait_for
 from postgres_server import PostgresServer
 from test_postgres import Topics, source
@@ -21,13 +20,6 @@ def postgres():
     yield server
     server.stop()
     shutil.rmtree(server.folder)
-
-
-@pytest.fixture
-def worker(tmp_path, server):
-    worker = ConnectWorker(tmp_path / "worker", server.bootstrap)
-    yield worker
-    worker.kill()
 
 
 @pytest.fixture

@@ -8,6 +8,7 @@ import concurrent.futures
 import os
 import pathlib
 import random
+import re
 import subprocess
 import time
 
@@ -92,7 +93,7 @@ def start_server(new_server, session_ms, heartbeat_ms):
         transaction_state_log_num_partitions=4, group_streams_min_session_timeout_ms=session_ms,
         group_streams_session_timeout_ms=session_ms, group_streams_min_heartbeat_interval_ms=heartbeat_ms,
         group_streams_heartbeat_interval_ms=heartbeat_ms, group_streams_initial_rebalance_delay_ms=0,
-        group_streams_assignment_interval_ms=0)
+        group_streams_max_session_timeout_ms=3_600_000, group_streams_assignment_interval_ms=0)
     server.start()
     admin = AdminClient({"bootstrap.servers": server.bootstrap, "log_level": 0})
     for name in ["lines", "counts"]:
@@ -114,6 +115,18 @@ class Pulse:
         self.consumer.assign([
             confluent_kafka.TopicPartition("counts", one, confluent_kafka.OFFSET_END) for one in range(PARTITIONS)])
         self.words = [b"p%d" % number for number in range(self.WORDS)]
+
+    def wait_until_counted(self, prefix, expected):
+        """Writes new words until `expected` of them have been counted."""
+        words, counted = [b"%s%d" % (prefix, number) for number in range(self.WORDS)], set()
+
+        def is_enough():
+            for number in range(PARTITIONS):
+                self.producer.produce("lines", b" ".join(words[number::PARTITIONS]), partition=number)
+            counted.update(message.key() for message in self.consumer.consume(10_000, 0.1))
+            return len(counted.intersection(words)) >= expected
+
+        wait_for(is_enough, f"counts of {expected} words", 60)
 
     def pauses(self, seconds, action=lambda: None):
         """Of each word the longest time in which it was not counted, from `action` on."""
@@ -137,11 +150,39 @@ def connections(process):
     return sum(link.is_socket() for link in pathlib.Path(f"/proc/{process.pid}/fd").iterdir())
 
 
-@pytest.mark.parametrize("after_kill,where_tasks_stay,after_stop", [
-    pytest.param(4, 2, 2, id="busy"),
-    pytest.param(2, LINGERS + 0.1, LINGERS + 0.2, id="quiet", marks=pytest.mark.slow)])
-def test_others_go_on_at_once(new_server, tmp_path, after_kill, where_tasks_stay, after_stop):
-    """The longest pauses in seconds, on a machine that is busy with other tests and on a quiet one."""
+def active_tasks(server):
+    """The number of active tasks of each member of the group."""
+    lines = subprocess.run(
+        [BINARY, "streams-groups", "--bootstrap-server", server.bootstrap, "--describe", "--members",
+         "--group", "word-count"], capture_output=True, text=True, timeout=60).stdout
+    return [len(re.findall(r"\d+(?=[],])", tasks)) for tasks in re.findall(r"ACTIVE: ([^A-Z]*)", lines)]
+
+
+@pytest.mark.parametrize("end,session_ms,expected", [
+    pytest.param("terminate", 3_600_000, Pulse.WORDS, id="a stop hands over before the session expires"),
+    pytest.param("kill", 3_600_000, 1, id="the survivor's tasks do not wait for a rebalance"),
+    pytest.param("kill", 3000, Pulse.WORDS, id="tasks move when the session expires")])
+def test_others_go_on(new_server, tmp_path, end, session_ms, expected):
+    server = start_server(new_server, session_ms, heartbeat_ms=100)
+    instances = Instances(server.bootstrap, tmp_path, guarantee="at-least-once")
+    pulse = Pulse(server.bootstrap)
+    try:
+        instances.ensure()
+        wait_for(lambda: active_tasks(server) == [PARTITIONS] * 2, "shared tasks", 60, interval=0.2)
+        pulse.wait_until_counted(b"before", Pulse.WORDS)
+        getattr(instances.processes[0], end)()
+        instances.processes[0].wait(60)
+        pulse.wait_until_counted(b"after", expected)
+        assert connections(instances.processes[1]) <= 8
+    finally:
+        for process in instances.processes:
+            process.kill()
+    server.stop()
+
+
+@pytest.mark.timing
+def test_others_go_on_at_once(new_server, tmp_path):
+    """The longest pauses, in seconds."""
     server = start_server(new_server, session_ms=1000, heartbeat_ms=100)
     instances = Instances(server.bootstrap, tmp_path, guarantee="at-least-once")
     pulse = Pulse(server.bootstrap)
@@ -160,9 +201,9 @@ def test_others_go_on_at_once(new_server, tmp_path, after_kill, where_tasks_stay
             process.kill()
     print(f"longest pause of a word: {quiet:.3f} s; {max(killed):.3f} s after a kill, {min(killed):.3f} s where its "
           f"tasks stay; {stopped:.3f} s after a stop in order")
-    assert max(killed) < after_kill
-    assert min(killed) < where_tasks_stay
-    assert stopped < after_stop
+    assert max(killed) < 2
+    assert min(killed) < LINGERS + 0.1
+    assert stopped < LINGERS + 0.2
     server.stop()
 
 

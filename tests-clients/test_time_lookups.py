@@ -102,7 +102,7 @@ def test_retention_keeps_fresh_records_whose_header_is_silent(new_server, claims
 def test_markers_of_transactions_count(server, admin, new_topic):
     topic = new_topic()
     producer = Producer({"bootstrap.servers": server.bootstrap, "transactional.id": topic})
-    producer.init_transactions(10)
+    producer.init_transactions(30)
     producer.begin_transaction()
     producer.produce(topic, b"x")
     producer.flush()

@@ -41,7 +41,8 @@ def now():
     return time.time() * 1000
 
 
-def test_a_record_from_its_producer_to_its_readers(cluster, trace):
+def test_a_record_from_its_producer_to_its_readers(cluster, trace, timed):
+    created = now()
     clients = Clients(cluster.bootstrap)
     clients.create("orders")
     clients.produce("orders", 5)
@@ -67,7 +68,9 @@ def test_a_record_from_its_producer_to_its_readers(cluster, trace):
     assert (seen["state"], seen["durability"], seen["isReadable"]) == ("present", "flushed", True)
     assert begun - 1 <= seen["record"]["timestamp"] <= produced
     assert seen["record"]["timestampType"] == "CreateTime"
-    assert begun - 1500 <= seen["readableSinceMs"] <= produced + 1500
+    assert created <= seen["readableSinceMs"] <= now()
+    if timed:
+        assert begun - 1500 <= seen["readableSinceMs"] <= produced + 1500
     assert {one["broker"]: (one["inSync"], one["state"]) for one in seen["replicas"]} == {
         number: (True, "holds") for number in (1, 2, 3)}
     groups = {one["group"]: one for one in seen["groups"]}

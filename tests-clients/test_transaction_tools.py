@@ -56,6 +56,7 @@ def last_stable_offset(server, topic):
 
 def test_an_open_transaction(server, transactions, producer, new_topic):
     topic = new_topic(1)
+    before = int(time.time() * 1000)
     identifier, open_producer = producer(topic)
     listed = {one["transactionalId"]: one for one in transactions("list")}
     assert listed[identifier]["state"] == "Ongoing" and listed[identifier]["coordinator"] == 1
@@ -65,7 +66,7 @@ def test_an_open_transaction(server, transactions, producer, new_topic):
         "list", "--duration-filter", 600_000)]
     described, = transactions("describe", "--transactional-id", identifier)
     assert described["state"] == "Ongoing" and described["partitions"] == [f"{topic}-0"]
-    assert 0 <= time.time() * 1000 - described["startTimeMs"] < 60_000
+    assert before <= described["startTimeMs"] <= time.time() * 1000
     writer, = transactions("describe-producers", "--topic", topic, "--partition", 0)
     assert writer["producerId"] == described["producerId"] == listed[identifier]["producerId"]
     assert (writer["lastSequence"], writer["transactionStartOffset"]) == (1, 0)

@@ -92,7 +92,7 @@ def test_a_transaction_over_its_time_is_aborted(new_server):
     server.start()
     admin = AdminClient({"bootstrap.servers": server.bootstrap})
     admin.create_topics([NewTopic("slow", 1, 1)])["slow"].result(30)
-    slow = producer(server, "slow", transaction_timeout_ms=1000, delivery_timeout_ms=900)
+    slow = producer(server, "slow", transaction_timeout_ms=5000, delivery_timeout_ms=4900)
     slow.begin_transaction()
     write(slow, "slow", "slow")
     plain = confluent_kafka.Producer({"bootstrap.servers": server.bootstrap})

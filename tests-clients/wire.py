@@ -30,13 +30,13 @@ def read_frame(connection):
     return read_exactly(connection, size)
 
 
-def connect(port, timeout=10.0):
+def connect(port, timeout=30.0):
     connection = socket.create_connection(("127.0.0.1", port), timeout=timeout)
     connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
     return connection
 
 
-def api_versions(port, timeout=10.0):
+def api_versions(port, timeout=30.0):
     """The advertised ranges, {key: (lowest, highest)}; OSError while nobody answers."""
     with connect(port, timeout) as connection:
         connection.sendall(request(18, 0, 7, b""))
@@ -143,7 +143,7 @@ class Cursor:
         return self.array(lambda: self.take("i"))
 
 
-def metadata(port, timeout=5.0):
+def metadata(port, timeout=30.0):
     """The node's Metadata answer (version 5) about all topics: (brokers, partitions)."""
     with connect(port, timeout) as connection:
         connection.sendall(request(3, 5, 9, struct.pack(">ib", -1, 0)))
@@ -170,12 +170,12 @@ def metadata(port, timeout=5.0):
 
 def brokers(port):
     """The ids of the brokers that serve."""
-    return [broker[0] for broker in metadata(port)[0]]
+    return [broker[0] for broker in metadata(port, timeout=5.0)[0]]
 
 
 def lagging_partitions(port):
     """(topic, partition) of those without a leader or with a replica that is not in sync."""
-    return {name for name, (leader, replicas, isr) in metadata(port)[1].items()
+    return {name for name, (leader, replicas, isr) in metadata(port, timeout=5.0)[1].items()
             if leader < 0 or set(replicas) != set(isr)}
 
 
