@@ -106,18 +106,19 @@ let swiftTargets: [Target] = [
         [
             "ClientCore", "ConnectCore", "ConnectWorkerCore", "CoreMetrics", "HTTPServer",
             "Hummingbird", "KafkaConfig", "KafkaSecurity", "KafkaTLS", "KafkaText", "KafkaWire",
-            "Logging", "MartletClient", "NIOCore", "NIOHTTP1", "NIOPosix", "NIOSSL", "PooledHTTP",
+            "Logging", "MartletClient", "NIOCore", "NIOPosix", "NIOSSL", "PooledHTTP",
             "ProcessSignals", "RegistryClient", "SimpleHTTP",
         ]),
     core("Connectors/AMQPWire", []),
-    shell("Connectors/ConnectorNetwork", ["KafkaTLS", "NIOCore", "NIOPosix", "NIOSSL"]),
+    shell(
+        "Connectors/ConnectorNetwork", ["KafkaTLS", "KafkaText", "NIOCore", "NIOPosix", "NIOSSL"]),
     shell("Connectors/ElasticsearchConnector", ["KafkaRecords", "KafkaText", "MartletConnect"]),
     shell(
         "Connectors/HTTPConnector",
         ["HTTPServer", "Hummingbird", "KafkaText", "MartletClient", "MartletConnect", "NIOCore"]),
     shell(
         "Connectors/JMSConnector",
-        ["AMQPWire", "ConnectorNetwork", "MartletClient", "MartletConnect", "NIOSSL"]),
+        ["AMQPWire", "ConnectorNetwork", "KafkaText", "MartletClient", "MartletConnect", "NIOSSL"]),
     shell(
         "Connectors/MQTTConnector",
         ["ConnectorNetwork", "MartletClient", "MartletConnect", "NIOSSL"]),
@@ -125,9 +126,9 @@ let swiftTargets: [Target] = [
         "Connectors/PostgresConnector",
         [
             "ConnectCore", "ConnectWorkerCore", "ConnectorNetwork", "KafkaConfig", "KafkaSecurity",
-            "KafkaText", "Logging", "MartletConnect", "NIOSSL", "PostgresWire",
+            "KafkaTLS", "KafkaText", "Logging", "MartletConnect", "NIOSSL", "PostgresWire",
         ]),
-    core("Connectors/PostgresWire", ["Crypto", "KafkaSecurity"]),
+    core("Connectors/PostgresWire", ["Crypto", "KafkaSecurity", "KafkaText"]),
     shell(
         "Connectors/S3Connector",
         ["Crypto", "KafkaRecords", "KafkaText", "MartletConnect", "Parquet", "SchemaLanguages"]),
@@ -337,7 +338,7 @@ let testTargets: [Target] = [
         ], data: ["Golden"]),
     tests("Streams/MartletTopology", ["MartletTopology"]),
     tests("Streams/StreamsCore", ["ClientCore", "KafkaWire", "StreamsCore"]),
-    tests("Connect/ConnectCore", ["ConnectCore", "KafkaConfig"], data: ["Golden"]),
+    tests("Connect/ConnectCore", ["ConnectCore", "KafkaConfig", "KafkaText"], data: ["Golden"]),
     tests(
         "Connect/ConnectWorkerCore",
         [
@@ -352,12 +353,15 @@ let testTargets: [Target] = [
         ]),
     tests("Connectors/AMQPWire", ["AMQPWire"]),
     tests("Connectors/ElasticsearchConnector", ["ElasticsearchConnector", "MartletConnect"]),
-    tests("Connectors/HTTPConnector", ["HTTPConnector", "MartletConnect"]),
+    tests("Connectors/HTTPConnector", ["HTTPConnector", "KafkaText", "MartletConnect"]),
     tests("Connectors/JMSConnector", ["AMQPWire", "JMSConnector", "MartletConnect"]),
     tests("Connectors/MQTTConnector", ["MQTTConnector", "MartletConnect"]),
     tests(
         "Connectors/PostgresConnector",
-        ["ConnectCore", "Logging", "MartletConnect", "PostgresConnector", "PostgresWire"]),
+        [
+            "ConnectCore", "KafkaText", "Logging", "MartletConnect", "PostgresConnector",
+            "PostgresWire",
+        ]),
     tests("Connectors/PostgresWire", ["KafkaSecurity", "PostgresWire"]),
     tests("Connectors/S3Connector", ["MartletConnect", "Parquet", "S3Connector"]),
     tests(

@@ -1,3 +1,4 @@
+import KafkaTLS
 import NIOCore
 import NIOPosix
 public import NIOSSL
@@ -43,7 +44,7 @@ public final class ByteConnection: Sendable {
                 channel.eventLoop.makeCompletedFuture {
                     if let tls {
                         try channel.pipeline.syncOperations.addHandler(
-                            try NIOSSLClientHandler(context: tls, asking: address.host))
+                            try NIOSSLClientHandler(context: tls, host: address.host))
                     }
                     try channel.pipeline.syncOperations.addHandler(InboxHandler(inbox))
                 }
@@ -52,7 +53,7 @@ public final class ByteConnection: Sendable {
             let channel = try await bootstrap.connect(host: address.host, port: address.port).get()
             return ByteConnection(address, channel, inbox, patience)
         } catch {
-            throw ConnectionFailure(connecting: address, error)
+            throw ConnectionFailure("cannot connect to \(address): \(error.reason)")
         }
     }
 
@@ -84,9 +85,9 @@ public final class ByteConnection: Sendable {
                     throw ConnectionFailure("the server sent unencrypted data")
                 }
                 try channel.pipeline.syncOperations.addHandler(
-                    try NIOSSLClientHandler(context: tls, asking: address.host), position: .first)
+                    try NIOSSLClientHandler(context: tls, host: address.host), position: .first)
             }.get()
-        } catch { throw ConnectionFailure("cannot start TLS with \(address): \(reason(error))") }
+        } catch { throw ConnectionFailure("cannot start TLS with \(address): \(error.reason)") }
     }
 
     /// Makes a waiting `read` return no bytes once per `interval`.
@@ -179,17 +180,5 @@ public struct ConnectionFailure: Error, CustomStringConvertible {
 
     init(_ description: String, isUntrusted: Bool = false) {
         (self.description, self.isUntrusted) = (description, isUntrusted)
-    }
-
-    fileprivate init(connecting address: ServerAddress, _ error: any Error) {
-        guard let error = error as? NIOConnectionError else {
-            self.init("cannot connect to \(address): \(error)")
-            return
-        }
-        guard let attempt = error.connectionErrors.first else {
-            self.init("cannot resolve \(address.host)")
-            return
-        }
-        self.init("cannot connect to \(address): \(reason(attempt.error))")
     }
 }

@@ -3,14 +3,6 @@ import NIOCore
 import NIOSSL
 import Synchronization
 
-#if canImport(Glibc)
-    import Glibc
-#elseif canImport(Musl)
-    import Musl
-#else
-    import Darwin
-#endif
-
 /// Buffers a connection's received bytes for the reader. When the buffer is full, socket reads
 /// pause, so that TCP flow control throttles a fast server.
 final class Inbox: Sendable {
@@ -147,18 +139,7 @@ final class InboxHandler: ChannelDuplexHandler {
     func errorCaught(context: ChannelHandlerContext, error: any Error) {
         // Many servers close TLS without sending `close_notify`.
         if case NIOSSLError.uncleanShutdown? = error as? NIOSSLError { return }
-        let isUntrusted =
-            error as? NIOSSLExtraError == .failedToValidateHostname
-            || TLSFailure.name(of: error) == "CERTIFICATE_VERIFY_FAILED"
-        inbox.end(reason(error), isUntrusted: isUntrusted)
+        inbox.end(error.reason, isUntrusted: TLSFailure.isUntrustedCertificate(error))
         context.close(promise: nil)
     }
-}
-
-/// Returns the operating system's or the TLS library's description of an error.
-func reason(_ error: any Error) -> String {
-    if let error = error as? IOError {
-        return strerror(error.errnoCode).map { String(cString: $0) } ?? "\(error)"
-    }
-    return error is NIOSSLError || error is BoringSSLError ? TLSFailure.name(of: error) : "\(error)"
 }

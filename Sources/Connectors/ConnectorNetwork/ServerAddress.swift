@@ -1,3 +1,5 @@
+import KafkaText
+
 /// A server URL from a connector config, such as `ssl://host:61614/path`.
 public struct ServerAddress: Sendable, Hashable, CustomStringConvertible {
     /// The lowercase scheme, such as `tcp`.
@@ -10,9 +12,7 @@ public struct ServerAddress: Sendable, Hashable, CustomStringConvertible {
     /// The query parameters, parsed from `name=value&name=value`.
     public let options: [String: String]
 
-    public var description: String {
-        host.contains(":") ? "[\(host)]:\(port)" : "\(host):\(port)"
-    }
+    public var description: String { HostPort(host: host, port: port).description }
 
     /// Creates the address of a plain TCP server.
     public init(host: String, port: Int) {
@@ -36,23 +36,12 @@ public struct ServerAddress: Sendable, Hashable, CustomStringConvertible {
             }, uniquingKeysWith: { $1 })
         let authority = place.prefix { $0 != "/" }
         path = String(place.dropFirst(authority.count + 1))
-        var rest = authority
-        if authority.first == "[" {
-            guard let end = authority.firstIndex(of: "]") else { return nil }
-            host = String(authority[authority.index(after: authority.startIndex)..<end])
-            rest = authority[authority.index(after: end)...]
-        } else {
-            host = String(authority.prefix { $0 != ":" })
-            rest = authority.dropFirst(host.count)
-        }
-        guard !host.isEmpty, !host.contains("@") else { return nil }
-        if rest.isEmpty {
-            port = usual
-        } else {
-            guard rest.first == ":", let number = Int(rest.dropFirst()),
-                (1...65_535).contains(number)
-            else { return nil }
-            port = number
-        }
+        let server = HostPort.split(authority)
+        // An IPv6 address needs its brackets.
+        let forbidden = authority.first == "[" ? "@[]" : "@:"
+        guard !server.host.isEmpty, !server.host.contains(where: forbidden.contains),
+            let number = server.port.map({ Int($0) }) ?? usual, (1...65_535).contains(number)
+        else { return nil }
+        (host, port) = (server.host, number)
     }
 }

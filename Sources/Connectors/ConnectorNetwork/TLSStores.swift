@@ -1,5 +1,4 @@
 import KafkaTLS
-import NIOCore
 public import NIOSSL
 
 /// A connector's trust store and key store, as PEM, PKCS12 or JKS files.
@@ -34,25 +33,10 @@ public struct TLSStores: Sendable {
     ///
     /// - Throws: `StoreError`, or the TLS library's error if it rejects their content.
     public func context() throws -> NIOSSLContext {
-        var configuration = TLSConfiguration.makeClientConfiguration()
-        configuration.minimumTLSVersion = .tlsv12
-        if let trusted {
-            let store = try TrustStore(.file(trusted.path), password: trusted.password)
-            configuration.trustRoots = .certificates(store.certificates)
-        }
-        if let own {
-            let store = try KeyStore(
-                .file(own.path), password: own.password,
-                keyPassword: keyPassword.isEmpty ? nil : keyPassword)
-            configuration.certificateChain = store.chain.map { .certificate($0) }
-            configuration.privateKey = .privateKey(store.privateKey)
-        }
-        return try NIOSSLContext(configuration: configuration)
-    }
-}
-
-extension NIOSSLClientHandler {
-    convenience init(context: NIOSSLContext, asking host: String) throws {
-        try self.init(context: context, serverHostname: Self.name(toAsk: host))
+        let identity = try KeyStore(
+            path: own?.path, password: own?.password,
+            keyPassword: keyPassword.isEmpty ? nil : keyPassword)
+        let trusted = try TrustStore(path: trusted?.path, password: trusted?.password)
+        return try NIOSSLContext(configuration: .client(identity: identity, trusted: trusted))
     }
 }

@@ -120,7 +120,7 @@ public actor ElasticsearchSink: SinkConnector {
 
     /// Creates the index or data stream if it is missing, and the mapping if the index has none.
     private func prepare(_ resource: Resource, for record: SinkRecord) async throws {
-        let path = "/" + resource.name.percentEncoded
+        let path = "/" + PercentEncoding.encode(resource.name)
         if !existing.contains(resource.name) {
             try await create(resource, path)
             existing.insert(resource.name)

@@ -78,19 +78,7 @@ enum ColumnText {
 
     /// Decodes a `bytea` in hex format, such as `\x00ff`.
     static func bytes(_ text: ArraySlice<UInt8>) -> [UInt8] {
-        var bytes: [UInt8] = []
-        bytes.reserveCapacity(text.count / 2)
-        var high: UInt8?
-        for digit in text.dropFirst(2) {
-            let value = digit < 58 ? digit &- 48 : (digit | 32) &- 87
-            if let first = high {
-                bytes.append(first << 4 | value)
-                high = nil
-            } else {
-                high = value
-            }
-        }
-        return bytes
+        Hex.decode(text.dropFirst(2)) ?? []
     }
 
     /// Decodes a bit string such as `1011` to little-endian bytes, without trailing zero bytes.

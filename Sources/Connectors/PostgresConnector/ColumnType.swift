@@ -207,10 +207,9 @@ struct ColumnType: Sendable {
                 .string(String(decoding: $0.dropFirst(2), as: UTF8.self))
             }
         case .base64, .base64URLSafe:
-            type = ColumnType(.string, zero: .string("")) { text in
-                let text = Base64.encode(ColumnText.bytes(text))
-                guard form == .base64URLSafe else { return .string(text) }
-                return .string(text.replacing("+", with: "-").replacing("/", with: "_"))
+            type = ColumnType(.string, zero: .string("")) {
+                .string(
+                    Base64.encode(ColumnText.bytes($0), as: form == .base64 ? .standard : .urlSafe))
             }
         }
         type.hasDefaults = false
@@ -333,7 +332,7 @@ extension ColumnType {
         if text.elementsEqual("infinity".utf8) { return -622_191_234 }
         if text.elementsEqual("-infinity".utf8) { return -625_821_272 }
         var reader = TimeText(text)
-        return Int32(truncatingIfNeeded: reader.date().days)
+        return Int32(truncatingIfNeeded: reader.epochDay())
     }
 
     /// Parses a time to µs since midnight.
@@ -348,15 +347,15 @@ extension ColumnType {
         if text.elementsEqual("infinity".utf8) { return 9_223_372_036_825_200_000 }
         if text.elementsEqual("-infinity".utf8) { return -9_223_372_036_832_400_000 }
         var reader = TimeText(text)
-        let days = reader.date().days
+        let days = reader.epochDay()
         return days &* TimeText.microsecondsPerDay &+ reader.time()
     }
 
     private static func zoned(_ text: ArraySlice<UInt8>, _ digits: Int) -> String {
         if text.last == UInt8(ascii: "y") { return String(decoding: text, as: UTF8.self) }
         var reader = TimeText(text)
-        let date = reader.date()
-        return "\(ISOTime.text(date))T\(ISOTime.text(ofDay: reader.time(), digits: digits))Z"
+        let date = ISOTime.text(epochDay: reader.epochDay())
+        return "\(date)T\(ISOTime.text(ofDay: reader.time(), digits: digits))Z"
     }
 }
 

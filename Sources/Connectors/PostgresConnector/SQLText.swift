@@ -1,4 +1,5 @@
 import ConnectCore
+import KafkaText
 import MartletConnect
 
 /// Maps Connect values to PostgreSQL's text format, and schemas to column types.
@@ -22,9 +23,9 @@ enum SQLText {
         case .float64(let value): return number(value, "\(value)")
         case .string(let value): return Array(value.utf8)
         case .bytes(let value):
-            let digits = Array("0123456789abcdef".utf8)
-            return Array("\\x".utf8)
-                + value.flatMap { [digits[Int($0 >> 4)], digits[Int($0 & 15)]] }
+            var text = Array("\\x".utf8)
+            Hex.encode(value, into: &text)
+            return text
         case .decimal(let value): return Array("\(value)".utf8)
         case .date(let milliseconds): return Array(time(milliseconds, schema, zones).utf8)
         case .array(let elements):
@@ -74,10 +75,10 @@ enum SQLText {
             ? "" : (offset < 0 ? "-" : "+") + ISOTime.text(ofDay: abs(offset), digits: 0)
         let day: Int64 = 86_400_000
         let rest = ((milliseconds % day) + day) % day
-        let date = CivilDate(days: (milliseconds - rest) / day)
+        let date = CalendarDate(epochDay: Int((milliseconds - rest) / day))
         let year = date.year > 0 ? date.year : 1 - date.year
         let suffix = date.year > 0 ? "" : " BC"
-        let dateText = ISOTime.text(CivilDate(year: year, month: date.month, day: date.day))
+        let dateText = ISOTime.text(year: year, month: date.month, day: date.day)
         let timeText = ISOTime.text(ofDay: rest * 1000, digits: 3) + offsetText
         switch schema.logicalType {
         case .date?: return dateText.drop { $0 == "+" } + suffix

@@ -1,3 +1,5 @@
+import KafkaText
+
 /// Parses dates and times as PostgreSQL formats them in a session with ISO dates and UTC.
 struct TimeText {
     private var rest: ArraySlice<UInt8>
@@ -34,15 +36,15 @@ struct TimeText {
         return value
     }
 
-    /// Parses a date. The BC suffix is at the very end of the input, after any time.
-    mutating func date() -> CivilDate {
+    /// Parses a date to days since 1970-01-01. The BC suffix is at the very end of the input, after any time.
+    mutating func epochDay() -> Int64 {
         let year = number()
         _ = skip("-")
         let month = number()
         _ = skip("-")
         let day = number()
         let isBeforeChrist = rest.suffix(3).elementsEqual(" BC".utf8)
-        return CivilDate(year: isBeforeChrist ? 1 - year : year, month: month, day: day)
+        return Int64(CalendarDate.days(Int(isBeforeChrist ? 1 - year : year), Int(month), Int(day)))
     }
 
     /// Parses a time of day, in µs.
@@ -112,42 +114,6 @@ struct TimeText {
     }
 }
 
-/// A date in the proleptic Gregorian calendar; the year before 1 is 0.
-struct CivilDate {
-    var year: Int64
-    var month: Int64
-    var day: Int64
-
-    init(year: Int64, month: Int64, day: Int64) {
-        self.year = year
-        self.month = month
-        self.day = day
-    }
-
-    /// - Parameter days: since 1970-01-01.
-    init(days: Int64) {
-        let shifted = days + 719_468
-        let era = (shifted >= 0 ? shifted : shifted - 146_096) / 146_097
-        let dayOfEra = shifted - era * 146_097
-        let yearOfEra = (dayOfEra - dayOfEra / 1460 + dayOfEra / 36_524 - dayOfEra / 146_096) / 365
-        let dayOfYear = dayOfEra - (365 * yearOfEra + yearOfEra / 4 - yearOfEra / 100)
-        let part = (5 * dayOfYear + 2) / 153
-        day = dayOfYear - (153 * part + 2) / 5 + 1
-        month = part < 10 ? part + 3 : part - 9
-        year = yearOfEra + era * 400 + (month <= 2 ? 1 : 0)
-    }
-
-    /// The number of days since 1970-01-01.
-    var days: Int64 {
-        let year = month <= 2 ? self.year - 1 : self.year
-        let era = (year >= 0 ? year : year - 399) / 400
-        let yearOfEra = year - era * 400
-        let dayOfYear = (153 * (month + (month > 2 ? -3 : 9)) + 2) / 5 + day - 1
-        return era * 146_097 + yearOfEra * 365 + yearOfEra / 4 - yearOfEra / 100 + dayOfYear
-            - 719_468
-    }
-}
-
 /// Formats dates and times as Java's ISO formatters do.
 enum ISOTime {
     /// - Parameter digits: the number of fractional digits; nil for as many as needed.
@@ -166,13 +132,18 @@ enum ISOTime {
         return text
     }
 
-    static func text(_ date: CivilDate) -> String {
-        let year = (date.year < 0 ? "-" : date.year > 9999 ? "+" : "") + padded(abs(date.year), 4)
-        return "\(year)-\(padded(date.month, 2))-\(padded(date.day, 2))"
+    /// Formats a date, given in days since 1970-01-01.
+    static func text(epochDay: Int64) -> String {
+        let date = CalendarDate(epochDay: Int(epochDay))
+        return text(year: date.year, month: date.month, day: date.day)
     }
 
-    private static func padded(_ number: Int64, _ count: Int) -> String {
-        let digits = String(number)
-        return String(repeating: "0", count: max(0, count - digits.count)) + digits
+    static func text(year: Int, month: Int, day: Int) -> String {
+        let sign = year < 0 ? "-" : year > 9999 ? "+" : ""
+        return "\(sign)\(padded(abs(year), 4))-\(padded(month, 2))-\(padded(day, 2))"
+    }
+
+    private static func padded(_ number: some BinaryInteger, _ count: Int) -> String {
+        String(number).zeroPadded(to: count)
     }
 }

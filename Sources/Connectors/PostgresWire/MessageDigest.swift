@@ -1,4 +1,5 @@
 import Crypto
+import KafkaText
 
 /// A hash algorithm, for MD5 authentication and for hashed columns. Raw values are Java's names.
 public enum MessageDigest: String, CaseIterable, Sendable {
@@ -34,7 +35,6 @@ public enum MessageDigest: String, CaseIterable, Sendable {
             case .sha3Bits384: Array(SHA3_384.hash(data: bytes))
             case .sha3Bits512: Array(SHA3_512.hash(data: bytes))
             }
-        let digits = Array("0123456789abcdef".utf8)
-        return digest.flatMap { [digits[Int($0 >> 4)], digits[Int($0 & 15)]] }
+        return Array(Hex.encode(digest).utf8)
     }
 }

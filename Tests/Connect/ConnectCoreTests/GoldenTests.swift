@@ -1,4 +1,5 @@
 import ConnectCore
+import KafkaText
 import Testing
 
 /// Tests that the output matches that of Connect's Java classes byte for byte.
@@ -24,16 +25,7 @@ import Testing
         }
     }
 
-    private func hex(_ bytes: some Sequence<UInt8>) -> String {
-        bytes.map { ($0 < 16 ? "0" : "") + String($0, radix: 16) }.joined()
-    }
-
-    private func bytes(_ hex: String) -> [UInt8] {
-        let digits = Array(hex)
-        return stride(from: 0, to: digits.count, by: 2).compactMap {
-            UInt8(String(digits[$0...($0 + 1)]), radix: 16)
-        }
-    }
+    private func bytes(_ hex: String) -> [UInt8] { Hex.decode(hex.utf8) ?? [] }
 
     /// Runs `body`, resolving a schema lookup like a registry that assigns id 1 to every schema.
     private func convert<Value>(
@@ -62,7 +54,7 @@ import Testing
                     try $0.toConnect(topic: "t", written)
                 }
                 #expect(try GoldenFile.write(again) == line[0])
-                return [text, hex(written?.dropFirst(5) ?? [])]
+                return [text, Hex.encode(written?.dropFirst(5) ?? [])]
             }
             #expect(outputs == Array(line[1...]), "\(line[0])")
         }
@@ -111,7 +103,7 @@ import Testing
                 var converter = try GoldenFile.plugin(ConnectPlugins.converters[line[0]]).make([:])
                 let bytes = try converter.fromConnect(topic: "t", GoldenFile.read(line[1]))
                 let hex = bytes.map { bytes in
-                    bytes.map { ($0 < 16 ? "0" : "") + String($0, radix: 16) }.joined()
+                    Hex.encode(bytes)
                 }
                 let again = try converter.toConnect(topic: "t", bytes)
                 return [hex ?? "-", try GoldenFile.write(again)]

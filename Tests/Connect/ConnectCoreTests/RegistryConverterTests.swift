@@ -1,4 +1,5 @@
 import ConnectCore
+import KafkaText
 import Testing
 
 /// Compares the schema registry converters with Confluent's converters on the same input.
@@ -38,16 +39,7 @@ import Testing
         do { return try body() } catch { return ["!"] }
     }
 
-    private func hex(_ bytes: some Sequence<UInt8>) -> String {
-        bytes.map { ($0 < 16 ? "0" : "") + String($0, radix: 16) }.joined()
-    }
-
-    private func bytes(_ hex: String) -> [UInt8] {
-        let digits = Array(hex)
-        return stride(from: 0, to: digits.count - 1, by: 2).compactMap {
-            UInt8(String(digits[$0...($0 + 1)]), radix: 16)
-        }
-    }
+    private func bytes(_ hex: String) -> [UInt8] { Hex.decode(hex.utf8) ?? [] }
 
     private static let kinds = [("protobuf", "Protobuf"), ("json-schema", "JsonSchema")]
 
@@ -67,7 +59,7 @@ import Testing
                 return [
                     registered.text.split(separator: "\n", omittingEmptySubsequences: false)
                         .joined(separator: "\\n"),
-                    kind == "Protobuf" ? hex(body) : String(decoding: body, as: UTF8.self),
+                    kind == "Protobuf" ? Hex.encode(body) : String(decoding: body, as: UTF8.self),
                     again == [line[1]] ? "=" : again[0],
                 ]
             }

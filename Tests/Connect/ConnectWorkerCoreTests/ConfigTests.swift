@@ -1,5 +1,6 @@
 import ConnectCore
 import KafkaConfig
+import KafkaText
 import Testing
 
 @testable import ConnectWorkerCore
@@ -234,12 +235,12 @@ private struct SampleSettings: ConnectorSettings {
         ("http://localhost:0", "localhost", 0), ("https://a:1", "a", 1),
     ])
     func addressesAreRead(_ text: String, _ host: String, _ port: Int) throws {
-        let address = try RESTAddress(text)
+        let address = try HTTPListenerAddress(text, of: "listeners")
         #expect(address.host == host && address.port == port)
     }
 
     @Test(arguments: ["ftp://a:1", "http://a", "http://a:70000", "a", "http://a:1/x"])
     func otherAddressesAreRefused(_ text: String) {
-        #expect(throws: ConfigError.self) { try RESTAddress(text) }
+        #expect(throws: ConfigError.self) { try HTTPListenerAddress(text, of: "listeners") }
     }
 }

@@ -1,3 +1,4 @@
+import KafkaText
 import MartletConnect
 import Testing
 
@@ -21,7 +22,7 @@ private func record(
         var texts = try RecordTexts()
         func text(_ template: String) throws -> String {
             try RecordTemplate(template).text(record().record, &texts) {
-                $0.percentEncoded(keeping: "/")
+                PercentEncoding.encode($0, keeping: "/")
             }
         }
         #expect(try text("http://x/${topic}/${key}?n=${id}") == "http://x/orders/a%20b/c%3F?n=7")

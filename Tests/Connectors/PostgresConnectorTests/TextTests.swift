@@ -1,4 +1,5 @@
 import ConnectCore
+import KafkaText
 import PostgresWire
 import Testing
 
@@ -10,11 +11,12 @@ import Testing
 
     @Test func daysAreCountedBothWays() {
         for days: Int64 in [-800_000, -719_469, -719_468, -1, 0, 11_016, 18_321, 3_670_687] {
-            #expect(CivilDate(days: days).days == days)
+            let date = CalendarDate(epochDay: Int(days))
+            #expect(CalendarDate.days(date.year, date.month, date.day) == Int(days))
         }
         var reader = TimeText(bytes("0044-03-15 BC"))
-        let date = reader.date()
-        #expect(date.days == -735_160 && ISOTime.text(date) == "-0043-03-15")
+        let date = reader.epochDay()
+        #expect(date == -735_160 && ISOTime.text(epochDay: date) == "-0043-03-15")
     }
 
     @Test func arraysAreReadWithQuotesNullsAndBounds() {

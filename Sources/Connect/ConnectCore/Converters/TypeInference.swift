@@ -70,7 +70,7 @@ struct TypeInference {
     private static func temporal(_ text: String) -> SchemaAndValue? {
         let isEscaped = text.utf8.contains(.backslash)
         let text = isEscaped ? text.replacing("\\:", with: ":") : text
-        let known: (DateFormat, ConnectSchema)? =
+        let known: (DatePattern, ConnectSchema)? =
             switch text.utf8.count {
             case 10: (.day, .date)
             case 13: (.time, .time)

@@ -54,7 +54,7 @@ extension ConnectValue {
     static func dateText(_ milliseconds: Int64) -> String {
         let isTime = (0..<LogicalType.millisecondsPerDay).contains(milliseconds)
         let isDay = milliseconds % LogicalType.millisecondsPerDay == 0
-        return (isTime ? DateFormat.time : isDay ? .day : .timestamp).string(milliseconds)
+        return (isTime ? DatePattern.time : isDay ? .day : .timestamp).string(milliseconds)
     }
 
     /// The result of Java's `toString`.
@@ -65,7 +65,7 @@ extension ConnectValue {
             switch self {
             case .string(let value): return value
             case .bytes: throw DataError("bytes have no text; ByteArrayConverter writes them")
-            case .date(let milliseconds): return DateFormat.javaDate.string(milliseconds)
+            case .date(let milliseconds): return DatePattern.javaDate.string(milliseconds)
             case .array(let elements):
                 var texts: [String] = []
                 for element in elements { texts.append(try element.javaText) }
@@ -101,16 +101,16 @@ extension ConnectValue {
     }
 }
 
-extension DateFormat {
+extension DatePattern {
     static let day = known("yyyy-MM-dd")
     static let time = known("HH:mm:ss.SSS'Z'")
     static let timestamp = known("yyyy-MM-dd'T'HH:mm:ss.SSS'Z'")
     /// The format of `java.util.Date`.
     static let javaDate = known("EEE MMM dd HH:mm:ss zzz yyyy")
 
-    private static func known(_ pattern: String) -> DateFormat {
-        do throws(PatternError) { return try DateFormat(pattern) } catch {
-            preconditionFailure("\(pattern): \(error.reason)")
+    private static func known(_ pattern: String) -> DatePattern {
+        do throws(DataError) { return try DatePattern(pattern) } catch {
+            preconditionFailure("\(pattern): \(error)")
         }
     }
 }

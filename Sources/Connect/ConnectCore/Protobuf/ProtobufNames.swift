@@ -53,9 +53,7 @@ enum ProtobufNames {
             // The characters that URL form encoding leaves unchanged or writes as a plus.
             case UInt8(ascii: " "), UInt8(ascii: "*"), UInt8(ascii: "-"), UInt8(ascii: "."):
                 text += "_"
-            default:
-                let digits = String(byte, radix: 16, uppercase: true)
-                text += digits.count == 1 ? "_0\(digits)" : "_\(digits)"
+            default: text += "_" + Hex.encode([byte], uppercase: true)
             }
         }
         let isFirstAllowed = !(48...57).contains(first) && first != UInt8(ascii: "_")

@@ -19,7 +19,7 @@ struct TimestampConverter: PartTransformation {
     /// The field to convert, or empty for the whole key or value.
     private let field: String
     private let target: Form
-    private let format: DateFormat?
+    private let format: DatePattern?
     private let unitsPerSecond: Int64
     private let fillsDefaults: Bool
     private var schemas = RecentItems<ConnectSchema, ConnectSchema>(limit: 16)
@@ -32,7 +32,7 @@ struct TimestampConverter: PartTransformation {
             required: "target.type", .string, allowed: .oneOf(Form.allCases.map(\.rawValue)),
             "What the moment becomes."),
         PluginKey(
-            "format", .string, default: "", check: DateFormat.check,
+            "format", .string, default: "", check: DatePattern.check,
             "Pattern of Java's SimpleDateFormat for text that is read or written, in UTC."),
         PluginKey(
             "unix.precision", .string, default: "milliseconds", allowed: .oneOf(units.map(\.key)),
@@ -49,7 +49,7 @@ struct TimestampConverter: PartTransformation {
         unitsPerSecond = Self.units.first { $0.key == unit }?.value ?? 1000
         fillsDefaults = config.flag("replace.null.with.default")
         let pattern = config.text("format") ?? ""
-        format = pattern.isEmpty ? nil : try DateFormat(pattern, of: "format")
+        format = pattern.isEmpty ? nil : try DatePattern(pattern, of: "format")
         if target == .string, format == nil {
             throw .conflict("TimestampConverter needs format when target.type is string")
         }
@@ -192,19 +192,19 @@ extension Int64 {
     }
 }
 
-extension DateFormat {
+extension DatePattern {
     /// Returns the error of a pattern in a config, or nil for a valid one.
     static func check(_ value: ConfigValue) -> String? {
-        do throws(PatternError) {
-            _ = try DateFormat(value.text ?? "")
+        do throws(DataError) {
+            _ = try DatePattern(value.text ?? "")
             return nil
-        } catch { return "No pattern of SimpleDateFormat: \(error.reason)" }
+        } catch { return "No pattern of SimpleDateFormat: \(error)" }
     }
 
     /// Compiles the pattern that is the value of a config key.
     init(_ pattern: String, of key: String) throws(ConfigError) {
-        do throws(PatternError) { self = try DateFormat(pattern) } catch {
-            throw .invalidValue(name: key, value: pattern, reason: error.reason)
+        do throws(DataError) { self = try DatePattern(pattern) } catch {
+            throw .invalidValue(name: key, value: pattern, reason: error.description)
         }
     }
 }

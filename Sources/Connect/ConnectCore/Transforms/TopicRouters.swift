@@ -34,7 +34,7 @@ struct RegexRouter: Transformation {
 struct TimestampRouter: Transformation {
     /// `topic.format` split at `${topic}`, with each piece split at `${timestamp}`.
     private let pieces: [[String]]
-    private let timestampFormat: DateFormat
+    private let timestampFormat: DatePattern
 
     static let keys: [PluginKey] = [
         PluginKey(
@@ -42,7 +42,7 @@ struct TimestampRouter: Transformation {
             "The new topic, with `${topic}` and `${timestamp}` for the record's own."),
         PluginKey(
             "timestamp.format", .string, default: "yyyyMMdd", importance: .high,
-            check: DateFormat.check,
+            check: DatePattern.check,
             "Pattern of Java's SimpleDateFormat for the timestamp, in UTC."),
     ]
 
@@ -54,7 +54,7 @@ struct TimestampRouter: Transformation {
         .map {
             $0.split(separator: "${timestamp}", omittingEmptySubsequences: false).map(String.init)
         }
-        timestampFormat = try DateFormat(
+        timestampFormat = try DatePattern(
             config.text("timestamp.format") ?? "", of: "timestamp.format")
     }
 

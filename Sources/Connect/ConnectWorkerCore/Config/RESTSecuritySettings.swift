@@ -1,5 +1,6 @@
 import ConnectCore
 public import KafkaConfig
+public import KafkaText
 
 /// The worker's keys that protect its REST API.
 extension WorkerSettings {
@@ -31,12 +32,12 @@ extension WorkerSettings {
     /// empty to disable them.
     ///
     /// - Throws: `ConfigError` for a malformed address.
-    public func adminListeners() throws(ConfigError) -> [RESTAddress]? {
+    public func adminListeners() throws(ConfigError) -> [HTTPListenerAddress]? {
         let key = "admin.listeners"
         guard properties[key] != nil else { return nil }
-        var addresses: [RESTAddress] = []
+        var addresses: [HTTPListenerAddress] = []
         for text in values.list(key) where !text.isEmpty {
-            addresses.append(try RESTAddress(text, of: key))
+            addresses.append(try HTTPListenerAddress(text, of: key))
         }
         return addresses
     }

@@ -1,6 +1,7 @@
 import ConnectWorkerCore
 import Foundation
 import KafkaConfig
+import KafkaText
 public import Logging
 import MartletClient
 
@@ -78,13 +79,13 @@ public final class DistributedWorker: Sendable {
                     settings: settings, plugins: PluginTable(connectors: connectors),
                     catalog: .builtIn, offsets: offsets, variables: variables, log: log,
                     sourceEnded: { _ in }),
-                cluster: ClusterCore(workerID: address.name))
+                cluster: ClusterCore(workerID: address.workerID))
             let cluster = try WorkerCluster(
                 worker, offsets, clients, levels: levels,
                 url: hasAPI ? "\(address.url)/" : WorkerCluster.noAddress)
             try await cluster.start(admin)
             let api = ConnectAPI(
-                worker, cluster: cluster, admin: admin, levels: levels, workerID: address.name,
+                worker, cluster: cluster, admin: admin, levels: levels, workerID: address.workerID,
                 clusterID: clusterID, build: build)
             responder.serve(api)
             responder.setReady()

@@ -2,6 +2,7 @@ import KafkaText
 import ConnectCore
 import ConnectWorkerCore
 import Foundation
+import SimpleHTTP
 
 /// Forwards requests that only another worker can handle. The leader decides what runs, and only
 /// the worker that owns a connector or task can restart it.
@@ -67,9 +68,10 @@ extension WorkerCluster {
         _ body: [UInt8], credentials: [(String, String)], to url: String, hops: Int
     ) async throws -> ConnectAPI.Answer {
         let passed = query.filter { $0.name != "forward" } + [("forward", "\(hops > 1)")]
-        let text = passed.map { "\($0.0.inPath)=\($0.1.inPath)" }.joined(separator: "&")
+        let text = passed.map { "\(PercentEncoding.encode($0.0))=\(PercentEncoding.encode($0.1))" }
+            .joined(separator: "&")
         let base = url.hasSuffix("/") ? String(url.dropLast()) : url
-        let answer: WorkerRequest.Answer
+        let answer: HTTPReply
         do {
             answer = try await WorkerRequest(
                 method: method, url: "\(base)\(path)?\(text)", body: body, credentials: credentials
@@ -83,7 +85,7 @@ extension WorkerCluster {
         }
         return ConnectAPI.Answer(
             status: answer.status, body: answer.body.isEmpty ? nil : PlainJSON.value(answer.body),
-            location: answer.location?.removingPercentEncoding)
+            location: answer.header("Location")?.percentDecoded)
     }
 
     /// Verifies that a worker of this group signed the request (KIP-507).

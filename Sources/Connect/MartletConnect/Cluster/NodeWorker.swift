@@ -1,6 +1,7 @@
 import ConnectCore
 import ConnectWorkerCore
 public import KafkaConfig
+import KafkaText
 import Logging
 import MartletClient
 import Synchronization
@@ -60,7 +61,7 @@ public final class NodeWorker: Sendable {
     }
 
     private static func checkTLS(
-        _ listeners: [RESTAddress], of key: String, _ security: [String: String]
+        _ listeners: [HTTPListenerAddress], of key: String, _ security: [String: String]
     ) throws(ConfigError) {
         guard let secure = listeners.first(where: \.isEncrypted) else { return }
         do throws(RunFailure) { _ = try WorkerStart.tls(security) } catch {

@@ -1,5 +1,7 @@
 import ConnectWorkerCore
+import KafkaText
 import MartletClient
+import SimpleHTTP
 
 /// Zombie fencing (KIP-618). Before the tasks of an exactly-once source start, the leader fences
 /// the producers of earlier tasks, which may still run on any worker.
@@ -44,7 +46,7 @@ extension WorkerCluster {
         if isLeader { return try await fence(name) }
         guard let url else { throw RunFailure("the group has no leader yet") }
         let answer = try await WorkerRequest(
-            method: "PUT", url: "\(url)connectors/\(name.inPath)/fence",
+            method: "PUT", url: "\(url)connectors/\(PercentEncoding.encode(name))/fence",
             signature: key.map { $0.sign([]) }
         ).send(tls)
         guard answer.status < 300 else {

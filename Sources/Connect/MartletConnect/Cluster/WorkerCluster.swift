@@ -6,6 +6,7 @@ import Foundation
 import KafkaSecurity
 import Logging
 import MartletClient
+import SimpleHTTP
 import Synchronization
 
 /// A worker's connection to its group. It reads and writes the internal topics, maintains group
@@ -190,7 +191,7 @@ final class WorkerCluster: Sendable {
         if isLeader || url == Self.noAddress { return try await write(.tasks(name, tasks)) }
         guard let url else { throw RunFailure("the group has no leader yet") }
         let body = PlainJSON.bytes(.array(tasks.map(APIBody.properties)))
-        let path = "connectors/\(name.inPath)/tasks"
+        let path = "connectors/\(PercentEncoding.encode(name))/tasks"
         let answer = try await WorkerRequest(
             method: "POST", url: url + path, body: body, signature: key.map { $0.sign(body) }
         ).send(tls)
@@ -281,13 +282,4 @@ extension SessionKey {
     /// Returns the HMAC-SHA256 of a request body, which authenticates the sender as a worker of the
     /// group.
     func sign(_ body: [UInt8]) -> [UInt8] { ScramHash.sha256.code(of: body, key: key) }
-}
-
-extension String {
-    /// The string, percent-encoded as a URL path segment.
-    var inPath: String {
-        addingPercentEncoding(
-            withAllowedCharacters: .alphanumerics.union(.init(charactersIn: "-_.~")))
-            ?? self
-    }
 }

@@ -1,12 +1,10 @@
 import KafkaText
 import ClientCore
 import ConnectWorkerCore
-import KafkaTLS
 import MartletClient
 import NIOCore
-import NIOHTTP1
-import NIOPosix
 import NIOSSL
+import SimpleHTTP
 
 /// An HTTP request from one worker to another, sent over a new connection.
 struct WorkerRequest: Sendable {
@@ -15,7 +13,8 @@ struct WorkerRequest: Sendable {
     static let algorithm = "HmacSHA256"
     /// The headers that a forwarded request keeps.
     static let credentialHeaders = ["Authorization", signatureHeader, algorithmHeader]
-    private static let patience = TimeAmount.seconds(90)
+    private static let timeout = TimeAmount.seconds(90)
+    private static let maxResponseBytes = 16 << 20
 
     var method: String
     /// `http://HOST:PORT/PATH`, or with `https`.
@@ -26,106 +25,28 @@ struct WorkerRequest: Sendable {
     /// The credential headers of the request that this one forwards.
     var credentials: [(String, String)] = []
 
-    struct Answer: Sendable {
-        var status: Int
-        var location: String?
-        var body: [UInt8]
-    }
-
     /// Sends the request and returns the response, regardless of its status.
     ///
     /// - Parameter tls: the trust store and client identity for `https` URLs.
     /// - Throws: the error that prevented a response.
-    func send(_ tls: TLSSettings) async throws -> Answer {
+    func send(_ tls: TLSSettings) async throws -> HTTPReply {
+        var headers = [("Accept", "application/json")] + credentials
+        if !body.isEmpty { headers.append(("Content-Type", "application/json")) }
+        if let signature {
+            headers.append((Self.signatureHeader, Base64.encode(signature)))
+            headers.append((Self.algorithmHeader, Self.algorithm))
+        }
+        // Workers of earlier releases advertise IPv6 addresses without brackets.
         let start = url.firstRange(of: "://")?.upperBound ?? url.startIndex
         let path = url[start...].drop { $0 != "/" }
-        let address = try RESTAddress(String(url[..<path.startIndex]))
+        let address = try HTTPListenerAddress(String(url[..<path.startIndex]), of: "listeners")
+        var call = try HTTPCall(method, url: address.url + path, headers: headers, body: body)
+        call.timeout = Self.timeout
+        call.maxResponseBytes = Self.maxResponseBytes
         // The context is not cached: these requests are rare, and certificate files can change.
-        let encryption = try address.isEncrypted ? tls.makeContext() : nil
-        var headers: HTTPHeaders = [
-            "Host": "\(address.host):\(address.port)", "Connection": "close",
-            "Accept": "application/json", "Content-Length": "\(body.count)",
-        ]
-        if !body.isEmpty { headers.add(name: "Content-Type", value: "application/json") }
-        headers.add(contentsOf: credentials)
-        if let signature {
-            headers.add(name: Self.signatureHeader, value: Base64.encode(signature))
-            headers.add(name: Self.algorithmHeader, value: Self.algorithm)
+        call.tls = try address.isEncrypted ? tls.makeContext() : nil
+        do throws(HTTPFailure) { return try await call.send() } catch {
+            throw RunFailure("the request to \(url) failed: \(error)")
         }
-        let head = HTTPRequestHead(
-            version: .http1_1, method: HTTPMethod(rawValue: method),
-            uri: path.isEmpty ? "/" : String(path), headers: headers)
-        let eventLoop = MultiThreadedEventLoopGroup.singleton.next()
-        let answered = eventLoop.makePromise(of: Answer.self)
-        let timeout = eventLoop.scheduleTask(in: Self.patience) {
-            answered.fail(NoAnswer(description: "\(url) does not answer"))
-        }
-        answered.futureResult.whenComplete { _ in timeout.cancel() }
-        ClientBootstrap(group: eventLoop).connectTimeout(.seconds(10))
-            .channelInitializer { channel in
-                channel.eventLoop.makeCompletedFuture {
-                    if let encryption {
-                        try channel.pipeline.syncOperations.addHandler(
-                            NIOSSLClientHandler(
-                                context: encryption,
-                                serverHostname: NIOSSLClientHandler.name(toAsk: address.host)))
-                    }
-                    try channel.pipeline.syncOperations.addHTTPClientHandlers()
-                    try channel.pipeline.syncOperations.addHandler(AnswerReader(answered))
-                }
-            }
-            .connect(host: address.host, port: address.port)
-            .whenComplete { result in
-                switch result {
-                case .failure(let error):
-                    answered.fail(NoAnswer(description: "\(url) cannot be reached: \(error)"))
-                case .success(let channel):
-                    answered.futureResult.whenComplete { _ in channel.close(promise: nil) }
-                    channel.write(HTTPClientRequestPart.head(head), promise: nil)
-                    channel.write(
-                        HTTPClientRequestPart.body(.byteBuffer(ByteBuffer(bytes: body))),
-                        promise: nil)
-                    channel.writeAndFlush(HTTPClientRequestPart.end(nil), promise: nil)
-                }
-            }
-        return try await answered.futureResult.get()
-    }
-
-    struct NoAnswer: Error, CustomStringConvertible {
-        let description: String
-    }
-}
-
-/// Collects the response to one request.
-private final class AnswerReader: ChannelInboundHandler {
-    typealias InboundIn = HTTPClientResponsePart
-    /// Maximum size of a response body in bytes. Larger responses are rejected.
-    private static let limit = 16 << 20
-    private let answered: EventLoopPromise<WorkerRequest.Answer>
-    private var answer = WorkerRequest.Answer(status: 0, body: [])
-
-    init(_ answered: EventLoopPromise<WorkerRequest.Answer>) { self.answered = answered }
-
-    func channelRead(context: ChannelHandlerContext, data: NIOAny) {
-        switch unwrapInboundIn(data) {
-        case .head(let head):
-            answer.status = Int(head.status.code)
-            answer.location = head.headers.first(name: "Location")
-        case .body(let bytes):
-            answer.body += bytes.readableBytesView
-            if answer.body.count > Self.limit {
-                answered.fail(WorkerRequest.NoAnswer(description: "the answer is too long"))
-            }
-        case .end: answered.succeed(answer)
-        }
-    }
-
-    func channelInactive(context: ChannelHandlerContext) {
-        answered.fail(WorkerRequest.NoAnswer(description: "the worker has hung up"))
-    }
-
-    func errorCaught(context: ChannelHandlerContext, error: any Error) {
-        answered.fail(WorkerRequest.NoAnswer(description: TLSFailure.name(of: error)))
-        context.close(promise: nil)
     }
 }

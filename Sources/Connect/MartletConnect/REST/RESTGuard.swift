@@ -1,6 +1,7 @@
 import ConnectWorkerCore
 import Foundation
 import Hummingbird
+import KafkaText
 import NIOCore
 
 /// Decides which requests of one listener reach the REST API, before any body is read.
@@ -36,7 +37,7 @@ struct RESTGuard: HTTPResponder {
     /// As in Kafka, an unknown path or method gets 404 or 405 even without credentials.
     private func response(to request: Request) async -> Response {
         let path = request.uri.path.split(separator: "/").map { part in
-            part.removingPercentEncoding ?? String(part)
+            part.percentDecoded ?? String(part)
         }
         let route: APIRoute
         do throws(APIError) {

@@ -3,6 +3,7 @@ import ConnectWorkerCore
 import Foundation
 import HTTPServer
 import Hummingbird
+import KafkaText
 import Logging
 import NIOCore
 import Synchronization
@@ -101,8 +102,8 @@ final class APIResponder: Sendable {
     private static func response(_ answer: ConnectAPI.Answer, isHead: Bool) -> Response {
         var headers: HTTPFields = [:]
         if let location = answer.location {
-            headers[.location] = location.addingPercentEncoding(
-                withAllowedCharacters: .urlPathAllowed)
+            headers[.location] = PercentEncoding.encode(
+                location, keeping: PercentEncoding.pathCharacters)
         }
         guard let body = answer.body else {
             return Response(status: .init(code: answer.status), headers: headers)

@@ -2,6 +2,7 @@ import ConnectCore
 public import ConnectWorkerCore
 import Foundation
 import KafkaConfig
+import KafkaText
 public import Logging
 import MartletClient
 import Synchronization
@@ -85,7 +86,7 @@ public final class StandaloneWorker: Sendable {
             let admin = try Admin(try clients.admin(clientID: "connect-worker"), logger: log)
             let api = ConnectAPI(
                 Worker(environment), admin: admin, levels: levels,
-                workerID: try settings.advertised(listeners.addresses).name,
+                workerID: try settings.advertised(listeners.addresses).workerID,
                 clusterID: try await WorkerStart.clusterID(admin, settings, log), build: build)
             responder.serve(api)
             return StandaloneWorker(api.worker, api, responder, listeners)

@@ -2,6 +2,7 @@ import KafkaConfig
 import ConnectWorkerCore
 import Foundation
 import HTTPServer
+import KafkaText
 import Logging
 import MartletClient
 import NIOSSL
@@ -90,11 +91,11 @@ enum WorkerStart {
 struct RESTListeners {
     private var listeners: [HTTPListener] = []
     /// The addresses of the regular listeners, with their bound ports.
-    private(set) var addresses: [RESTAddress] = []
+    private(set) var addresses: [HTTPListenerAddress] = []
 
     /// Opens the listeners that the worker's `key` lists.
     fileprivate mutating func open(
-        _ requested: [RESTAddress], of key: String, _ security: [String: String],
+        _ requested: [HTTPListenerAddress], of key: String, _ security: [String: String],
         _ responder: RESTGuard, _ log: Logger
     ) throws(RunFailure) {
         var context: (@Sendable () -> NIOSSLContext)?
@@ -103,7 +104,7 @@ struct RESTListeners {
             context = { tls.context(log) }
         }
         for address in requested {
-            let local = address.listening(at: address.port)
+            let local = address.bindAddress
             do {
                 let listener = try HTTPListener(
                     host: local.host, port: local.port, tls: address.isEncrypted ? context : nil,
@@ -112,18 +113,18 @@ struct RESTListeners {
                 listeners.append(listener)
                 guard responder.scope != .admin else { continue }
                 addresses.append(
-                    RESTAddress(
-                        isEncrypted: address.isEncrypted, host: address.host, port: listener.port))
+                    HTTPListenerAddress(
+                        host: address.host, port: listener.port, isEncrypted: address.isEncrypted))
             } catch {
                 throw RunFailure(
-                    "the REST API cannot listen on \(local.name): \(error.reason). Set another "
+                    "the REST API cannot listen on \(local.address): \(error.reason). Set another "
                         + "port in \(key)")
             }
         }
     }
 
     /// The listeners' URLs, in the form that a user would enter.
-    var urls: [String] { addresses.map { $0.listening(at: $0.port).url } }
+    var urls: [String] { addresses.map { $0.bindAddress.url } }
 
     func close() { for listener in listeners { try? listener.close() } }
 }

@@ -32,7 +32,7 @@ actor AccessToken {
             headers.append(
                 ("Authorization", .basic(settings.clientID, settings.clientSecret.text)))
         }
-        let body = fields.map { "\($0)=\($1.percentEncoded)" }.joined(separator: "&")
+        let body = fields.map { "\($0)=\(PercentEncoding.encode($1))" }.joined(separator: "&")
         let answer = try await calls.send(
             "POST", settings.tokenURL, headers: headers, body: Array(body.utf8))
         let reason = "oauth2.token.url=\(settings.tokenURL) answers with \(answer.status)"

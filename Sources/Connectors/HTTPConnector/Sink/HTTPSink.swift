@@ -1,3 +1,4 @@
+import KafkaText
 public import MartletConnect
 
 /// Sends records to an HTTP server. Uses the class name and configuration keys of Confluent's
@@ -105,7 +106,7 @@ public actor HTTPSink: SinkConnector {
     }
 
     private func add(_ record: SinkRecord, to plan: inout RequestPlan) throws(DataError) {
-        let url = try url.text(record.record, &texts) { $0.percentEncoded(keeping: "/") }
+        let url = try url.text(record.record, &texts) { PercentEncoding.encode($0, keeping: "/") }
         guard record.value.value.isNull else {
             return plan.add(
                 record, try body.content(record.record), url: url,
@@ -113,7 +114,7 @@ public actor HTTPSink: SinkConnector {
         }
         switch settings.onNull.lowercased() {
         case "delete":
-            let key = try texts.text(record.key).percentEncoded(keeping: "/")
+            let key = try PercentEncoding.encode(texts.text(record.key), keeping: "/")
             guard !key.isEmpty else {
                 throw DataError("a record with neither key nor value deletes nothing")
             }

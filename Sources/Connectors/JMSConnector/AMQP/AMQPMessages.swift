@@ -1,4 +1,5 @@
 import AMQPWire
+import KafkaText
 
 /// Annotations of JMS over AMQP, and their values.
 private enum Annotation {
@@ -87,7 +88,7 @@ extension JMSValue {
         case .string(let value), .symbol(let value): self = .string(value)
         case .char(let value): self = .string(UnicodeScalar(value).map { "\($0)" })
         case .binary(let value), .decimal(let value): self = .bytes(value)
-        case .uuid(let value): self = .string(value.uuidText)
+        case .uuid(let value): self = .string(Hex.uuid(value))
         case .described(_, let value): self = JMSValue(value)
         // JMS has no nested values.
         case .list, .map, .array: self = .bytes(value.encoded)

@@ -1,4 +1,5 @@
 import AMQPWire
+import KafkaText
 
 /// Converts AMQP ids to strings. JMS ids are always strings, and message ids start with `ID:`; AMQP
 /// ids can also be numbers, UUIDs or bytes. The prefixes match other JMS-over-AMQP clients.
@@ -17,8 +18,8 @@ extension AMQPValue {
     private var otherID: String? {
         switch self {
         case .ulong(let number): "ID:AMQP_ULONG:\(number)"
-        case .uuid(let bytes): "ID:AMQP_UUID:\(bytes.uuidText)"
-        case .binary(let bytes): "ID:AMQP_BINARY:\(bytes.hexadecimal.uppercased())"
+        case .uuid(let bytes): "ID:AMQP_UUID:\(Hex.uuid(bytes))"
+        case .binary(let bytes): "ID:AMQP_BINARY:\(Hex.encode(bytes, uppercase: true))"
         default: nil
         }
     }
@@ -32,20 +33,5 @@ extension String {
     /// The string, escaped if it could be mistaken for an encoded id of another type.
     fileprivate var escapedID: String {
         AMQPValue.isTyped(self) ? "ID:AMQP_STRING:\(self)" : self
-    }
-}
-
-extension [UInt8] {
-    fileprivate var hexadecimal: String {
-        map { byte in
-            let digits = String(byte, radix: 16)
-            return digits.count == 1 ? "0\(digits)" : digits
-        }.joined()
-    }
-
-    /// The 16 bytes in hyphenated UUID notation.
-    var uuidText: String {
-        [0..<4, 4..<6, 6..<8, 8..<10, 10..<count].map { Array(self[$0]).hexadecimal }
-            .joined(separator: "-")
     }
 }

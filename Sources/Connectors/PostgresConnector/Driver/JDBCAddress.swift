@@ -23,7 +23,8 @@ extension PostgresAddress {
             try setServer(Substring(server))
             path = rest
         }
-        database = try Self.withoutPassword(Self.decoded(path, plusIsSpace: false))
+        database = try Self.withoutPassword(
+            PercentEncoding.decodeLeniently(Substring(path), plusIsSpace: false))
         var options = options
         try addOptions(of: query, to: &options)
         try options.apply(to: &self)
@@ -38,14 +39,10 @@ extension PostgresAddress {
                     + "connection.password")
         }
         guard !server.contains(",") else { throw JDBCError("give one server, not several") }
-        let colon = server.lastIndex(of: ":").flatMap { server.hasSuffix("]") ? nil : $0 }
-        let name = server[..<(colon ?? server.endIndex)]
-        if !name.isEmpty {
-            host = try Self.withoutPassword(
-                String(name.hasPrefix("[") ? name.dropFirst().dropLast() : name))
-        }
-        guard let colon else { return }
-        guard let number = UInt16(server[server.index(after: colon)...]) else {
+        let parts = HostPort.split(server)
+        if !parts.host.isEmpty { host = try Self.withoutPassword(parts.host) }
+        guard let portText = parts.port else { return }
+        guard let number = UInt16(portText) else {
             throw JDBCError("the port is not a valid number")
         }
         port = Int(number)
@@ -67,7 +64,8 @@ extension PostgresAddress {
             }
             let isPassword = name == "password" || name == "sslpassword"
             followsPassword = followsPassword || isPassword
-            let value = Self.decoded(valueBytes, plusIsSpace: !isPassword)
+            let value = PercentEncoding.decodeLeniently(
+                Substring(valueBytes), plusIsSpace: !isPassword)
             guard !value.utf8.contains(0) else {
                 throw JDBCError("the driver option \(name) must not contain %00")
             }
@@ -101,23 +99,6 @@ extension PostgresAddress {
             String(decoding: first, as: UTF8.self)[...].utf8,
             String(decoding: second, as: UTF8.self)[...].utf8
         )
-    }
-
-    private static func decoded(_ text: Substring.UTF8View, plusIsSpace: Bool) -> String {
-        var bytes: [UInt8] = []
-        var rest = Array(text)[...]
-        while let byte = rest.popFirst() {
-            let digits = String(decoding: rest.prefix(2), as: UTF8.self)
-            if byte == UInt8(ascii: "%"), digits.utf8.count == 2,
-                let value = UInt8(digits, radix: 16)
-            {
-                bytes.append(value)
-                rest = rest.dropFirst(2)
-            } else {
-                bytes.append(plusIsSpace && byte == UInt8(ascii: "+") ? UInt8(ascii: " ") : byte)
-            }
-        }
-        return String(decoding: bytes, as: UTF8.self)
     }
 }
 

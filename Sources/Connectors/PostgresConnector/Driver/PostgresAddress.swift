@@ -1,5 +1,6 @@
 import Foundation
 import KafkaSecurity
+import KafkaTLS
 import NIOSSL
 
 /// The address of a database, with the credentials and options for connecting to it.
@@ -64,20 +65,20 @@ struct PostgresAddress: Sendable {
 
     /// - Throws: an error if a certificate or key cannot be loaded.
     func tls() throws -> NIOSSLContext {
-        var configuration = TLSConfiguration.makeClientConfiguration()
+        var roots: TrustStore?
+        if trust == .bySSLMode, verification != .none {
+            roots = try TrustStore(path: rootFile, password: nil)
+        }
+        var configuration = TLSConfiguration.client(identity: try identity(), trusted: roots)
         configuration.certificateVerification = verification
-        if trust == .bySSLMode, verification != .none, let rootFile {
-            configuration.trustRoots = .file(rootFile)
-        }
-        if let certificate, let key {
-            configuration.certificateChain = try NIOSSLCertificate.fromPEMFile(certificate).map {
-                .certificate($0)
-            }
-            let isDER = key.hasSuffix(".pk8") || key.hasSuffix(".der")
-            let password = Array((keyPassword?.text ?? "").utf8)
-            configuration.privateKey = .privateKey(
-                try NIOSSLPrivateKey(file: key, format: isDER ? .der : .pem) { $0(password) })
-        }
         return try NIOSSLContext(configuration: configuration)
+    }
+
+    private func identity() throws(StoreError) -> KeyStore? {
+        guard let certificate, let key else { return nil }
+        return key.hasSuffix(".pk8") || key.hasSuffix(".der")
+            ? try KeyStore(certificateFile: certificate, derKeyFile: key)
+            : try KeyStore(
+                .file(certificate), key: .file(key), password: nil, keyPassword: keyPassword?.text)
     }
 }

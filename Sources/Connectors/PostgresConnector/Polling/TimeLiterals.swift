@@ -16,7 +16,7 @@ extension TimeZoneOffsets {
     static func text(_ local: Int64, separator: String, digits: Int) -> String {
         let day = TimeText.microsecondsPerDay
         let rest = (local % day + day) % day
-        let date = CivilDate(days: (local - rest) / day)
-        return ISOTime.text(date) + separator + ISOTime.text(ofDay: rest, digits: digits)
+        let date = ISOTime.text(epochDay: (local - rest) / day)
+        return date + separator + ISOTime.text(ofDay: rest, digits: digits)
     }
 }

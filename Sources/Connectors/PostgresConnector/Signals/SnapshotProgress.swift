@@ -1,4 +1,5 @@
 import ConnectCore
+import KafkaText
 
 /// The remaining work of incremental snapshots. It is stored in the offset, with the same field
 /// names as in Debezium.
@@ -97,16 +98,14 @@ struct SnapshotProgress: Sendable, Equatable {
     }
 
     private static func stored(_ key: [JavaValue]?) -> ConnectValue {
-        let digits = Array("0123456789abcdef".utf8)
-        let text = JavaArray.bytes(key).flatMap { [digits[Int($0 >> 4)], digits[Int($0 & 15)]] }
-        return .string(String(decoding: text, as: UTF8.self))
+        .string(Hex.encode(JavaArray.bytes(key)))
     }
 
     /// Decodes a stored key. Returns nil if it is missing or has values of unsupported types.
     private static func key(_ stored: ConnectValue?) -> [JavaValue]? {
-        guard let text = stored?.string else { return nil }
+        guard let text = stored?.string, let bytes = Hex.decode(text.utf8) else { return nil }
         do throws(JavaArray.Unreadable) {
-            return try JavaArray.values(ColumnText.bytes(Array(("\\x" + text).utf8)[...]))
+            return try JavaArray.values(bytes)
         } catch { return nil }
     }
 }

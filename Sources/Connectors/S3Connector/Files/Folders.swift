@@ -1,3 +1,4 @@
+import KafkaText
 import MartletConnect
 
 /// Chooses the directory of each record (`partitioner.class`).
@@ -21,7 +22,7 @@ struct Folders {
         case partition
         case fields([String])
         /// The duration of one directory in milliseconds, and its name pattern.
-        case time(Int64, TimePath)
+        case time(Int64, DatePattern)
     }
 
     private let rule: Rule
@@ -77,15 +78,16 @@ struct Folders {
                     "TimeBasedPartitioner needs folders, such as 'year'=YYYY/'month'=MM/'day'=dd")
             }
         }
-        do throws(TimePath.PatternError) {
-            let path = try TimePath(pattern)
+        do throws(DataError) {
+            let path = try DatePattern(pattern, .joda)
             let language = (settings.locale ?? "en").prefix(2).lowercased()
-            guard !path.hasNames || language == "en" || language.isEmpty else {
-                throw TimePath.PatternError(
-                    reason: "names of months and days are English; set locale=en or use numbers")
+            let hasNames = path.fields.contains { ["MMM", "E", "a"].contains(where: $0.hasPrefix) }
+            guard !hasNames || language == "en" || language.isEmpty else {
+                throw DataError(
+                    "names of months and days are English; set locale=en or use numbers")
             }
             return .time(duration, path)
-        } catch { throw SettingError("path.format", pattern, error.reason) }
+        } catch { throw SettingError("path.format", pattern, error.description) }
     }
 
     /// Returns a record's directory, relative to that of its topic.
@@ -107,7 +109,7 @@ struct Folders {
             }
             return names.joined(separator: delimiter)
         case .time(let duration, let path):
-            return path.text(offsets.local(milliseconds: time).roundedDown(to: duration))
+            return path.string(offsets.local(milliseconds: time).roundedDown(to: duration))
         }
     }
 }

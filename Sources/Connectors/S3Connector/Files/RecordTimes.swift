@@ -42,33 +42,6 @@ struct RecordTimes {
     /// Parses a time such as `2024-02-29T12:30:00.5+01:00`, in which everything after the year is
     /// optional.
     static func time(_ text: String) -> Int64? {
-        let pattern =
-            #/
-            (\d{4}) (?: -(\d\d) (?: -(\d\d) )? )?
-            (?:
-                [T\ ] (\d\d) (?: :(\d\d) (?: :(\d\d) (?: [.,](\d+) )? )? )?
-                (Z | [+-]\d\d (?: :?\d\d )? )?
-            )?
-            /#
-        guard let parts = text.wholeMatch(of: pattern)?.output, let year = Int(parts.1) else {
-            return nil
-        }
-        func number(_ part: Substring?, _ missing: Int) -> Int {
-            part.flatMap { Int($0) } ?? missing
-        }
-        let (month, day) = (number(parts.2, 1), number(parts.3, 1))
-        let (hour, minute, second) = (number(parts.4, 0), number(parts.5, 0), number(parts.6, 0))
-        guard (1...12).contains(month), (1...31).contains(day), hour < 24, minute < 60, second < 60
-        else { return nil }
-        var offset = 0
-        if let zone = parts.8, zone != "Z" {
-            let digits = zone.dropFirst().filter { $0 != ":" }
-            let minutes = number(digits.prefix(2), 0) * 60 + number(digits.dropFirst(2), 0)
-            offset = zone.first == "-" ? -minutes : minutes
-        }
-        let fraction = number((parts.7.map { $0 + "00" } ?? "0").prefix(3), 0)
-        let days = CalendarDate.days(year, month, day)
-        let minutes = (days * 24 + hour) * 60 + minute - offset
-        return Int64(minutes * 60 + second) * 1000 + Int64(fraction)
+        ISOInstant(text, .partial)?.milliseconds
     }
 }

@@ -16,12 +16,12 @@ struct S3Request {
 
     /// The percent-encoded path and query.
     var target: String {
-        let encoded = path.percentEncoded(keeping: "/")
+        let encoded = PercentEncoding.encode(path, keeping: "/")
         return query.isEmpty ? encoded : "\(encoded)?\(encodedQuery)"
     }
 
     fileprivate var encodedQuery: String {
-        query.map { ($0.name.percentEncoded, $0.value.percentEncoded) }
+        query.map { (PercentEncoding.encode($0.name), PercentEncoding.encode($0.value)) }
             .sorted { $0 < $1 }.map { "\($0)=\($1)" }.joined(separator: "&")
     }
 }
@@ -37,7 +37,7 @@ struct Signature {
     func headers(_ request: S3Request, now: Int64) -> [(String, String)] {
         let time = Self.time(now)
         let day = time.prefix(8)
-        let payload = SHA256.hash(data: request.body).hexadecimal
+        let payload = Hex.encode(SHA256.hash(data: request.body))
         var headers = request.headers
         headers += [
             ("host", request.host), ("x-amz-content-sha256", payload), ("x-amz-date", time),
@@ -46,18 +46,21 @@ struct Signature {
         headers.sort { $0.name < $1.name }
         let names = headers.map(\.name).joined(separator: ";")
         let canonical =
-            [request.method, request.path.percentEncoded(keeping: "/"), request.encodedQuery]
+            [
+                request.method, PercentEncoding.encode(request.path, keeping: "/"),
+                request.encodedQuery,
+            ]
             + headers.map { "\($0.name):\($0.value)" } + ["", names, payload]
         let scope = "\(day)/\(region)/s3/aws4_request"
         let text = [
             "AWS4-HMAC-SHA256", time, scope,
-            SHA256.hash(data: Array(canonical.joined(separator: "\n").utf8)).hexadecimal,
+            Hex.encode(SHA256.hash(data: Array(canonical.joined(separator: "\n").utf8))),
         ].joined(separator: "\n")
         var key = SymmetricKey(data: Array("AWS4\(credentials.secretKey)".utf8))
         for part in [String(day), region, "s3", "aws4_request"] {
             key = SymmetricKey(data: Self.code(part, key))
         }
-        let signature = Self.code(text, key).hexadecimal
+        let signature = Hex.encode(Self.code(text, key))
         headers.append(
             (
                 "authorization",
@@ -73,17 +76,7 @@ struct Signature {
 
     /// Formats a time as in `20240229T123000Z`.
     private static func time(_ now: Int64) -> String {
-        let date = CalendarDate(milliseconds: now)
-        func two(_ number: Int) -> String { number < 10 ? "0\(number)" : "\(number)" }
-        return "\(date.year)\(two(date.month))\(two(date.day))T"
-            + "\(two(date.hour))\(two(date.minute))\(two(date.second))Z"
-    }
-}
-
-extension Sequence<UInt8> {
-    /// The bytes in lowercase hexadecimal.
-    fileprivate var hexadecimal: String {
-        let digits = Array("0123456789abcdef")
-        return String(flatMap { [digits[Int($0 >> 4)], digits[Int($0 & 15)]] })
+        String(ISOInstant(milliseconds: now).text().prefix(19).filter { $0 != "-" && $0 != ":" })
+            + "Z"
     }
 }

@@ -119,18 +119,8 @@ struct ColumnType {
     func value(_ bytes: ArraySlice<UInt8>) -> ParquetValue {
         switch meaning {
         case .text: .string(String(decoding: bytes, as: UTF8.self))
-        case .uuid: .string(Self.uuid(bytes))
+        case .uuid: .string(Hex.uuid(bytes))
         default: .bytes(Array(bytes))
         }
-    }
-
-    private static func uuid(_ bytes: ArraySlice<UInt8>) -> String {
-        let digits = Array("0123456789abcdef".utf8)
-        var text: [UInt8] = []
-        for (index, byte) in bytes.enumerated() {
-            if [4, 6, 8, 10].contains(index) { text.append(UInt8(ascii: "-")) }
-            text += [digits[Int(byte >> 4)], digits[Int(byte & 15)]]
-        }
-        return String(decoding: text, as: UTF8.self)
     }
 }
