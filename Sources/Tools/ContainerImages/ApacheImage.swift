@@ -1,4 +1,5 @@
 import KafkaConfig
+import KafkaText
 import ToolSupport
 
 /// The configs that the scripts of `apache/kafka` and `confluentinc/cp-kafka` derive from
@@ -29,10 +30,10 @@ enum ApacheImage {
     /// Returns a value for `listeners` that binds the advertised ports on all interfaces.
     static func listeners(advertised: String) -> String {
         advertised.commaSeparated.map { listener in
-            guard let scheme = listener.firstRange(of: "://"),
-                let colon = listener.lastIndex(of: ":"), colon >= scheme.upperBound
-            else { return listener }
-            return "\(listener[..<scheme.upperBound])0.0.0.0\(listener[colon...])"
+            guard let (name, address) = HostPort.parseListener(listener), let name else {
+                return listener
+            }
+            return "\(name)://0.0.0.0:\(address.port)"
         }.joined(separator: ",")
     }
 }

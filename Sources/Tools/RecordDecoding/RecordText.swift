@@ -56,10 +56,9 @@ package enum RecordText {
                 let schema = schemas.first(where: { $0.kind == .record(type, union: union) })
             else { throw WireError.badValue("unknown record type \(type)") }
             let data = try RecordDecoder.decode(schema, version, from: &reader)
-            return JSON.object([
-                ("type", .string(constantName(schema.name))), ("version", .integer(Int64(version))),
-                ("data", data),
-            ]).text
+            return JSONValue.members([
+"type": .string(constantName(schema.name)), "version": .integer(version), "data": data,
+]).description
         } catch {
             return "Error \(preposition) \(record.offset), skipping. \(error)"
         }
@@ -81,7 +80,7 @@ package enum RecordText {
     /// `names` selects the coordinator's schemas, because type numbers overlap between
     /// coordinators.
     static func coordinator(
-        _ names: [String], _ adjust: @escaping (inout JSON, RecordSchema) -> Void = { _, _ in }
+        _ names: [String], _ adjust: @escaping (inout JSONValue, RecordSchema) -> Void = { _, _ in }
     ) -> Parser {
         let known = schemas.filter { names.contains($0.name) }
         return { record throws(Failure) in
@@ -96,7 +95,7 @@ package enum RecordText {
 
     private static func coordinatorParts(
         _ key: [UInt8], _ record: Record, _ known: [RecordSchema],
-        _ adjust: (inout JSON, RecordSchema) -> Void
+        _ adjust: (inout JSONValue, RecordSchema) -> Void
     ) -> Parts {
         do {
             var reader = WireReader(key.span.bytes)
@@ -105,7 +104,7 @@ package enum RecordText {
                 return ("Unknown record type \(type) at offset \(record.offset), skipping.", nil)
             }
             let data = try RecordDecoder.decode(schema, 0, from: &reader)
-            let keyText = JSON.object([("type", .string("\(type)")), ("data", data)]).text
+            let keyText = JSONValue.members(["type": .string("\(type)"), "data": data]).description
             guard let value = record.value else { return (keyText, "<DELETE>") }
             var valueReader = WireReader(value.span.bytes)
             let version = Int(try valueReader.readInt16())
@@ -114,8 +113,8 @@ package enum RecordText {
             }
             var content = try RecordDecoder.decode(valueSchema, version, from: &valueReader)
             adjust(&content, valueSchema)
-            let json = JSON.object([("version", .string("\(version)")), ("data", content)])
-            return (keyText, json.text)
+            let json = JSONValue.members(["version": .string("\(version)"), "data": content])
+            return (keyText, json.description)
         } catch {
             return ("Error at offset \(record.offset), skipping. \(error)", nil)
         }
@@ -130,11 +129,11 @@ extension RecordText {
         let names = schemas.map(\.name).filter { name in !apart.contains { name.hasPrefix($0) } }
         return coordinator(names) { value, schema in
             guard schema.name == "GroupMetadataValue",
-                value["protocolType"]?.stringValue == "consumer"
+                value["protocolType"]?.string == "consumer"
             else { return }
             value = value.replacing("members") { members in
                 .array(
-                    (members.elements ?? []).map { member in
+                    (members.array ?? []).map { member in
                         member.replacing("subscription") {
                             protocolData($0, "ConsumerProtocolSubscription")
                         }.replacing("assignment") { protocolData($0, "ConsumerProtocolAssignment") }
@@ -151,13 +150,13 @@ extension RecordText {
     }
 
     /// Replaces a transaction's numeric status with its name. Other values are returned unchanged.
-    package static func namingStatus(_ value: JSON) -> JSON {
+    package static func namingStatus(_ value: JSONValue) -> JSONValue {
         let states = [
             "Empty", "Ongoing", "PrepareCommit", "PrepareAbort", "CompleteCommit", "CompleteAbort",
             "Dead", "PrepareEpochFence",
         ]
         return value.replacing("transactionStatus") { status in
-            guard let id = status.integerValue else { return status }
+            guard let id = status.int64 else { return status }
             let isKnown = states.indices.contains(Int(id))
             return .string(isKnown ? states[Int(id)] : "\(id)")
         }
@@ -171,8 +170,8 @@ extension RecordText {
     }
 
     /// Decodes a member's subscription or assignment. Malformed bytes are returned unchanged.
-    private static func protocolData(_ value: JSON, _ name: String) -> JSON {
-        guard let bytes = value.stringValue.flatMap(Base64.decode), let schema = schema(name) else {
+    private static func protocolData(_ value: JSONValue, _ name: String) -> JSONValue {
+        guard let bytes = value.string.flatMap({ Base64.decode($0) }), let schema = schema(name) else {
             return value
         }
         do {
@@ -209,7 +208,7 @@ extension RecordText {
                 guard let schema = schema(name) else { return " \(title)" }
                 var peek = WireReader(value.span.bytes)
                 let version = Int(try peek.readInt16())
-                return " \(title) \(try RecordDecoder.decode(schema, version, from: &reader).text)"
+                return " \(title) \(try RecordDecoder.decode(schema, version, from: &reader).description)"
             default: return " controlType: UNKNOWN(\(type))"
             }
         } catch {
@@ -218,14 +217,12 @@ extension RecordText {
     }
 }
 
-extension JSON {
+extension JSONValue {
     /// Returns the object with one member transformed. Values without that member are returned
     /// unchanged.
-    func replacing(_ name: String, _ change: (JSON) -> JSON) -> JSON {
-        guard case .object(var members) = self,
-            let index = members.firstIndex(where: { $0.name == name })
-        else { return self }
-        members[index].value = change(members[index].value)
-        return .object(members)
+    func replacing(_ name: String, _ change: (JSONValue) -> JSONValue) -> JSONValue {
+        guard var object, let member = object[name] else { return self }
+        object[name] = change(member)
+        return .object(object)
     }
 }

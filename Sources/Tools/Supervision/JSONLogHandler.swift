@@ -1,5 +1,7 @@
 import Foundation
+import KafkaText
 import Logging
+import ToolSupport
 
 /// Writes each event as a line of JSON to standard error: `time`, `level`, `message`, and the
 /// event's fields.
@@ -16,41 +18,25 @@ struct JSONLogHandler: LogHandler {
     func log(event: LogEvent) {
         let line = Self.line(
             event.level, event.message.description, metadata.merging(event.metadata ?? [:]) { $1 },
-            at: Date())
+            at: Clocks.wall)
         FileHandle.standardError.write(Data((line + "\n").utf8))
     }
 
     static func line(
-        _ level: Logger.Level, _ message: String, _ metadata: Logger.Metadata, at time: Date
+        _ level: Logger.Level, _ message: String, _ metadata: Logger.Metadata, at time: Int64
     ) -> String {
         var fields = [
-            ("time", Date.ISO8601FormatStyle(includingFractionalSeconds: true).format(time)),
+            ("time", ISOInstant(milliseconds: time).text(.milliseconds)),
             ("level", names[level] ?? level.rawValue.uppercased()), ("message", message),
         ]
         fields += metadata.sorted { $0.key < $1.key }.map { ($0.key, "\($0.value)") }
-        return "{" + fields.map { "\(quoted($0.0)):\(quoted($0.1))" }.joined(separator: ",") + "}"
+        return JSONValue.object(JSONObject(fields.map { ($0, .string($1)) })).description
     }
 
     /// Levels as Kafka names them.
     private static let names: [Logger.Level: String] = [
         .notice: "INFO", .warning: "WARN", .critical: "FATAL",
     ]
-
-    private static func quoted(_ text: String) -> String {
-        var out = "\""
-        for scalar in text.unicodeScalars {
-            switch scalar {
-            case "\"": out += "\\\""
-            case "\\": out += "\\\\"
-            case "\n": out += "\\n"
-            case _ where scalar.value < 32:
-                let digits = String(scalar.value, radix: 16)
-                out += "\\u" + String(repeating: "0", count: 4 - digits.count) + digits
-            default: out.unicodeScalars.append(scalar)
-            }
-        }
-        return out + "\""
-    }
 }
 
 extension LoggingSystem {

@@ -1,5 +1,6 @@
 import Foundation
 import KafkaProtocol
+import KafkaText
 import KafkaWire
 import Synchronization
 import Testing
@@ -120,8 +121,8 @@ import ToolTestSupport
         #expect(lines[3] == ["9", "\(Self.directory)", "95", "5", "-1", "-1", "Observer"])
         let relative = run(node, "describe", "--re", "--hu").out
         #expect(relative.split(separator: "\n")[1].contains(" ms ago"))
-        let json = try JSONParser.parse(run(node, "describe", "--replication", "--json").out)
-        #expect(json["members"]?.elements?.count == 3 && json["leaderId"] == .integer(2))
+        let json = try JSONValue(document: run(node, "describe", "--replication", "--json").out)
+        #expect(json["members"]?.array?.count == 3 && json["leaderId"] == .integer(2))
     }
 
     @Test func saysWhatCannotBeDescribed() throws {

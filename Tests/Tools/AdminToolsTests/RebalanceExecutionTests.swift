@@ -83,7 +83,7 @@ import ToolSupport
         #expect(
             report.summary == "1 partition to change: 0 replicas to copy (0 B), "
                 + "1 preferred leader to change.")
-        #expect(report.json["brokers"]?.elements?.count == 2)
+        #expect(report.json["brokers"]?.array?.count == 2)
     }
 
     @Test func goalsAreChecked() throws {

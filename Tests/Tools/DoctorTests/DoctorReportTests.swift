@@ -37,18 +37,18 @@ import ToolSupport
         #expect(!report(DoctorReport.shown).text.contains("more like these"))
         #expect(report(DoctorReport.shown + 1).text.contains("a-check: 1 more like these"))
         #expect(
-            report(DoctorReport.shown + 1).json["findings"]?.elements?.count
+            report(DoctorReport.shown + 1).json["findings"]?.array?.count
                 == DoctorReport.shown + 1)
     }
 
     @Test func documentsHaveAllParts() {
         #expect(
-            report(1).json.text
+            report(1).json.description
                 == #"{"healthy":false,"findings":[{"check":"a-check","subject":"topic t","#
                 + #""cause":"so it is","effect":"bad","remedy":"do this","command":"martlet x"}],"#
                 + #""notChecked":[{"checks":["shared-disk","file-descriptors","clocks-apart","#
                 + #""cleaner"],"subject":"broker 2","reason":"it hung up"}]}"#)
-        #expect(report(0).json["healthy"] == .bool(true))
+        #expect(report(0).json["healthy"] == .boolean(true))
     }
 
     @Test func measuresComeFromMetrics() {

@@ -1,3 +1,4 @@
+import KafkaText
 import Testing
 import ToolSupport
 import ToolTestSupport
@@ -48,10 +49,10 @@ import ToolTestSupport
         #expect(console.output.contains("Anomalies: lost 1."))
         let (again, json) = try run(lost, "--json")
         #expect(again == 1)
-        let report = try JSONParser.parse(json.output)
-        #expect(report["valid"] == .bool(false))
+        let report = try JSONValue(document: json.output)
+        #expect(report["valid"] == .boolean(false))
         #expect(report["counts"]?["lost"] == .integer(1))
-        #expect(report["anomalies"]?.elements?.first?["lines"]?.elements?.count == 3)
+        #expect(report["anomalies"]?.array?.first?["lines"]?.array?.count == 3)
     }
 
     @Test func aLineThatIsNoneIsNamed() throws {

@@ -1,5 +1,4 @@
-import Foundation
-import KafkaRecords
+import KafkaText
 import Testing
 
 @testable import ToolSupport
@@ -7,11 +6,9 @@ import Testing
 @Suite struct DateFormatTests {
     /// 2024-07-03 07:16:40.007 in Newfoundland, in summer.
     private func text(_ pattern: String, hour: Int32 = 7) throws -> String {
-        var time = tm()
-        (time.tm_year, time.tm_mon, time.tm_mday) = (124, 6, 3)
-        (time.tm_hour, time.tm_min, time.tm_sec) = (hour, 16, 40)
-        (time.tm_wday, time.tm_yday, time.tm_gmtoff) = (3, 184, -9000)
-        return try DateFormat(pattern).text(time, milliseconds: 7)
+        let midnight: Int64 = 1_719_964_800_000 + 9_000_000
+        let time = midnight + Int64(hour) * 3_600_000 + 16 * 60_000 + 40_007
+        return try LocalDateFormat(pattern).text(time, in: .init(offset: -9000, name: "NDT"))
     }
 
     /// The expected strings are the output of Java 17.
@@ -39,7 +36,7 @@ import Testing
         ("q", "'q'"), ("YYYY", "'YYYY'"), ("ww", "'ww'"), ("XXXX", "'XXXX'"), ("'a", "quote"),
     ])
     func whatIsNotSupportedIsNamed(pattern: String, name: String) {
-        let failure = #expect(throws: Failure.self) { try DateFormat(pattern) }
+        let failure = #expect(throws: Failure.self) { try LocalDateFormat(pattern) }
         #expect(failure?.message.contains(name) == true)
     }
 }

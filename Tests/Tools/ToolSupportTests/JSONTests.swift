@@ -6,10 +6,10 @@ import Testing
 
 @Suite struct JSONTests {
     @Test func writesAsKafkaDoes() {
-        let value = JSON.object([
-            ("b", .integer(1)), ("a", .array([.null, .bool(true), .string("x\"\n\u{1}")])),
-        ])
-        #expect(value.text == #"{"b":1,"a":[null,true,"x\"\n\u0001"]}"#)
+        let value = JSONValue.members([
+"b": .integer(1), "a": .array([.null, .boolean(true), .string("x\"\n\u{1}")]),
+])
+        #expect(value.description == #"{"b":1,"a":[null,true,"x\"\n\u0001"]}"#)
     }
 
     @Test(arguments: [
@@ -17,15 +17,15 @@ import Testing
         (10_485_760, "1.048576E7"), (0.00012, "1.2E-4"), (-2.5e10, "-2.5E10"), (1e300, "1.0E300"),
     ])
     func doublesAsJavaWritesThem(value: Double, text: String) {
-        #expect(JSON.number(value).text == text)
+        #expect(JSONValue.double(value).description == text)
     }
 
     @Test func readsWhatItWrites() throws {
         let text = #"{"version":1,"list":[1,-2,2.5,"a\u00e9\ud83d\ude00\\"],"none":null,"t":true}"#
-        let value = try JSONParser.parse(text)
-        #expect(value["list"]?.elements?.count == 4)
-        #expect(value["list"]?.elements?[3].stringValue == "aé😀\\")
-        #expect(try JSONParser.parse(value.text) == value)
+        let value = try JSONValue(document: text)
+        #expect(value["list"]?.array?.count == 4)
+        #expect(value["list"]?.array?[3].string == "aé😀\\")
+        #expect(try JSONValue(document: value.description) == value)
     }
 
     @Test(arguments: [
@@ -33,7 +33,7 @@ import Testing
         String(repeating: "[", count: 100),
     ])
     func refusesWhatIsNoJSON(text: String) {
-        #expect(throws: Failure.self) { try JSONParser.parse(text) }
+        #expect(throws: Failure.self) { try JSONValue(document: text) }
     }
 
     @Test func base64() {

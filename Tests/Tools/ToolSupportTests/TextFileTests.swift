@@ -1,3 +1,4 @@
+import KafkaText
 import Testing
 import ToolTestSupport
 
@@ -32,7 +33,7 @@ import ToolTestSupport
         ("", "line 1, near ''"), ("// c\n{}", "line 1, near '// c'"),
     ])
     func whereADocumentIsWrong(text: String, place: String) {
-        let failure = #expect(throws: Failure.self) { try JSONParser.parse(text) }
+        let failure = #expect(throws: Failure.self) { try JSONValue(document: text) }
         #expect(failure?.message.contains(place) == true)
     }
 }

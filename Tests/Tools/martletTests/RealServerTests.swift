@@ -1,5 +1,6 @@
 import Foundation
 import KafkaConfig
+import KafkaText
 import Logging
 import MartletServer
 import Testing
@@ -247,7 +248,7 @@ import ToolTestSupport
             "console-producer", "--topic", "t", "--batch-size", "100",
             input: Array((0..<500).map { "record \($0)\n" }.joined().utf8))
         let directories = try node.run("log-dirs", "--describe", "--json")
-        #expect(try JSONParser.parse(directories.out.trimmed)["version"]?.integerValue == 1)
+        #expect(try JSONValue(document: directories.out.trimmed)["version"]?.int64 == 1)
         #expect(directories.out.contains(#""partition":"t-0""#))
         #expect(try node.run("cluster", "cluster-id").out.hasPrefix("Cluster ID: "))
         let endpoints = try node.run("cluster", "list-endpoints").out.split(separator: "\n")

@@ -99,7 +99,7 @@ enum ACLsTool: Tool {
             let shown = sorted.filter {
                 wanted.principals.isEmpty || wanted.principals.containsBytes(of: $0.principal ?? "")
             }
-            return console.print(JSON.array(shown.map(\.json)).text)
+            return console.print(JSONValue.array(shown.map(\.json)).description)
         }
         guard !wanted.principals.isEmpty else { return show(sorted, console) }
         for principal in wanted.principals {

@@ -1,4 +1,5 @@
 import KafkaSecurity
+import KafkaText
 import MartletClient
 import ToolSupport
 
@@ -36,12 +37,9 @@ extension AccessRule {
             + "permissionType=\(permissionName))"
     }
 
-    var json: JSON {
-        .object([
-            ("resourceType", .string(resourceName)), ("resourceName", .string(name ?? "")),
-            ("patternType", .string(patternName)), ("principal", .string(principal ?? "")),
-            ("host", .string(host ?? "")), ("operation", .string(operationName)),
-            ("permissionType", .string(permissionName)),
-        ])
+    var json: JSONValue {
+        [
+"resourceType": .string(resourceName), "resourceName": .string(name ?? ""), "patternType": .string(patternName), "principal": .string(principal ?? ""), "host": .string(host ?? ""), "operation": .string(operationName), "permissionType": .string(permissionName),
+]
     }
 }

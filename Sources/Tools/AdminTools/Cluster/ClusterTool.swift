@@ -1,3 +1,4 @@
+import KafkaText
 import MartletClient
 import ToolSupport
 
@@ -53,7 +54,7 @@ enum ClusterTool: Tool {
             let id = try cluster.ask { try await $0.describeCluster().clusterID }
             console.print(
                 options.has("--json")
-                    ? JSON.object([("clusterId", .string(id))]).text : "Cluster ID: \(id)")
+                    ? JSONValue.members(["clusterId": .string(id)]).description : "Cluster ID: \(id)")
         case "unregister":
             let id = try requiredID(options)
             do { try cluster.ask { try await $0.unregisterBroker(id) } } catch {
@@ -92,7 +93,7 @@ enum ClusterTool: Tool {
             try await $0.describeCluster(includingFenced: fenced).nodes
         }
         if options.has("--json") {
-            return console.print(JSON.array(nodes.map { json($0, areControllers) }).text)
+            return console.print(JSONValue.array(nodes.map { json($0, areControllers) }).description)
         }
         let hostWidth = nodes.map(\.address.host.count).max() ?? 100
         let rackWidth = nodes.compactMap(\.rack?.count).max() ?? 10
@@ -109,14 +110,13 @@ enum ClusterTool: Tool {
         }
     }
 
-    private static func json(_ node: ClusterDescription.Node, _ isController: Bool) -> JSON {
-        let state = isController ? [] : [("fenced", JSON.bool(node.isFenced))]
-        return .object(
-            [
-                ("id", .integer(Int64(node.id.rawValue))), ("host", .string(node.address.host)),
-                ("port", .integer(Int64(node.address.port))),
-                ("rack", node.rack.map(JSON.string) ?? .null),
-            ] + state)
+    private static func json(_ node: ClusterDescription.Node, _ isController: Bool) -> JSONValue {
+        let state = isController ? [] : [("fenced", JSONValue.boolean(node.isFenced))]
+        return .object(JSONObject([
+                ("id", .integer(node.id.rawValue)), ("host", .string(node.address.host)),
+                ("port", .integer(node.address.port)),
+                ("rack", .stringOrNull(node.rack)),
+            ] + state))
     }
 }
 

@@ -63,7 +63,7 @@ enum DelegationTokensTool: Tool {
                     : try await $0.expireDelegationToken(code, after: period)
             }
             let done = action == "--renew" ? "renew" : "expire"
-            let date = try DateFormat("yyyy-MM-dd'T'HH:mm").text(end)
+            let date = try LocalDateFormat("yyyy-MM-dd'T'HH:mm").text(end)
             console.print("Completed \(done) operation. New expiry date : \(date)")
         }
         return 0
@@ -86,7 +86,7 @@ enum DelegationTokensTool: Tool {
             try await $0.createDelegationToken(
                 owner: owner, renewers: renewers, lifetime: lifetime)
         }
-        if options.has("--json") { return console.print(json(token).text) }
+        if options.has("--json") { return console.print(json(token).description) }
         console.print("Created delegation token with tokenId : \(token.id)")
         try show([token], console)
     }
@@ -98,7 +98,7 @@ enum DelegationTokensTool: Tool {
         let tokens = try cluster.ask {
             try await $0.describeDelegationTokens(owners: owners.isEmpty ? nil : owners)
         }
-        if options.has("--json") { return console.print(JSON.array(tokens.map(json)).text) }
+        if options.has("--json") { return console.print(JSONValue.array(tokens.map(json)).description) }
         console.print("Total number of tokens : \(tokens.count)")
         try show(tokens, console)
     }
@@ -112,7 +112,7 @@ enum DelegationTokensTool: Tool {
 
     private static func show(_ tokens: [DelegationToken], _ console: Console) throws(Failure) {
         // Dates are in local time, as in Kafka's tool.
-        let dates = try DateFormat("yyyy-MM-dd'T'HH:mm")
+        let dates = try LocalDateFormat("yyyy-MM-dd'T'HH:mm")
         let rows = tokens.map { token in
             [
                 token.id, token.hmac.password.text, token.owner, token.requester ?? "",
@@ -126,14 +126,9 @@ enum DelegationTokensTool: Tool {
         }
     }
 
-    private static func json(_ token: DelegationToken) -> JSON {
-        .object([
-            ("tokenId", .string(token.id)), ("hmac", .string(token.hmac.password.text)),
-            ("owner", .string(token.owner)), ("requester", .string(token.requester ?? "")),
-            ("renewers", .array(token.renewers.map(JSON.string))),
-            ("issueTimestamp", .integer(token.issued)),
-            ("expiryTimestamp", .integer(token.expires)),
-            ("maxTimestamp", .integer(token.expiresAtLatest)),
-        ])
+    private static func json(_ token: DelegationToken) -> JSONValue {
+        [
+"tokenId": .string(token.id), "hmac": .string(token.hmac.password.text), "owner": .string(token.owner), "requester": .string(token.requester ?? ""), "renewers": .strings(token.renewers), "issueTimestamp": .integer(token.issued), "expiryTimestamp": .integer(token.expires), "maxTimestamp": .integer(token.expiresAtLatest),
+]
     }
 }

@@ -33,14 +33,13 @@ enum LogDirsTool: Tool {
         if !isQuiet { console.print("Querying brokers for log directories information") }
         let found = try cluster.ask { try await $0.describeLogDirs(of: brokers) }
         let documents = try brokers.map { broker in
-            JSON.object([
-                ("broker", .integer(Int64(broker.rawValue))),
-                ("logDirs", .array(directories(try found[broker]?.get() ?? [:], topics))),
-            ])
+            JSONValue.members([
+"broker": .integer(broker.rawValue), "logDirs": .array(directories(try found[broker]?.get() ?? [:], topics)),
+])
         }
         if !isQuiet { console.print("Received log directory information from brokers \(list)") }
         console.print(
-            JSON.object([("brokers", .array(documents)), ("version", .integer(1))]).text)
+            JSONValue.members(["brokers": .array(documents), "version": .integer(1)]).description)
         return 0
     }
 
@@ -62,27 +61,20 @@ enum LogDirsTool: Tool {
 
     private static func directories(
         _ directories: [String: LogDirDescription], _ topics: UTF8Set
-    ) -> [JSON] {
+    ) -> [JSONValue] {
         directories.sorted { $0.key < $1.key }.map { path, directory in
             let replicas = directory.replicas.sorted { $0.key < $1.key }.filter {
                 topics.isEmpty || topics.contains($0.key.topic)
             }
-            return .object([
-                (
-                    "partitions",
-                    .array(
+            return [
+
+"partitions": .array(
                         replicas.map { id, replica in
-                            .object([
-                                ("partition", .string(id.description)),
-                                ("size", .integer(replica.size)),
-                                ("offsetLag", .integer(replica.offsetLag)),
-                                ("isFuture", .bool(replica.isFuture)),
-                            ])
-                        })
-                ),
-                ("error", directory.error.map { .string($0.name) } ?? .null),
-                ("logDir", .string(path)),
-            ])
+                            [
+"partition": .string(id.description), "size": .integer(replica.size), "offsetLag": .integer(replica.offsetLag), "isFuture": .boolean(replica.isFuture),
+]
+                        }), "error": directory.error.map { .string($0.name) } ?? .null, "logDir": .string(path),
+]
         }
     }
 }

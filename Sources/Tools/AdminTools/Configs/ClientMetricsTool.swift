@@ -49,7 +49,7 @@ enum ClientMetricsTool: Tool {
                 let names = try cluster.names(of: .clientMetrics)
                 console.print(
                     options.has("--json")
-                        ? JSON.array(names.map(JSON.string)).text : names.joined(separator: "\n"))
+                        ? JSONValue.strings(names).description : names.joined(separator: "\n"))
             }
         } catch {
             throw Failure("Error while executing client metrics command : \(error.cause)")
@@ -117,15 +117,11 @@ enum ClientMetricsTool: Tool {
         if options.has("--json") {
             let documents = resources.map { resource in
                 let entries = found[resource] ?? []
-                return JSON.object([
-                    ("name", .string(resource.name)),
-                    (
-                        "configs",
-                        .object(entries.map { ($0.name, $0.value.map(JSON.string) ?? .null) })
-                    ),
-                ])
+                return JSONValue.members([
+"name": .string(resource.name), "configs": .object(JSONObject(entries.map { ($0.name, .stringOrNull($0.value)) })),
+])
             }
-            return console.print(JSON.array(documents).text)
+            return console.print(JSONValue.array(documents).description)
         }
         for resource in resources {
             console.print("Client metrics configs for \(resource.name) are:")

@@ -1,3 +1,4 @@
+import KafkaText
 import MartletClient
 import ToolSupport
 
@@ -12,11 +13,10 @@ extension ConfigEntry {
             + " synonyms={\(places.joined(separator: ", "))}"
     }
 
-    var json: JSON {
-        .object([
-            ("name", .string(name)), ("value", value.map(JSON.string) ?? .null),
-            ("source", .string(source.title)), ("sensitive", .bool(isSensitive)),
-        ])
+    var json: JSONValue {
+        [
+"name": .string(name), "value": .stringOrNull(value), "source": .string(source.title), "sensitive": .boolean(isSensitive),
+]
     }
 }
 

@@ -1,3 +1,4 @@
+import KafkaText
 import MartletClient
 import ToolSupport
 
@@ -107,16 +108,15 @@ enum ConfigsTool: Tool {
         let names = try entity.name.map { [$0] } ?? allNames(kind, cluster)
         let resources = names.map { ConfigResource(kind, $0) }
         let found = try cluster.configs(of: resources)
-        var documents: [JSON] = []
+        var documents: [JSONValue] = []
         for resource in resources {
             let source = entity.dynamicSource(of: resource.name)
             let entries = (found[resource] ?? [])
                 .filter { all || $0.source == source }.sorted { $0.name < $1.name }
             documents.append(
-                .object([
-                    ("type", .string(entity.type)), ("name", .string(resource.name)),
-                    ("configs", .array(entries.map(\.json))),
-                ]))
+                [
+"type": .string(entity.type), "name": .string(resource.name), "configs": .array(entries.map(\.json)),
+])
             guard !options.has("--json") else { continue }
             console.print(
                 resource.name.isEmpty
@@ -125,7 +125,7 @@ enum ConfigsTool: Tool {
                         + "\(resource.name) are:")
             for entry in entries { console.print(entry.line) }
         }
-        if options.has("--json") { console.print(JSON.array(documents).text) }
+        if options.has("--json") { console.print(JSONValue.array(documents).description) }
     }
 
     private static func allNames(

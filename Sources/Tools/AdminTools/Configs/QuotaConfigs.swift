@@ -43,9 +43,9 @@ struct QuotaConfigs {
         let known = credentials.filter { _, result in
             if case .failure(.broker(.resourceNotFound, _)) = result { false } else { true }
         }.sortedByKey()
-        if isJSON { return console.print(Self.json(quotas, known).text) }
+        if isJSON { return console.print(Self.json(quotas, known).description) }
         for (entity, values) in quotas {
-            let texts = values.map { "\($0.key)=\(JSON.number($0.value).text)" }
+            let texts = values.map { "\($0.key)=\(JSONValue.double($0.value).description)" }
             console.print(
                 "Quota configs for \(Self.subject(entity)) are \(texts.joined(separator: ", "))")
         }
@@ -97,38 +97,26 @@ struct QuotaConfigs {
     private static func json(
         _ quotas: [(entity: ClientQuotaEntity, values: [(key: String, value: Double)])],
         _ credentials: [(key: String, value: Result<[ScramMechanism: Int32], ClientError>)]
-    ) -> JSON {
-        .object([
-            (
-                "quotas",
-                .array(
+    ) -> JSONValue {
+        [
+
+"quotas": .array(
                     quotas.map { entity, values in
-                        .object([
-                            (
-                                "entity",
-                                .object(
-                                    entity.sorted { $0.key < $1.key }.map {
-                                        ($0.key, $0.value.map(JSON.string) ?? .null)
-                                    })
-                            ), ("configs", .object(values.map { ($0.key, .number($0.value)) })),
-                        ])
-                    })
-            ),
-            (
-                "scram",
-                .array(
+                        [
+
+"entity": .object(JSONObject(entity.sorted { $0.key < $1.key }.map {
+                                        ($0.key, .stringOrNull($0.value))
+                                    })), "configs": .object(JSONObject(values.map { ($0.key, .double($0.value)) })),
+]
+                    }), 
+"scram": .array(
                     credentials.map { user, result in
                         let found = names((try? result.get()) ?? [:])
-                        return .object([
-                            ("user", .string(user)),
-                            (
-                                "iterations",
-                                .object(found.map { ($0.name, .integer(Int64($0.iterations))) })
-                            ),
-                        ])
-                    })
-            ),
-        ])
+                        return [
+"user": .string(user), "iterations": .object(JSONObject(found.map { ($0.name, .integer($0.iterations)) })),
+]
+                    }),
+]
     }
 
     // MARK: Alter

@@ -1,4 +1,5 @@
 import ClusterController
+import KafkaText
 import MartletClient
 import ToolSupport
 
@@ -65,7 +66,7 @@ enum FeaturesTool: Tool {
         let id: Int32? = try options.integer("--node-id", 0...Int32.max)
         let node = id.map { BrokerID($0) }
         let features = try cluster.ask { try await $0.describeFeatures(at: node) }
-        var documents: [JSON] = []
+        var documents: [JSONValue] = []
         for (name, range) in features.supported.sorted(by: { $0.key < $1.key }) {
             let finalized = features.finalized[name] ?? 0
             func column(_ value: Int16) -> String { TextColumns.pad(level(name, value), 15) }
@@ -76,16 +77,12 @@ enum FeaturesTool: Tool {
                 + "  FinalizedVersionLevel: \(column(finalized))"
                 + "  Epoch: \(features.epoch >= 0 ? "\(features.epoch)" : "-")"
             documents.append(
-                .object([
-                    ("feature", .string(name)),
-                    ("supportedMinVersion", .integer(Int64(range.lowerBound))),
-                    ("supportedMaxVersion", .integer(Int64(range.upperBound))),
-                    ("finalizedVersionLevel", .integer(Int64(finalized))),
-                    ("epoch", .integer(features.epoch)),
-                ]))
+                [
+"feature": .string(name), "supportedMinVersion": .integer(range.lowerBound), "supportedMaxVersion": .integer(range.upperBound), "finalizedVersionLevel": .integer(finalized), "epoch": .integer(features.epoch),
+])
             if !options.has("--json") { console.print(line) }
         }
-        if options.has("--json") { console.print(JSON.array(documents).text) }
+        if options.has("--json") { console.print(JSONValue.array(documents).description) }
     }
 
     private static func level(_ feature: String, _ level: Int16) -> String {

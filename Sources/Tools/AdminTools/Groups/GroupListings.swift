@@ -1,3 +1,4 @@
+import KafkaText
 import MartletClient
 import ToolSupport
 
@@ -15,7 +16,7 @@ enum GroupListings {
             group.isOfConsumers && group.groupType.map(types.contains) ?? true
         }
         if options.has("--json") {
-            console.print(JSON.array(groups.map(json)).text)
+            console.print(JSONValue.array(groups.map(json)).description)
             return
         }
         let showsType = options.has("--type")
@@ -34,10 +35,9 @@ enum GroupListings {
     }
 
     /// Returns a group's `--json` representation.
-    static func json(_ group: GroupListing) -> JSON {
-        .object([
-            ("group", .string(group.id)), ("type", .string(group.typeName)),
-            ("protocol", .string(group.protocolType)), ("state", .string(group.stateName)),
-        ])
+    static func json(_ group: GroupListing) -> JSONValue {
+        [
+"group": .string(group.id), "type": .string(group.typeName), "protocol": .string(group.protocolType), "state": .string(group.stateName),
+]
     }
 }

@@ -1,3 +1,4 @@
+import KafkaText
 import MartletClient
 import ToolSupport
 
@@ -90,29 +91,20 @@ struct GroupMembersTable {
         }
     }
 
-    private static func json(_ partitions: [TopicPartition]) -> JSON {
-        .object(
-            byTopic(partitions).map { topic, numbers in
-                (topic, .array(numbers.map { .integer(Int64($0)) }))
-            })
+    private static func json(_ partitions: [TopicPartition]) -> JSONValue {
+        .object(JSONObject(byTopic(partitions).map { topic, numbers in
+                (topic, .array(numbers.map { .integer($0) }))
+            }))
     }
 
-    var json: JSON {
+    var json: JSONValue {
         let documents = members.map { member in
-            JSON.object([
-                ("consumerId", .string(member.id)),
-                ("groupInstanceId", member.instanceID.map(JSON.string) ?? .null),
-                ("host", .string(member.host)), ("clientId", .string(member.clientID)),
-                ("currentEpoch", .optional(member.epoch)),
-                ("currentAssignment", Self.json(member.assignment)),
-                ("targetEpoch", .optional(group.targetEpoch)),
-                ("targetAssignment", member.target.map(Self.json) ?? .null),
-                ("upgraded", upgraded(member).map(JSON.bool) ?? .null),
-            ])
+            JSONValue.members([
+"consumerId": .string(member.id), "groupInstanceId": .stringOrNull(member.instanceID), "host": .string(member.host), "clientId": .string(member.clientID), "currentEpoch": .integerOrNull(member.epoch), "currentAssignment": Self.json(member.assignment), "targetEpoch": .integerOrNull(group.targetEpoch), "targetAssignment": member.target.map(Self.json) ?? .null, "upgraded": upgraded(member).map(JSONValue.boolean) ?? .null,
+])
         }
-        return .object([
-            ("group", .string(group.id)), ("state", .string(group.groupState.rawValue)),
-            ("members", .array(documents)),
-        ])
+        return [
+"group": .string(group.id), "state": .string(group.groupState.rawValue), "members": .array(documents),
+]
     }
 }

@@ -1,3 +1,4 @@
+import KafkaText
 import MartletClient
 import ToolSupport
 
@@ -17,17 +18,10 @@ struct GroupOffsetsTable {
             return logEndOffset.rawValue - committed.offset.rawValue
         }
 
-        var json: JSON {
-            .object([
-                ("topic", .string(partition.topic)),
-                ("partition", .integer(Int64(partition.partition))),
-                ("currentOffset", .optional(committed?.offset.rawValue)),
-                ("leaderEpoch", .optional(committed?.knownEpoch)),
-                ("logEndOffset", .optional(logEndOffset?.rawValue)), ("lag", .optional(lag)),
-                ("consumerId", member.map { .string($0.id) } ?? .null),
-                ("host", member.map { .string($0.host) } ?? .null),
-                ("clientId", member.map { .string($0.clientID) } ?? .null),
-            ])
+        var json: JSONValue {
+            [
+"topic": .string(partition.topic), "partition": .integer(partition.partition), "currentOffset": .integerOrNull(committed?.offset.rawValue), "leaderEpoch": .integerOrNull(committed?.knownEpoch), "logEndOffset": .integerOrNull(logEndOffset?.rawValue), "lag": .integerOrNull(lag), "consumerId": member.map { .string($0.id) } ?? .null, "host": member.map { .string($0.host) } ?? .null, "clientId": member.map { .string($0.clientID) } ?? .null,
+]
         }
     }
 

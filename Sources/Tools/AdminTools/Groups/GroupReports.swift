@@ -1,3 +1,4 @@
+import KafkaText
 import MartletClient
 import ToolSupport
 
@@ -21,7 +22,7 @@ struct GroupReports {
     /// Prints the groups, sorted by name. Returns 1 if any could not be described.
     func run() throws -> Int32 {
         let descriptions = try cluster.describeConsumerGroups(groups)
-        var documents: [JSON] = []
+        var documents: [JSONValue] = []
         var code: Int32 = 0
         for id in groups {
             switch descriptions[id] {
@@ -39,7 +40,7 @@ struct GroupReports {
             case nil: break
             }
         }
-        if options.has("--json") { console.print(JSON.array(documents).text) }
+        if options.has("--json") { console.print(JSONValue.array(documents).description) }
         return code
     }
 
@@ -60,14 +61,13 @@ struct GroupReports {
         }
     }
 
-    private func json(_ group: GroupDescription) throws -> JSON {
+    private func json(_ group: GroupDescription) throws -> JSONValue {
         if options.has("--members") { return GroupMembersTable(group, hasRows: true).json }
         if options.has("--state") { return GroupStateTable(group, try coordinator(of: group)).json }
         let rows = try GroupOffsetsTable.rows(of: group, cluster)
-        return .object([
-            ("group", .string(group.id)), ("state", .string(group.groupState.rawValue)),
-            ("partitions", .array(rows.map(\.json))),
-        ])
+        return [
+"group": .string(group.id), "state": .string(group.groupState.rawValue), "partitions": .array(rows.map(\.json)),
+]
     }
 
     private func coordinator(of group: GroupDescription) throws -> BrokerAddress? {
@@ -122,22 +122,12 @@ struct GroupStateTable {
         return lines.map { "\n" + TextColumns.row($0, widths + [0]) }.joined() + "\n"
     }
 
-    var json: JSON {
-        .object([
-            ("group", .string(group.id)), ("type", .string(group.type)),
-            (
-                "coordinator",
-                .object([
-                    ("id", .integer(Int64(group.coordinator.rawValue))),
-                    ("host", address.map { .string($0.host) } ?? .null),
-                    ("port", address.map { .integer(Int64($0.port)) } ?? .null),
-                ])
-            ),
-            ("assignmentStrategy", .string(group.assignor)),
-            ("state", .string(group.groupState.rawValue)),
-            ("groupEpoch", .optional(group.epoch)),
-            ("targetAssignmentEpoch", .optional(group.targetEpoch)),
-            ("members", .integer(Int64(group.members.count))),
-        ])
+    var json: JSONValue {
+        [
+"group": .string(group.id), "type": .string(group.type), 
+"coordinator": [
+"id": .integer(group.coordinator.rawValue), "host": address.map { .string($0.host) } ?? .null, "port": address.map { .integer($0.port) } ?? .null,
+], "assignmentStrategy": .string(group.assignor), "state": .string(group.groupState.rawValue), "groupEpoch": .integerOrNull(group.epoch), "targetAssignmentEpoch": .integerOrNull(group.targetEpoch), "members": .integer(group.members.count),
+]
     }
 }

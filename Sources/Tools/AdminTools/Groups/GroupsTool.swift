@@ -59,7 +59,7 @@ enum GroupsTool: Tool {
         _ groups: [GroupListing], _ options: ParsedOptions, _ console: Console
     ) {
         if options.has("--json") {
-            return console.print(JSON.array(groups.map(GroupListings.json)).text)
+            return console.print(JSONValue.array(groups.map(GroupListings.json)).description)
         }
         let rows = groups.map { [$0.id, $0.groupType?.rawValue ?? "", $0.protocolType] }
         let width = TextColumns.width(rows.flatMap(\.self), atLeast: 20)

@@ -114,8 +114,8 @@ struct OffsetReset {
         switch name {
         case "--to-offset": return .offset(try options.integer(name) ?? 0)
         case "--shift-by": return .shift(try options.integer(name) ?? 0)
-        case "--to-datetime": return .time(try TimeText.dateTime(text))
-        case "--by-duration": return .time(Clocks.wall - (try TimeText.duration(text)))
+        case "--to-datetime": return .time(try TimeArguments.dateTime(text))
+        case "--by-duration": return .time(Clocks.wall - (try TimeArguments.duration(text)))
         case "--to-earliest": return .earliest
         case "--to-latest": return .latest
         case "--to-current": return .current
@@ -185,13 +185,11 @@ struct OffsetReset {
         }
         if options.has("--json") {
             let documents = rows.map { group, partition, offset in
-                JSON.object([
-                    ("group", .string(group)), ("topic", .string(partition.topic)),
-                    ("partition", .integer(Int64(partition.partition))),
-                    ("newOffset", .integer(offset.rawValue)),
-                ])
+                JSONValue.members([
+"group": .string(group), "topic": .string(partition.topic), "partition": .integer(partition.partition), "newOffset": .integer(offset.rawValue),
+])
             }
-            return console.print(JSON.array(documents).text)
+            return console.print(JSONValue.array(documents).description)
         }
         if options.has("--export") {
             let lines = rows.map { group, partition, offset in

@@ -17,7 +17,7 @@ struct StreamsGroupReports {
     /// Prints the groups, sorted by name. Returns 1 if any could not be described.
     func run(_ groups: [String]) throws -> Int32 {
         let descriptions = try cluster.describeStreamsGroups(groups)
-        var documents: [JSON] = []
+        var documents: [JSONValue] = []
         var code: Int32 = 0
         for id in groups {
             switch descriptions[id] {
@@ -34,7 +34,7 @@ struct StreamsGroupReports {
             case nil: break
             }
         }
-        if options.has("--json") { console.print(JSON.array(documents).text) }
+        if options.has("--json") { console.print(JSONValue.array(documents).description) }
         return code
     }
 
@@ -112,38 +112,22 @@ struct StreamsGroupReports {
 
     // MARK: JSON
 
-    private func json(_ group: StreamsGroupDescription) throws -> JSON {
-        .object([
-            ("group", .string(group.id)), ("state", .string(group.state)),
-            ("groupEpoch", .integer(Int64(group.epoch))),
-            (
-                "members",
-                .array(
+    private func json(_ group: StreamsGroupDescription) throws -> JSONValue {
+        [
+"group": .string(group.id), "state": .string(group.state), "groupEpoch": .integer(group.epoch), 
+"members": .array(
                     group.members.map { member in
-                        .object([
-                            ("member", .string(member.id)), ("process", .string(member.processID)),
-                            ("clientId", .string(member.clientID)),
-                            (
-                                "activeTasks",
-                                .array(member.assignment.active.map { .string($0.text) })
-                            ),
-                        ])
-                    })
-            ),
-            (
-                "partitions",
-                .array(
+                        [
+"member": .string(member.id), "process": .string(member.processID), "clientId": .string(member.clientID), "activeTasks": .array(member.assignment.active.map { .string($0.text) }),
+]
+                    }), 
+"partitions": .array(
                     try places(of: group).map { place in
-                        .object([
-                            ("topic", .string(place.partition.topic)),
-                            ("partition", .integer(Int64(place.partition.partition))),
-                            ("currentOffset", .optional(place.committed?.offset.rawValue)),
-                            ("logEndOffset", .optional(place.end?.rawValue)),
-                            ("lag", .optional(place.lag)),
-                        ])
-                    })
-            ),
-        ])
+                        [
+"topic": .string(place.partition.topic), "partition": .integer(place.partition.partition), "currentOffset": .integerOrNull(place.committed?.offset.rawValue), "logEndOffset": .integerOrNull(place.end?.rawValue), "lag": .integerOrNull(place.lag),
+]
+                    }),
+]
     }
 }
 

@@ -143,7 +143,7 @@ enum StreamsGroupsTool: Tool {
             try await $0.listGroups(states: states, types: [GroupType.streams.rawValue])
         }
         if options.has("--json") {
-            console.print(JSON.array(groups.map(GroupListings.json)).text)
+            console.print(JSONValue.array(groups.map(GroupListings.json)).description)
         } else if options.has("--state") {
             let width = TextColumns.width(groups.map(\.id), atLeast: 15)
             console.print(TextColumns.row(["GROUP", "STATE"], [width, 0]))

@@ -1,3 +1,4 @@
+import KafkaText
 import MartletClient
 import ToolSupport
 
@@ -37,20 +38,20 @@ enum DeleteRecordsTool: Tool {
 
     /// Parses the offsets from JSON. A `nil` offset deletes all records.
     static func parse(_ text: String) throws(Failure) -> [TopicPartition: Offset?] {
-        let document = try JSONParser.parse(text)
-        let version = document["version"]?.integerValue ?? 1
+        let document = try JSONValue(document: text)
+        let version = document["version"]?.int64 ?? 1
         guard version == 1 else { throw Failure("Not supported version field value \(version)") }
-        guard let partitions = document["partitions"]?.elements else {
+        guard let partitions = document["partitions"]?.array else {
             throw Failure("Missing partitions field")
         }
         var offsets: [TopicPartition: Offset?] = [:]
         for entry in partitions {
-            guard let topic = entry["topic"]?.stringValue,
-                let partition = entry["partition"]?.integerValue.flatMap(Int32.init(exactly:)),
-                let offset = entry["offset"]?.integerValue
+            guard let topic = entry["topic"]?.string,
+                let partition = entry["partition"]?.int64.flatMap(Int32.init(exactly:)),
+                let offset = entry["offset"]?.int64
             else {
                 throw Failure(
-                    "'\(entry.text)' is no partition's offset.",
+                    "'\(entry)' is no partition's offset.",
                     remedy: "Write {\"topic\": \"name\", \"partition\": 0, \"offset\": 1}.")
             }
             let id = TopicPartition(topic: topic, partition: partition)

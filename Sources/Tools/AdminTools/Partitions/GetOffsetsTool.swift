@@ -1,3 +1,4 @@
+import KafkaText
 import MartletClient
 import ToolSupport
 
@@ -49,7 +50,7 @@ enum GetOffsetsTool: Tool {
         _ results: [TopicPartition: Result<FoundOffset, ClientError>], _ options: ParsedOptions,
         _ console: Console
     ) {
-        var documents: [JSON] = []
+        var documents: [JSONValue] = []
         for (partition, result) in results.sorted(by: { $0.key.description < $1.key.description }) {
             switch result {
             case .failure(let error):
@@ -60,18 +61,15 @@ enum GetOffsetsTool: Tool {
                 guard let offset = found.offset else { continue }
                 if options.has("--json") {
                     documents.append(
-                        .object([
-                            ("topic", .string(partition.topic)),
-                            ("partition", .integer(Int64(partition.partition))),
-                            ("offset", .integer(offset.rawValue)),
-                            ("timestamp", .integer(found.timestamp)),
-                        ]))
+                        [
+"topic": .string(partition.topic), "partition": .integer(partition.partition), "offset": .integer(offset.rawValue), "timestamp": .integer(found.timestamp),
+])
                 } else {
                     console.print("\(partition.topic):\(partition.partition):\(offset)")
                 }
             }
         }
-        if options.has("--json") { console.print(JSON.array(documents).text) }
+        if options.has("--json") { console.print(JSONValue.array(documents).description) }
     }
 }
 

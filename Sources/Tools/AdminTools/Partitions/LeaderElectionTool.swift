@@ -1,3 +1,4 @@
+import KafkaText
 import MartletClient
 import ToolSupport
 
@@ -62,16 +63,16 @@ enum LeaderElectionTool: Tool {
 
     /// Parses the partitions from JSON.
     static func parse(_ text: String) throws(Failure) -> [TopicPartition] {
-        guard let entries = try JSONParser.parse(text)["partitions"]?.elements else {
+        guard let entries = try JSONValue(document: text)["partitions"]?.array else {
             throw Failure("Replica election data is missing \"partitions\" field")
         }
         var partitions: [TopicPartition] = []
         for entry in entries {
-            guard let topic = entry["topic"]?.stringValue,
-                let number = entry["partition"]?.integerValue.flatMap(Int32.init(exactly:))
+            guard let topic = entry["topic"]?.string,
+                let number = entry["partition"]?.int64.flatMap(Int32.init(exactly:))
             else {
                 throw Failure(
-                    "'\(entry.text)' is no partition.",
+                    "'\(entry)' is no partition.",
                     remedy: "Write {\"topic\": \"name\", \"partition\": 0}.")
             }
             let partition = TopicPartition(topic: topic, partition: number)
@@ -103,14 +104,13 @@ enum LeaderElectionTool: Tool {
             partitions.map(\.description).joined(separator: ", ")
         }
         if options.has("--json") {
-            func list(_ partitions: [TopicPartition]) -> JSON {
+            func list(_ partitions: [TopicPartition]) -> JSONValue {
                 .array(partitions.map { .string($0.description) })
             }
             console.print(
-                JSON.object([
-                    ("elected", list(elected)), ("unchanged", list(unchanged)),
-                    ("failed", list(failed.map(\.0))),
-                ]).text)
+                JSONValue.members([
+"elected": list(elected), "unchanged": list(unchanged), "failed": list(failed.map(\.0)),
+]).description)
         } else {
             if !elected.isEmpty {
                 console.print(

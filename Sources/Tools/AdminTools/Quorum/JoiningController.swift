@@ -1,3 +1,4 @@
+import KafkaText
 import LogStorage
 import MartletClient
 import PosixFiles
@@ -93,15 +94,11 @@ struct JoiningController {
 
     /// Parses `NAME://host:port`. The host defaults to `localhost`.
     private static func endpoint(_ text: String) -> VoterEndpoint? {
-        guard let colon = text.firstIndex(of: ":"), text[colon...].hasPrefix("://"),
-            let last = text.lastIndex(of: ":"), last > colon,
-            let port = UInt16(text[text.index(after: last)...])
-        else { return nil }
-        var host = text[text.index(colon, offsetBy: 3)..<last]
-        if host.first == "[", host.last == "]" { host = host.dropFirst().dropLast() }
+        guard let (name, address) = HostPort.parseListener(text), let name else { return nil }
+        let host = address.host.isEmpty ? "localhost" : address.host
         return VoterEndpoint(
-            listener: text[..<colon].uppercased(),
-            address: BrokerAddress(host: host.isEmpty ? "localhost" : String(host), port: port))
+            listener: name.uppercased(),
+            address: BrokerAddress(host: host, port: UInt16(address.port)))
     }
 
     /// Adds the controller as a voter. Returns once the change is committed.

@@ -77,7 +77,7 @@ enum MetadataQuorumTool: Tool {
             try cluster.ask { try await $0.describeCluster().clusterID }
         }
         if options.has("--json") {
-            return console.print(try quorum.json(clusterID: try clusterID()).text)
+            return console.print(try quorum.json(clusterID: try clusterID()).description)
         }
         if status {
             console.print(try quorum.status(clusterID: try clusterID()))

@@ -1,3 +1,4 @@
+import KafkaText
 import MartletClient
 import ToolSupport
 
@@ -117,29 +118,17 @@ struct QuorumReport {
     }
 
     /// Returns the status and replication details as one JSON document.
-    func json(clusterID: String) throws(Failure) -> JSON {
+    func json(clusterID: String) throws(Failure) -> JSONValue {
         let lag = try greatestLag()
         let leader = try leader()
         let members = try members().map { replica, status in
-            JSON.object([
-                ("id", .integer(Int64(replica.id.rawValue))),
-                ("directoryId", .string("\(replica.directoryID)")),
-                ("status", .string(status.lowercased())),
-                ("logEndOffset", .integer(replica.logEndOffset.rawValue)),
-                ("lag", .integer(self.lag(of: replica, behind: leader))),
-                ("lastFetchTimestamp", .integer(replica.lastFetchTimestamp ?? -1)),
-                ("lastCaughtUpTimestamp", .integer(replica.lastCaughtUpTimestamp ?? -1)),
-                ("endpoints", .array(endpoints(of: replica).map(JSON.string))),
-            ])
+            JSONValue.members([
+"id": .integer(replica.id.rawValue), "directoryId": .string("\(replica.directoryID)"), "status": .string(status.lowercased()), "logEndOffset": .integer(replica.logEndOffset.rawValue), "lag": .integer(self.lag(of: replica, behind: leader)), "lastFetchTimestamp": .integer(replica.lastFetchTimestamp ?? -1), "lastCaughtUpTimestamp": .integer(replica.lastCaughtUpTimestamp ?? -1), "endpoints": .array(endpoints(of: replica).map(JSONValue.string)),
+])
         }
-        return .object([
-            ("clusterId", .string(clusterID)),
-            ("leaderId", .integer(Int64(quorum.leader.rawValue))),
-            ("leaderEpoch", .integer(Int64(quorum.leaderEpoch))),
-            ("highWatermark", .integer(quorum.highWatermark.rawValue)),
-            ("maxFollowerLag", .integer(lag.records)),
-            ("maxFollowerLagTimeMs", .integer(lag.milliseconds)), ("members", .array(members)),
-        ])
+        return [
+"clusterId": .string(clusterID), "leaderId": .integer(quorum.leader.rawValue), "leaderEpoch": .integer(quorum.leaderEpoch), "highWatermark": .integer(quorum.highWatermark.rawValue), "maxFollowerLag": .integer(lag.records), "maxFollowerLagTimeMs": .integer(lag.milliseconds), "members": .array(members),
+]
     }
 }
 

@@ -1,3 +1,4 @@
+import KafkaText
 import KafkaWire
 import ToolSupport
 
@@ -39,15 +40,15 @@ struct ReassignmentPlan: Equatable {
 
     /// Parses the JSON. Throws `Failure` naming the invalid entry.
     init(json text: String) throws(Failure) {
-        let document = try JSONParser.parse(text)
+        let document = try JSONValue(document: text)
         try Self.checkVersion(document)
-        for entry in document["partitions"]?.elements ?? [] {
-            guard let topic = entry["topic"]?.stringValue,
-                let number = entry["partition"]?.integerValue.flatMap(Int32.init(exactly:)),
+        for entry in document["partitions"]?.array ?? [] {
+            guard let topic = entry["topic"]?.string,
+                let number = entry["partition"]?.int64.flatMap(Int32.init(exactly:)),
                 let replicas = Self.brokers(entry["replicas"])
             else {
                 throw Failure(
-                    "'\(entry.text)' is no partition's assignment.",
+                    "'\(entry)' is no partition's assignment.",
                     remedy: "Write {\"topic\": \"name\", \"partition\": 0, \"replicas\": [1, 2]}.")
             }
             let partition = TopicPartition(topic: topic, partition: number)
@@ -57,43 +58,43 @@ struct ReassignmentPlan: Equatable {
     }
 
     private mutating func addDirectories(
-        _ entry: JSON, _ partition: TopicPartition, _ replicas: [Int32]
+        _ entry: JSONValue, _ partition: TopicPartition, _ replicas: [Int32]
     ) throws(Failure) {
         guard let list = entry["log_dirs"] else { return }
-        let directories = (list.elements ?? []).compactMap(\.stringValue)
+        let directories = (list.array ?? []).compactMap(\.string)
         guard directories.count == replicas.count else {
             throw Failure(
                 "Size of replicas list \(replicas) is different from size of log dirs list "
-                    + "\(list.text) for partition \(partition)")
+                    + "\(list) for partition \(partition)")
         }
         for (broker, directory) in zip(replicas, directories) where directory != Self.anyDirectory {
             self.directories[ReplicaPlace(broker: broker, partition: partition)] = directory
         }
     }
 
-    private static func brokers(_ list: JSON?) -> [Int32]? {
-        guard let elements = list?.elements else { return nil }
-        let brokers = elements.compactMap { $0.integerValue.flatMap(Int32.init(exactly:)) }
+    private static func brokers(_ list: JSONValue?) -> [Int32]? {
+        guard let elements = list?.array else { return nil }
+        let brokers = elements.compactMap { $0.int64.flatMap(Int32.init(exactly:)) }
         return brokers.count == elements.count ? brokers : nil
     }
 
-    private static func checkVersion(_ document: JSON) throws(Failure) {
+    private static func checkVersion(_ document: JSONValue) throws(Failure) {
         guard case .object = document else {
             throw Failure("The input string is not a valid JSON object.")
         }
-        let version = document["version"]?.integerValue ?? 1
+        let version = document["version"]?.int64 ?? 1
         guard version == 1 else { throw Failure("Not supported version field value \(version)") }
     }
 
     /// Parses the topics from the contents of `--topics-to-move-json-file`.
     static func topics(json text: String) throws(Failure) -> [String] {
-        let document = try JSONParser.parse(text)
+        let document = try JSONValue(document: text)
         try checkVersion(document)
         var topics: [String] = []
-        for entry in document["topics"]?.elements ?? [] {
-            guard let topic = entry["topic"]?.stringValue else {
+        for entry in document["topics"]?.array ?? [] {
+            guard let topic = entry["topic"]?.string else {
                 throw Failure(
-                    "'\(entry.text)' names no topic.", remedy: "Write {\"topic\": \"name\"}.")
+                    "'\(entry)' names no topic.", remedy: "Write {\"topic\": \"name\"}.")
             }
             guard !topics.contains(topic) else {
                 throw Failure("List of topics to reassign contains duplicate entries: \(topic)")
@@ -136,20 +137,15 @@ struct ReassignmentPlan: Equatable {
     /// The plan in Kafka's JSON format.
     var json: String {
         let partitions = targets.sorted { $0.partition < $1.partition }.map { target in
-            JSON.object([
-                ("topic", .string(target.partition.topic)),
-                ("partition", .integer(Int64(target.partition.partition))),
-                ("replicas", .array(target.replicas.map { .integer(Int64($0)) })),
-                (
-                    "log_dirs",
-                    .array(
+            JSONValue.members([
+"topic": .string(target.partition.topic), "partition": .integer(target.partition.partition), "replicas": .array(target.replicas.map { .integer($0) }), 
+"log_dirs": .array(
                         target.replicas.map { broker in
                             let place = ReplicaPlace(broker: broker, partition: target.partition)
                             return .string(directories[place] ?? Self.anyDirectory)
-                        })
-                ),
-            ])
+                        }),
+])
         }
-        return JSON.object([("version", .integer(1)), ("partitions", .array(partitions))]).text
+        return JSONValue.members(["version": .integer(1), "partitions": .array(partitions)]).description
     }
 }

@@ -1,3 +1,4 @@
+import KafkaText
 import KafkaWire
 import Rebalancing
 import ToolSupport
@@ -70,41 +71,29 @@ struct RebalanceReport {
     }
 
     /// The plan and its cost as JSON, for scripts.
-    var json: JSON {
+    var json: JSONValue {
         let before = layout.holdings
         let after = layout.applying(plan).holdings
-        func holding(_ one: Holding) -> JSON {
-            .object([
-                ("replicas", .integer(Int64(one.replicas))),
-                ("leaders", .integer(Int64(one.leaders))), ("bytes", .integer(one.bytes)),
-            ])
+        func holding(_ one: Holding) -> JSONValue {
+            [
+"replicas": .integer(one.replicas), "leaders": .integer(one.leaders), "bytes": .integer(one.bytes),
+]
         }
-        func list(_ brokers: [Int32]) -> JSON { .array(brokers.map { .integer(Int64($0)) }) }
-        return .object([
-            (
-                "changes",
-                .array(
+        func list(_ brokers: [Int32]) -> JSONValue { .array(brokers.map { .integer($0) }) }
+        return [
+
+"changes": .array(
                     plan.changes.map { change in
-                        .object([
-                            ("topic", .string(change.partition.topic)),
-                            ("partition", .integer(Int64(change.partition.partition))),
-                            ("from", list(change.from)), ("to", list(change.to)),
-                            ("bytes", .integer(change.movedBytes)),
-                        ])
-                    })
-            ),
-            (
-                "brokers",
-                .array(
+                        [
+"topic": .string(change.partition.topic), "partition": .integer(change.partition.partition), "from": list(change.from), "to": list(change.to), "bytes": .integer(change.movedBytes),
+]
+                    }), 
+"brokers": .array(
                     layout.brokers.map { broker in
-                        .object([
-                            ("id", .integer(Int64(broker.id))),
-                            ("rack", broker.rack.map(JSON.string) ?? .null),
-                            ("before", holding(before[broker.id] ?? Holding())),
-                            ("after", holding(after[broker.id] ?? Holding())),
-                        ])
-                    })
-            ), ("problems", .array(plan.problems.map(JSON.string))),
-        ])
+                        [
+"id": .integer(broker.id), "rack": .stringOrNull(broker.rack), "before": holding(before[broker.id] ?? Holding()), "after": holding(after[broker.id] ?? Holding()),
+]
+                    }), "problems": .strings(plan.problems),
+]
     }
 }

@@ -123,7 +123,7 @@ enum RebalanceTool: Tool {
         _ report: RebalanceReport, _ options: ParsedOptions, _ console: Console
     ) throws -> Int32 {
         if options.has("--json") {
-            console.print(report.json.text)
+            console.print(report.json.description)
         } else {
             console.write(report.text)
         }

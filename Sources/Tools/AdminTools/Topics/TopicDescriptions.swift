@@ -1,3 +1,4 @@
+import KafkaText
 import MartletClient
 import ToolSupport
 
@@ -13,7 +14,7 @@ enum TopicDescriptions {
                 topic: topic, configs: configs[.topic(topic.name)] ?? [], reassignments: moves)
         }
         if options.has("--json") {
-            console.print(JSON.array(topics.map(\.json)).text)
+            console.print(JSONValue.array(topics.map(\.json)).description)
             return
         }
         for topic in topics { show(topic, options, live, console) }

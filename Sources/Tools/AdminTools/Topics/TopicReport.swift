@@ -1,3 +1,4 @@
+import KafkaText
 import MartletClient
 import ToolSupport
 
@@ -62,27 +63,16 @@ struct TopicReport {
     }
 
     /// The report as JSON.
-    var json: JSON {
-        .object([
-            ("topic", .string(topic.name)), ("topicId", .string(topic.id.description)),
-            ("partitionCount", .integer(Int64(topic.partitions.count))),
-            ("replicationFactor", .integer(Int64(replicationFactor))),
-            (
-                "configs",
-                .object(changedConfigs.map { ($0.name, $0.value.map(JSON.string) ?? .null) })
-            ),
-            ("partitions", .array(topic.partitions.map(Self.json))),
-        ])
+    var json: JSONValue {
+        [
+"topic": .string(topic.name), "topicId": .string(topic.id.description), "partitionCount": .integer(topic.partitions.count), "replicationFactor": .integer(replicationFactor), "configs": .object(JSONObject(changedConfigs.map { ($0.name, .stringOrNull($0.value)) })), "partitions": .array(topic.partitions.map(Self.json)),
+]
     }
 
-    private static func json(_ partition: TopicDescription.Partition) -> JSON {
-        func list(_ ids: [BrokerID]) -> JSON { .array(ids.map { .integer(Int64($0.rawValue)) }) }
-        return .object([
-            ("partition", .integer(Int64(partition.partition))),
-            ("leader", .integer(Int64(partition.leader?.rawValue ?? -1))),
-            ("replicas", list(partition.replicas)), ("isr", list(partition.inSyncReplicas)),
-            ("elr", partition.eligibleLeaders.map(list) ?? .null),
-            ("lastKnownElr", partition.lastKnownEligibleLeaders.map(list) ?? .null),
-        ])
+    private static func json(_ partition: TopicDescription.Partition) -> JSONValue {
+        func list(_ ids: [BrokerID]) -> JSONValue { .array(ids.map { .integer($0.rawValue) }) }
+        return [
+"partition": .integer(partition.partition), "leader": .integer(partition.leader?.rawValue ?? -1), "replicas": list(partition.replicas), "isr": list(partition.inSyncReplicas), "elr": partition.eligibleLeaders.map(list) ?? .null, "lastKnownElr": partition.lastKnownEligibleLeaders.map(list) ?? .null,
+]
     }
 }

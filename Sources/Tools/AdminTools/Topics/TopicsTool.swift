@@ -1,3 +1,4 @@
+import KafkaText
 import MartletClient
 import ToolSupport
 
@@ -144,7 +145,7 @@ enum TopicsTool: Tool {
     ) throws {
         let names = try names(options, cluster, mustExist: false)
         if options.has("--json") {
-            console.print(JSON.array(names.map(JSON.string)).text)
+            console.print(JSONValue.strings(names).description)
         } else {
             console.print(names.joined(separator: "\n"))
         }

@@ -1,3 +1,4 @@
+import KafkaText
 import MartletClient
 import ToolSupport
 
@@ -47,15 +48,9 @@ struct HangingTransactions {
             ]
         }
         let documents = hanging.map { found in
-            JSON.object([
-                ("topic", .string(found.partition.topic)),
-                ("partition", .integer(Int64(found.partition.partition))),
-                ("producerId", .integer(found.producer.producerID.rawValue)),
-                ("producerEpoch", .integer(Int64(found.producer.epoch))),
-                ("coordinatorEpoch", .optional(found.producer.knownCoordinatorEpoch)),
-                ("startOffset", .optional(found.producer.transactionStart?.rawValue)),
-                ("lastTimestamp", .integer(found.producer.lastTimestamp)),
-            ])
+            JSONValue.members([
+"topic": .string(found.partition.topic), "partition": .integer(found.partition.partition), "producerId": .integer(found.producer.producerID.rawValue), "producerEpoch": .integer(found.producer.epoch), "coordinatorEpoch": .integerOrNull(found.producer.knownCoordinatorEpoch), "startOffset": .integerOrNull(found.producer.transactionStart?.rawValue), "lastTimestamp": .integer(found.producer.lastTimestamp),
+])
         }
         TransactionReports.show(header, rows, documents, options, console)
     }

@@ -1,3 +1,4 @@
+import KafkaText
 import MartletClient
 import ToolSupport
 
@@ -16,12 +17,9 @@ enum TransactionReports {
             [$0.transactionalID, "\($0.coordinator)", "\($0.producerID)", $0.state]
         }
         let documents = found.map { transaction in
-            JSON.object([
-                ("transactionalId", .string(transaction.transactionalID)),
-                ("coordinator", .integer(Int64(transaction.coordinator.rawValue))),
-                ("producerId", .integer(transaction.producerID.rawValue)),
-                ("state", .string(transaction.state)),
-            ])
+            JSONValue.members([
+"transactionalId": .string(transaction.transactionalID), "coordinator": .integer(transaction.coordinator.rawValue), "producerId": .integer(transaction.producerID.rawValue), "state": .string(transaction.state),
+])
         }
         show(header, rows, documents, options, console)
     }
@@ -46,16 +44,9 @@ enum TransactionReports {
             found.startTime.map(String.init) ?? "None", duration.map(String.init) ?? "None",
             found.partitions.map(\.description).joined(separator: ","),
         ]
-        let document = JSON.object([
-            ("transactionalId", .string(id)),
-            ("coordinator", .integer(Int64(found.coordinator.rawValue))),
-            ("producerId", .integer(found.producerID.rawValue)),
-            ("producerEpoch", .integer(Int64(found.producerEpoch))),
-            ("state", .string(found.state)),
-            ("timeoutMs", .integer(Int64(found.timeout.wholeMilliseconds))),
-            ("startTimeMs", .optional(found.startTime)), ("durationMs", .optional(duration)),
-            ("partitions", .array(found.partitions.map { .string($0.description) })),
-        ])
+        let document = JSONValue.members([
+"transactionalId": .string(id), "coordinator": .integer(found.coordinator.rawValue), "producerId": .integer(found.producerID.rawValue), "producerEpoch": .integer(found.producerEpoch), "state": .string(found.state), "timeoutMs": .integer(found.timeout.wholeMilliseconds), "startTimeMs": .integerOrNull(found.startTime), "durationMs": .integerOrNull(duration), "partitions": .array(found.partitions.map { .string($0.description) }),
+])
         show(header, [row], [document], options, console)
     }
 
@@ -81,25 +72,20 @@ enum TransactionReports {
             ]
         }
         let documents = producers.map { producer in
-            JSON.object([
-                ("producerId", .integer(producer.producerID.rawValue)),
-                ("producerEpoch", .integer(Int64(producer.epoch))),
-                ("coordinatorEpoch", .optional(producer.knownCoordinatorEpoch)),
-                ("lastSequence", .integer(Int64(producer.lastSequence))),
-                ("lastTimestamp", .integer(producer.lastTimestamp)),
-                ("transactionStartOffset", .optional(producer.transactionStart?.rawValue)),
-            ])
+            JSONValue.members([
+"producerId": .integer(producer.producerID.rawValue), "producerEpoch": .integer(producer.epoch), "coordinatorEpoch": .integerOrNull(producer.knownCoordinatorEpoch), "lastSequence": .integer(producer.lastSequence), "lastTimestamp": .integer(producer.lastTimestamp), "transactionStartOffset": .integerOrNull(producer.transactionStart?.rawValue),
+])
         }
         show(header, rows, documents, options, console)
     }
 
     /// Prints a table or, with `--json`, an array of documents.
     static func show(
-        _ header: [String], _ rows: [[String]], _ documents: [JSON], _ options: ParsedOptions,
+        _ header: [String], _ rows: [[String]], _ documents: [JSONValue], _ options: ParsedOptions,
         _ console: Console
     ) {
         if options.has("--json") {
-            console.print(JSON.array(documents).text)
+            console.print(JSONValue.array(documents).description)
         } else {
             console.write(TextColumns.table(header, rows))
         }

@@ -1,3 +1,4 @@
+import KafkaText
 import KafkaWire
 import ToolSupport
 
@@ -73,7 +74,7 @@ extension ClusterPicture {
         let month: Int64 = 30 * 86_400_000
         return certificates.filter { $0.end - now.time < month }.map { certificate in
             let left = certificate.end - now.time
-            let end = TimeText.utc(certificate.end)
+            let end = ISOInstant(milliseconds: certificate.end).text(.shortest)
             return Finding(
                 subject: certificate.address,
                 cause: left > 0
@@ -109,11 +110,5 @@ struct ListenerText {
     }
 
     /// Whether only this machine can connect to it.
-    var isLocal: Bool {
-        guard let start = text.firstRange(of: "://")?.upperBound,
-            let end = text.lastIndex(of: ":"), start <= end
-        else { return false }
-        let host = text[start..<end]
-        return host == "localhost" || host == "[::1]" || host == "::1" || host.hasPrefix("127.")
-    }
+    var isLocal: Bool { HostPort.parseListener(text)?.address.isLoopback ?? false }
 }

@@ -1,3 +1,4 @@
+import KafkaText
 import KafkaWire
 import ToolSupport
 
@@ -78,13 +79,12 @@ extension ClusterPicture {
             // Rotate by partition number, to spread the new replicas over all other brokers.
             let turn = others.isEmpty ? 0 : Int(number) % others.count
             let replicas = [first] + (others[turn...] + others[..<turn]).prefix(2)
-            return JSON.object([
-                ("topic", .string(topic)), ("partition", .integer(Int64(number))),
-                ("replicas", .array(replicas.map { .integer(Int64($0)) })),
-            ])
+            return JSONValue.members([
+"topic": .string(topic), "partition": .integer(number), "replicas": .array(replicas.map { .integer($0) }),
+])
         }
-        let plan = JSON.object([("version", .integer(1)), ("partitions", .array(moved))])
-        return "echo '\(plan.text)' | martlet reassign-partitions --execute "
+        let plan = JSONValue.members(["version": .integer(1), "partitions": .array(moved)])
+        return "echo '\(plan)' | martlet reassign-partitions --execute "
             + "--reassignment-json-file /dev/stdin \(connection)"
     }
 

@@ -1,3 +1,4 @@
+import KafkaText
 import ToolSupport
 
 /// The findings of the checks for a `ClusterPicture`, as text and as JSON.
@@ -66,29 +67,21 @@ struct DoctorReport {
 
     // MARK: JSON
 
-    var json: JSON {
-        .object([
-            ("healthy", .bool(findings.isEmpty)),
-            ("findings", .array(findings.map { json($0.finding, $0.check) })),
-            (
-                "notChecked",
-                .array(
+    var json: JSONValue {
+        [
+"healthy": .boolean(findings.isEmpty), "findings": .array(findings.map { json($0.finding, $0.check) }), 
+"notChecked": .array(
                     picture.gaps.map { gap in
-                        .object([
-                            ("checks", .array(checks(gap).map(JSON.string))),
-                            ("subject", .string(gap.subject)), ("reason", .string(gap.reason)),
-                        ])
-                    })
-            ),
-        ])
+                        [
+"checks": .array(checks(gap).map(JSONValue.string)), "subject": .string(gap.subject), "reason": .string(gap.reason),
+]
+                    }),
+]
     }
 
-    private func json(_ finding: Finding, _ check: String) -> JSON {
-        .object([
-            ("check", .string(check)), ("subject", .string(finding.subject)),
-            ("cause", .string(finding.cause)), ("effect", .string(finding.effect)),
-            ("remedy", .string(finding.remedy)),
-            ("command", finding.command.map(JSON.string) ?? .null),
-        ])
+    private func json(_ finding: Finding, _ check: String) -> JSONValue {
+        [
+"check": .string(check), "subject": .string(finding.subject), "cause": .string(finding.cause), "effect": .string(finding.effect), "remedy": .string(finding.remedy), "command": .stringOrNull(finding.command),
+]
     }
 }

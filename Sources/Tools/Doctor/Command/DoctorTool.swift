@@ -37,7 +37,7 @@ enum DoctorTool: Tool {
             try queries.picture {
                 if console.showsProgress { console.error("Looking again in \(seconds) s ...") }
             })
-        console.write(options.has("--json") ? report.json.text + "\n" : report.text)
+        console.write(options.has("--json") ? report.json.description + "\n" : report.text)
         return report.findings.isEmpty ? 0 : 1
     }
 

@@ -1,5 +1,6 @@
 import KafkaConfig
 import KafkaProtocol
+import KafkaText
 import MartletClient
 import ToolSupport
 
@@ -80,7 +81,7 @@ extension NodeMeasures {
     /// Fetches a broker's metrics over HTTP, from `address` or else from its configured listener.
     static func ask(
         _ broker: ClusterPicture.Broker, at address: BrokerAddress?
-    ) throws(MetricsQuery.Refusal) -> NodeMeasures {
+    ) throws(QueryError) -> NodeMeasures {
         let address = if let address { address } else { try listener(of: broker) }
         let begin = Clocks.wall
         let text = try MetricsQuery.text(address)
@@ -95,7 +96,7 @@ extension NodeMeasures {
     /// Returns the address of a broker's HTTP listener, according to its configs.
     static func listener(
         of broker: ClusterPicture.Broker
-    ) throws(MetricsQuery.Refusal) -> BrokerAddress {
+    ) throws(QueryError) -> BrokerAddress {
         guard let setting = broker.settings["martlet.admin.listener"] else {
             throw .init(reason: "it is no node of Martlet")
         }
@@ -105,9 +106,7 @@ extension NodeMeasures {
         if ["0.0.0.0", "::"].contains(listener.host) {
             return BrokerAddress(host: own.host, port: listener.port)
         }
-        let isLoopback =
-            listener.host == "localhost" || listener.host == "::1"
-            || listener.host.hasPrefix("127.")
+        let isLoopback = HostPort(host: listener.host, port: Int(listener.port)).isLoopback
         guard !isLoopback || HostNames.isLocal(own.host) else {
             throw .init(
                 reason: "its HTTP listener \(listener) takes connections of its own machine alone: "

@@ -7,33 +7,29 @@ import NIOSSL
 /// Reads the expiry time of a TLS listener's certificate. It does not check trust, which is left to
 /// the client that has already connected there.
 enum CertificateQuery {
-    /// The reason the certificate cannot be read.
-    struct Refusal: Error {
-        let reason: String
-    }
-    private static let patience = TimeAmount.seconds(10)
+    private static let timeLimit = TimeAmount.seconds(10)
 
     /// Returns the expiry time of the certificate at `host:port`, in milliseconds since 1970.
-    static func end(at text: String) throws(Refusal) -> Int64 {
+    static func end(at text: String) throws(QueryError) -> Int64 {
         do {
             guard let address = try BrokerAddress.list(text).first else {
-                throw Refusal(reason: "\(text) is no address")
+                throw QueryError(reason: "\(text) is no address")
             }
             return try ask(address)
         } catch {
-            throw error as? Refusal ?? Refusal(reason: "\(text) shows no certificate: \(error)")
+            throw error as? QueryError ?? QueryError(reason: "\(text) shows no certificate: \(error.reason)")
         }
     }
 
     private static func ask(_ address: BrokerAddress) throws -> Int64 {
         let eventLoop = MultiThreadedEventLoopGroup.singleton.next()
         let end = eventLoop.makePromise(of: Int64.self)
-        let context = try NIOSSLContext(configuration: .makeClientConfiguration())
-        let timeout = eventLoop.scheduleTask(in: patience) {
-            end.fail(Refusal(reason: "\(address) does not answer within 10 s"))
+        let context = try NIOSSLContext(configuration: .client())
+        let timeout = eventLoop.scheduleTask(in: timeLimit) {
+            end.fail(QueryError(reason: "\(address) does not answer within 10 s"))
         }
         defer { timeout.cancel() }
-        ClientBootstrap(group: eventLoop).connectTimeout(patience)
+        ClientBootstrap(group: eventLoop).connectTimeout(timeLimit)
             .channelInitializer { channel in
                 channel.eventLoop.makeCompletedFuture {
                     let handler = try NIOSSLClientHandler(
@@ -55,7 +51,7 @@ enum CertificateQuery {
                 case .failure(let error): end.fail(error)
                 case .success(let channel):
                     channel.closeFuture.whenComplete { _ in
-                        end.fail(Refusal(reason: "\(address) shows no certificate"))
+                        end.fail(QueryError(reason: "\(address) shows no certificate"))
                     }
                     end.futureResult.whenComplete { _ in channel.close(promise: nil) }
                 }

@@ -1,3 +1,4 @@
+import KafkaText
 import MartletClient
 import ToolSupport
 
@@ -19,15 +20,15 @@ package enum LogTimeQuery {
         ).brokers(found.nodes)
         let path = "/log-time/\(partition.topic)/\(partition.partition)/\(offset)"
         for broker in brokers where broker.reach == .answers {
-            do throws(MetricsQuery.Refusal) {
+            do throws(QueryError) {
                 let address =
                     if let known = listeners[broker.id] { known } else {
                         try NodeMeasures.listener(of: broker)
                     }
-                let response = try? JSONParser.parse(try MetricsQuery.text(address, path))
+                let response = try? JSONValue(document: try MetricsQuery.text(address, path))
                 // The port may belong to another node on the same machine.
-                guard response?["clusterId"]?.stringValue == found.clusterID else { continue }
-                if let time = response?["readableSinceMs"]?.integerValue { return time }
+                guard response?["clusterId"]?.string == found.clusterID else { continue }
+                if let time = response?["readableSinceMs"]?.int64 { return time }
             } catch {
                 failed(broker.id, error.reason)
             }

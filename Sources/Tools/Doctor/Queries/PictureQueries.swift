@@ -150,7 +150,7 @@ struct PictureQueries {
 
     private func measure(_ brokers: inout [ClusterPicture.Broker]) {
         for index in brokers.indices where brokers[index].reach == .answers {
-            do throws(MetricsQuery.Refusal) {
+            do throws(QueryError) {
                 brokers[index].measures = try NodeMeasures.ask(
                     brokers[index], at: metrics[brokers[index].id])
             } catch {
@@ -173,7 +173,7 @@ struct PictureQueries {
             return []
         }
         return picture.answering.compactMap { broker in
-            do throws(CertificateQuery.Refusal) {
+            do throws(QueryError) {
                 return .init(
                     address: broker.address, end: try CertificateQuery.end(at: broker.address))
             } catch {

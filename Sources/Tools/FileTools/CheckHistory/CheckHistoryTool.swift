@@ -1,4 +1,5 @@
 import HistoryChecker
+import KafkaText
 import ToolSupport
 
 /// `martlet check-history`: checks a recorded client history for anomalies caused by the brokers.
@@ -25,7 +26,7 @@ enum CheckHistoryTool: Tool {
         let file = HistoryFile(path: options.operands[0])
         let report = try check(file)
         if options.has("--json") {
-            console.print(json(report).text)
+            console.print(json(report).description)
         } else {
             try print(report, file, shown, console)
         }
@@ -73,30 +74,19 @@ enum CheckHistoryTool: Tool {
             found.isEmpty ? "No anomaly." : "Anomalies: " + found.joined(separator: ", ") + ".")
     }
 
-    private static func json(_ report: HistoryReport) -> JSON {
-        func number(_ value: Int) -> JSON { .integer(Int64(value)) }
-        return .object([
-            ("valid", .bool(report.counts.isEmpty)),
-            ("events", number(report.events)), ("sent", number(report.writes)),
-            ("acknowledged", number(report.acknowledged)), ("unread", number(report.unread)),
-            ("reads", number(report.reads)), ("transactions", number(report.transactions)),
-            (
-                "counts",
-                .object(
-                    Anomaly.Kind.allCases.compactMap { kind in
+    private static func json(_ report: HistoryReport) -> JSONValue {
+        func number(_ value: Int) -> JSONValue { .integer(value) }
+        return [
+"valid": .boolean(report.counts.isEmpty), "events": number(report.events), "sent": number(report.writes), "acknowledged": number(report.acknowledged), "unread": number(report.unread), "reads": number(report.reads), "transactions": number(report.transactions), 
+"counts": .object(JSONObject(Anomaly.Kind.allCases.compactMap { kind in
                         report.counts[kind].map { (kind.rawValue, number($0)) }
-                    })
-            ),
-            (
-                "anomalies",
-                .array(
+                    })), 
+"anomalies": .array(
                     report.anomalies.map {
-                        .object([
-                            ("kind", .string($0.kind.rawValue)), ("text", .string($0.text)),
-                            ("lines", .array($0.lines.map(number))),
-                        ])
-                    })
-            ),
-        ])
+                        [
+"kind": .string($0.kind.rawValue), "text": .string($0.text), "lines": .array($0.lines.map(number)),
+]
+                    }),
+]
     }
 }

@@ -1,14 +1,15 @@
 import HistoryChecker
+import KafkaText
 import ToolSupport
 
 /// Parses one JSON line of a history (docs/reference/check-history.md) into an event.
 struct HistoryLine {
-    private let fields: JSON
+    private let fields: JSONValue
     private let type: String
 
     private init(_ text: String) throws(Failure) {
-        fields = try JSONParser.parse(text)
-        guard case .object = fields, let type = fields["type"]?.stringValue else {
+        fields = try JSONValue(document: text)
+        guard case .object = fields, let type = fields["type"]?.string else {
             throw Failure("a line is an object with a 'type'")
         }
         self.type = type
@@ -55,7 +56,7 @@ struct HistoryLine {
         HistoryEvent.Write(
             process: try text("process"), value: try text("value"), topic: try text("topic"),
             transaction: try optionalText("txn"),
-            isIdempotent: fields["idempotent"] != .bool(false))
+            isIdempotent: fields["idempotent"] != .boolean(false))
     }
 
     private func place() throws(Failure) -> HistoryEvent.Place {
@@ -106,7 +107,7 @@ struct HistoryLine {
     }
 
     private func number(_ name: String, from least: Int64) throws(Failure) -> Int64 {
-        guard let number = fields[name]?.integerValue, number >= least, number < 1 << 60 else {
+        guard let number = fields[name]?.int64, number >= least, number < 1 << 60 else {
             throw Failure("'\(type)' needs '\(name)', a number from \(least) on")
         }
         return number

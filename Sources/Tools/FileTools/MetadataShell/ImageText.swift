@@ -1,6 +1,7 @@
 import ClusterController
 import KafkaProtocol
 import KafkaSecurity
+import KafkaText
 import KafkaWire
 
 /// Formats metadata objects as single lines, like the `toString` of Kafka's classes.
@@ -84,14 +85,10 @@ enum ImageText {
             + "permissionType=\(name(ACLPermission.self, acl.permissionType, \.name))]"
     }
 
-    private static func hexadecimal(_ bytes: [UInt8]) -> String {
-        bytes.map { ($0 < 16 ? "0" : "") + String($0, radix: 16) }.joined()
-    }
-
     static func text(_ credential: UserScramCredentialRecord) -> String {
-        "ScramCredentialData(salt=\(hexadecimal(credential.salt)), "
-            + "storedKey=\(hexadecimal(credential.storedKey)), "
-            + "serverKey=\(hexadecimal(credential.serverKey)), "
+        "ScramCredentialData(salt=\(Hex.encode(credential.salt)), "
+            + "storedKey=\(Hex.encode(credential.storedKey)), "
+            + "serverKey=\(Hex.encode(credential.serverKey)), "
             + "iterations=\(credential.iterations))"
     }
 

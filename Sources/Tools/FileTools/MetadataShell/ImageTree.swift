@@ -47,7 +47,7 @@ enum ImageTree {
 
     private static func text(_ provenance: ImageProvenance) -> String {
         "offset \(provenance.offset), epoch \(provenance.epoch), "
-            + "time \(TimeText.utc(provenance.timestamp))[UTC]"
+            + "time \(ISOInstant(milliseconds: provenance.timestamp).text(.shortest))[UTC]"
     }
 
     private static func features(_ features: FeaturesImage) -> ShellNode {
@@ -133,7 +133,7 @@ enum ImageTree {
     private static func quotas(_ quotas: ClientQuotasImage) -> ShellNode {
         .directory(
             quotas.entities.map { entity in
-                (ImageText.text(entity), { .files(quotas[entity]) { JSON.number($0).text } })
+                (ImageText.text(entity), { .files(quotas[entity]) { JSONValue.double($0).description } })
             })
     }
 

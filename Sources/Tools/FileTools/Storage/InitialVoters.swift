@@ -1,5 +1,6 @@
 import ClusterController
 import KafkaProtocol
+import KafkaText
 import KafkaWire
 import LogStorage
 import ToolSupport
@@ -70,15 +71,12 @@ struct InitialVoters {
         guard let at = text.firstIndex(of: "@"), let id = Int32(text[..<at]), id >= 0 else {
             throw wrong
         }
-        let parts = text[text.index(after: at)...].split(
-            separator: ":", omittingEmptySubsequences: false)
-        guard parts.count >= 3, let port = UInt16(parts[parts.count - 2]),
-            let directory = KafkaUUID(String(parts[parts.count - 1]))
+        guard let colon = text.lastIndex(of: ":"), colon > at,
+            let address = HostPort(anyHost: text[at..<colon].dropFirst()),
+            !address.host.isEmpty, let directory = KafkaUUID(String(text[colon...].dropFirst()))
         else { throw wrong }
-        var host = parts.dropLast(2).joined(separator: ":")
-        if host.first == "[", host.last == "]" { host = String(host.dropFirst().dropLast()) }
-        guard !host.isEmpty else { throw wrong }
-        return Voter(nodeID: id, host: host, port: port, directoryID: directory)
+        return Voter(
+            nodeID: id, host: address.host, port: UInt16(address.port), directoryID: directory)
     }
 
     /// The id that this node's metadata directory must have, when it is a voter.

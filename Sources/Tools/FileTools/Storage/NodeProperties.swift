@@ -1,5 +1,6 @@
 import Foundation
 import KafkaConfig
+import KafkaText
 import ToolSupport
 
 /// The settings in a node's `server.properties` that `storage` needs.
@@ -57,19 +58,9 @@ package struct NodeProperties: Equatable {
         controllerListener = list("controller.listener.names").first ?? ""
         allowsUnstable =
             ConfigSet(properties).value("unstable.feature.versions.enable") == .boolean(true)
-        let prefix = controllerListener.uppercased() + "://"
-        let listeners = list("advertised.listeners") + list("listeners")
-        controllerAddress =
-            listeners.lazy.filter { $0.uppercased().hasPrefix(prefix) }
-            .compactMap { Self.address($0.dropFirst(prefix.count)) }.first
-    }
-
-    private static func address(_ text: Substring) -> (host: String, port: UInt16)? {
-        guard let colon = text.lastIndex(of: ":"),
-            let port = UInt16(text[text.index(after: colon)...])
-        else { return nil }
-        var host = text[..<colon]
-        if host.first == "[", host.last == "]" { host = host.dropFirst().dropLast() }
-        return (host.isEmpty ? "localhost" : String(host), port)
+        let name = controllerListener.uppercased()
+        controllerAddress = (list("advertised.listeners") + list("listeners"))
+            .compactMap { HostPort.parseListener($0) }.first { $0.name?.uppercased() == name }
+            .map { ($1.host.isEmpty ? "localhost" : $1.host, UInt16($1.port)) }
     }
 }

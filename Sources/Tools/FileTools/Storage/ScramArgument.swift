@@ -104,10 +104,10 @@ struct ScramArgument {
 
     private static func bytes(_ text: String?, _ what: String) throws(Failure) -> [UInt8]? {
         guard let text else { return nil }
-        guard let data = Data(base64Encoded: text) else {
+        guard let bytes = Base64.decode(text) else {
             throw Failure("Failed to decode given \(what): \(text)")
         }
-        return Array(data)
+        return bytes
     }
 
     private static func iterations(

@@ -1,3 +1,4 @@
+import KafkaText
 import KafkaWire
 import RecordDecoding
 import ToolSupport
@@ -49,29 +50,28 @@ struct CoordinatorRecordFormatter: RecordFormatter {
             var reader = WireReader(key.span.bytes)
             let type = Int(try reader.readInt16())
             guard let schema = schemas.first(where: { $0.kind == .key(type) }) else { return }
-            let keyJSON = JSON.object([
-                ("type", .integer(Int64(type))),
-                ("data", try RecordDecoder.decode(schema, 0, from: &reader)),
-            ])
+            let keyJSON = JSONValue.members([
+"type": .integer(type), "data": try RecordDecoder.decode(schema, 0, from: &reader),
+])
             let valueJSON = try record.content.value.map { bytes throws(WireError) in
                 try value(bytes, type)
             }
-            let json = JSON.object([("key", keyJSON), ("value", valueJSON ?? .null)])
-            out += Array(json.text.utf8) + [0x0A]
+            let json = JSONValue.members(["key": keyJSON, "value": valueJSON ?? .null])
+            out += Array(json.description.utf8) + [0x0A]
         } catch {
             throw Failure("Could not read record at offset \(record.offset) due to: \(error)")
         }
     }
 
-    private func value(_ bytes: [UInt8], _ type: Int) throws(WireError) -> JSON {
+    private func value(_ bytes: [UInt8], _ type: Int) throws(WireError) -> JSONValue {
         guard let schema = schemas.first(where: { $0.kind == .value(type) }) else {
             throw .badValue("no value of type \(type)")
         }
         var reader = WireReader(bytes.span.bytes)
         let version = Int(try reader.readInt16())
         let data = try RecordDecoder.decode(schema, version, from: &reader)
-        return .object([
-            ("version", .integer(Int64(version))), ("data", RecordText.namingStatus(data)),
-        ])
+        return [
+"version": .integer(version), "data": RecordText.namingStatus(data),
+]
     }
 }

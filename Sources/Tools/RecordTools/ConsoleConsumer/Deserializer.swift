@@ -1,5 +1,6 @@
 import Foundation
 import KafkaConfig
+import KafkaText
 import ToolSupport
 
 /// Kafka's built-in deserializers (`org.apache.kafka.common.serialization`), reduced to producing
@@ -68,7 +69,7 @@ enum Deserializer: String, CaseIterable {
             if (0x20...0x7E).contains(byte), byte != UInt8(ascii: "\\") {
                 return String(UnicodeScalar(byte))
             }
-            return "\\x" + (byte < 16 ? "0" : "") + String(byte, radix: 16, uppercase: true)
+            return "\\x" + Hex.encode(number: byte, uppercase: true)
         }.joined()
     }
 }

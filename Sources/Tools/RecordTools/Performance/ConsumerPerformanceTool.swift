@@ -39,7 +39,7 @@ enum ConsumerPerformanceTool: Tool {
             default: "5000"),
         .value(
             "--date-format", label: "format", help: "How times are printed.",
-            default: DateFormat.standard),
+            default: LocalDateFormat.standard),
         .flag("--hide-header", help: "Print no names of columns."),
     ]
 
@@ -54,7 +54,7 @@ enum ConsumerPerformanceTool: Tool {
         let count: Int = try options.integer(counted, 1...Int.max) ?? 1
         let timeout: Int64 = try options.integer("--timeout", 0...Int64(Int32.max)) ?? 10_000
         let interval: Int64 = try options.integer("--reporting-interval", 1...Int64.max) ?? 5000
-        let format = try DateFormat(options.value("--date-format") ?? DateFormat.standard)
+        let format = try LocalDateFormat(options.value("--date-format") ?? LocalDateFormat.standard)
         let isDetailed = options.has("--show-detailed-stats")
         if !options.has("--hide-header") { console.print(header(isDetailed)) }
         let consumer = try Consumer(settings(options))
@@ -163,7 +163,7 @@ private final class JoinTime: Sendable {
 /// Consumption statistics, in Kafka's output format.
 private struct ConsumptionReport: Sendable {
     private let joining: JoinTime
-    private let format: DateFormat
+    private let format: LocalDateFormat
     private let isDetailed: Bool
     private let interval: Int64
     private let start = Clocks.wall
@@ -172,7 +172,7 @@ private struct ConsumptionReport: Sendable {
     private var last: (time: Int64, records: Int, bytes: Int)
     private var lines: [String] = []
 
-    init(_ joining: JoinTime, _ format: DateFormat, isDetailed: Bool, interval: Int64) {
+    init(_ joining: JoinTime, _ format: LocalDateFormat, isDetailed: Bool, interval: Int64) {
         self.joining = joining
         self.format = format
         self.isDetailed = isDetailed

@@ -55,7 +55,7 @@ enum ReplicaVerificationTool: Tool {
     private static func run(
         _ verification: ReplicaVerification, _ options: ParsedOptions, _ console: Console
     ) throws -> Int32 {
-        let format = try DateFormat("yyyy-MM-dd HH:mm:ss,SSS")
+        let format = try LocalDateFormat("yyyy-MM-dd HH:mm:ss,SSS")
         func say(_ line: String) {
             console.print("\(format.text(Clocks.wall)): \(line)")
             console.flush()

@@ -1,3 +1,4 @@
+import KafkaText
 import ToolSupport
 
 /// Formats a `RecordTrace` as text and as JSON.
@@ -52,7 +53,7 @@ struct TraceReport {
     }
 
     private func appended(_ record: RecordSeen) -> [String] {
-        let time = record.timestamp < 0 ? "no timestamp" : TimeText.utc(record.timestamp)
+        let time = record.timestamp < 0 ? "no timestamp" : ISOInstant(milliseconds: record.timestamp).text(.shortest)
         let clock =
             record.timestampType == .logAppendTime
             ? "by the leader's clock (LogAppendTime)"
@@ -98,7 +99,7 @@ struct TraceReport {
 
     private func readable(_ record: RecordSeen) -> String {
         guard isReadable else { return "not yet: replicas in sync lack it" }
-        let since = trace.readableSince.map { "since about \(TimeText.utc($0))" }
+        let since = trace.readableSince.map { "since about \(ISOInstant(milliseconds: $0).text(.shortest))" }
         let text = since ?? "yes; since when is not known, for no node watched the log then"
         return record.transaction == .open ? "\(text); with read_committed not yet" : text
     }
@@ -110,9 +111,9 @@ struct TraceReport {
         }
         let time =
             switch group.commit {
-            case .at(let time)?: "committed at \(TimeText.utc(time))"
+            case .at(let time)?: "committed at \(ISOInstant(milliseconds: time).text(.shortest))"
             case .by(let time)?:
-                "committed at \(TimeText.utc(time)) or before, earlier commits are not kept"
+                "committed at \(ISOInstant(milliseconds: time).text(.shortest)) or before, earlier commits are not kept"
             case nil: "committed; when is not kept"
             }
         return "group \(group.id): \(time)\(member)"
@@ -120,27 +121,27 @@ struct TraceReport {
 
     // MARK: JSON
 
-    var json: JSON {
-        var members: [(name: String, value: JSON)] = [
+    var json: JSONValue {
+        var members: [(name: String, value: JSONValue)] = [
             ("topic", .string(trace.partition.topic)),
-            ("partition", .integer(Int64(trace.partition.partition))),
+            ("partition", .integer(trace.partition.partition)),
             ("offset", .integer(trace.offset)), ("state", .string(stateName)),
-            ("leader", .integer(Int64(trace.leader))),
-            ("leaderEpoch", .integer(Int64(trace.leaderEpoch))),
+            ("leader", .integer(trace.leader)),
+            ("leaderEpoch", .integer(trace.leaderEpoch)),
             ("highWatermark", .integer(trace.highWatermark)),
         ]
         if case .present(let record) = trace.state {
             members += [
                 ("record", json(record)),
-                ("durability", trace.durability.map(JSON.string) ?? .null),
+                ("durability", .stringOrNull(trace.durability)),
                 ("replicas", .array(trace.replicas.map(json))),
-                ("isReadable", .bool(isReadable)),
-                ("readableSinceMs", .optional(trace.readableSince)),
+                ("isReadable", .boolean(isReadable)),
+                ("readableSinceMs", .integerOrNull(trace.readableSince)),
                 ("groups", .array(trace.groups.map(json))),
-                ("notKnown", .array(trace.gaps.map(JSON.string))),
+                ("notKnown", .strings(trace.gaps)),
             ]
         }
-        return .object(members)
+        return .object(JSONObject(members))
     }
 
     private var stateName: String {
@@ -153,17 +154,13 @@ struct TraceReport {
         }
     }
 
-    private func json(_ record: RecordSeen) -> JSON {
-        .object([
-            ("timestamp", .integer(record.timestamp)),
-            ("timestampType", .string(record.timestampType.name)),
-            ("leaderEpoch", .integer(Int64(record.leaderEpoch))),
-            ("producerId", .integer(record.producerID)),
-            ("transaction", .string(record.transaction.rawValue)),
-        ])
+    private func json(_ record: RecordSeen) -> JSONValue {
+        [
+"timestamp": .integer(record.timestamp), "timestampType": .string(record.timestampType.name), "leaderEpoch": .integer(record.leaderEpoch), "producerId": .integer(record.producerID), "transaction": .string(record.transaction.rawValue),
+]
     }
 
-    private func json(_ replica: RecordTrace.Replica) -> JSON {
+    private func json(_ replica: RecordTrace.Replica) -> JSONValue {
         let state =
             switch replica.state {
             case .holds: "holds"
@@ -171,23 +168,20 @@ struct TraceReport {
             case .lacks: "lacks"
             case .unknown: "unknown"
             }
-        return .object([
-            ("broker", .integer(Int64(replica.broker))), ("inSync", .bool(replica.isInSync)),
-            ("state", .string(state)),
-        ])
+        return [
+"broker": .integer(replica.broker), "inSync": .boolean(replica.isInSync), "state": .string(state),
+]
     }
 
-    private func json(_ group: RecordTrace.Group) -> JSON {
+    private func json(_ group: RecordTrace.Group) -> JSONValue {
         var (time, isExact) = (Int64?.none, false)
         switch group.commit {
         case .at(let at)?: (time, isExact) = (at, true)
         case .by(let by)?: time = by
         case nil: break
         }
-        return .object([
-            ("group", .string(group.id)), ("committedOffset", .integer(group.committed)),
-            ("hasPassed", .bool(group.committed > trace.offset)), ("committedMs", .optional(time)),
-            ("isFirstCommit", .bool(isExact)), ("member", group.member.map(JSON.string) ?? .null),
-        ])
+        return [
+"group": .string(group.id), "committedOffset": .integer(group.committed), "hasPassed": .boolean(group.committed > trace.offset), "committedMs": .integerOrNull(time), "isFirstCommit": .boolean(isExact), "member": .stringOrNull(group.member),
+]
     }
 }

@@ -30,7 +30,7 @@ enum TraceTool: Tool {
                 cluster: cluster, partition: TopicPartition(topic: topic, partition: number),
                 offset: offset, metrics: try MetricsOption.addresses(options)
             ).trace())
-        console.write(options.has("--json") ? report.json.text + "\n" : report.text)
+        console.write(options.has("--json") ? report.json.description + "\n" : report.text)
         return 0
     }
 }

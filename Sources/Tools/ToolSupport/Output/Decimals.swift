@@ -1,3 +1,5 @@
+import KafkaText
+
 /// Numbers with a fixed number of decimals, as `%.2f` writes them.
 package enum Decimals {
     /// Formats `value` rounded half up to `digits` decimals (0 to 6). `NaN` and infinities are
@@ -11,7 +13,6 @@ package enum Decimals {
         guard digits > 0 else { return sign + String(UInt64(scaled)) }
         let whole = UInt64(scaled / scale)
         let fraction = String(UInt64(scaled - Double(whole) * scale))
-        let zeros = String(repeating: "0", count: max(0, digits - fraction.utf8.count))
-        return "\(sign)\(whole).\(zeros)\(fraction)"
+        return "\(sign)\(whole).\(fraction.zeroPadded(to: digits))"
     }
 }

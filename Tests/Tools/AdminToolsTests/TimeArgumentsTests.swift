@@ -1,9 +1,9 @@
-import KafkaWire
 import Testing
+import ToolSupport
 
-@testable import ToolSupport
+@testable import AdminTools
 
-@Suite struct TimeTextTests {
+@Suite struct TimeArgumentsTests {
     @Test(arguments: [
         ("1970-01-01T00:00:00.000", 0), ("2017-08-04T00:00:00.000", 1_501_804_800_000),
         ("2024-02-29T23:59:59.999Z", 1_709_251_199_999), ("1969-12-31T23:59:59.000", -1000),
@@ -12,7 +12,7 @@ import Testing
         ("1999-12-31T23:30:00.000-0030", 946_684_800_000),
     ])
     func times(text: String, milliseconds: Int64) throws {
-        #expect(try TimeText.dateTime(text) == milliseconds)
+        #expect(try TimeArguments.dateTime(text) == milliseconds)
     }
 
     @Test(arguments: [
@@ -21,7 +21,7 @@ import Testing
         "2017-01-01T00:00:00.000+25:00", "2017-01-01T00:00:00.000 ",
     ])
     func noTimes(text: String) {
-        #expect(throws: Failure.self) { try TimeText.dateTime(text) }
+        #expect(throws: Failure.self) { try TimeArguments.dateTime(text) }
     }
 
     @Test(
@@ -33,9 +33,9 @@ import Testing
         ] as [(String, Int64?)])
     func durations(text: String, milliseconds: Int64?) throws {
         if let milliseconds {
-            #expect(try TimeText.duration(text) == milliseconds)
+            #expect(try TimeArguments.duration(text) == milliseconds)
         } else {
-            #expect(throws: Failure.self) { try TimeText.duration(text) }
+            #expect(throws: Failure.self) { try TimeArguments.duration(text) }
         }
     }
 }
