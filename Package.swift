@@ -192,7 +192,7 @@ let swiftTargets: [Target] = [
         "Tools/Doctor",
         [
             "KafkaConfig", "KafkaProtocol", "KafkaTLS", "KafkaText", "KafkaWire", "MartletClient",
-            "NIOCore", "NIOHTTP1", "NIOPosix", "NIOSSL", "ToolSupport",
+            "NIOCore", "NIOPosix", "NIOSSL", "SimpleHTTP", "ToolSupport",
         ]),
     shell(
         "Tools/FileTools",
@@ -213,7 +213,7 @@ let swiftTargets: [Target] = [
         "Tools/Supervision",
         [
             "CProcessCalls", "CThreadCalls", "ConnectWorkerCore", "HTTPServer", "KafkaConfig",
-            "Logging", "NIOCore", "ProcessSignals", "ToolSupport",
+            "KafkaText", "Logging", "NIOCore", "ProcessSignals", "ToolSupport",
         ]),
     shell("Tools/ToolSupport", ["ClientCore", "KafkaConfig", "KafkaText", "MartletClient"]),
     executable(
@@ -424,8 +424,8 @@ let testTargets: [Target] = [
         "Tools/martlet",
         [
             "BrokerCore", "ClientCore", "Doctor", "KafkaConfig", "KafkaProtocol", "KafkaRecords",
-            "Logging", "MartletClient", "MartletServer", "MartletStreams", "TestSupport",
-            "ToolSupport", "ToolTestSupport", "martlet",
+            "KafkaText", "Logging", "MartletClient", "MartletServer", "MartletStreams",
+            "TestSupport", "ToolSupport", "ToolTestSupport", "martlet",
         ]),
     tests("Tools/protocolgen", ["protocolgen"]),
     tests("Project/Layering", ["TestSupport"]),

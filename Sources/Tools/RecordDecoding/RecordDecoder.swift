@@ -100,7 +100,8 @@ package struct RecordDecoder {
                 let bytes = try reader.readNullableBytes(compact: isFlexible)
                 return bytes.map { .string(Base64.encode($0)) } ?? .null
             default:
-                return try reader.readNullableString(compact: isFlexible).map(JSONValue.string) ?? .null
+                return try reader.readNullableString(compact: isFlexible).map(JSONValue.string)
+                    ?? .null
             }
         }
     }

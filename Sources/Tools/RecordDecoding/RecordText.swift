@@ -57,8 +57,9 @@ package enum RecordText {
             else { throw WireError.badValue("unknown record type \(type)") }
             let data = try RecordDecoder.decode(schema, version, from: &reader)
             return JSONValue.members([
-"type": .string(constantName(schema.name)), "version": .integer(version), "data": data,
-]).description
+                "type": .string(constantName(schema.name)), "version": .integer(version),
+                "data": data,
+            ]).description
         } catch {
             return "Error \(preposition) \(record.offset), skipping. \(error)"
         }
@@ -171,7 +172,8 @@ extension RecordText {
 
     /// Decodes a member's subscription or assignment. Malformed bytes are returned unchanged.
     private static func protocolData(_ value: JSONValue, _ name: String) -> JSONValue {
-        guard let bytes = value.string.flatMap({ Base64.decode($0) }), let schema = schema(name) else {
+        guard let bytes = value.string.flatMap({ Base64.decode($0) }), let schema = schema(name)
+        else {
             return value
         }
         do {
@@ -208,7 +210,8 @@ extension RecordText {
                 guard let schema = schema(name) else { return " \(title)" }
                 var peek = WireReader(value.span.bytes)
                 let version = Int(try peek.readInt16())
-                return " \(title) \(try RecordDecoder.decode(schema, version, from: &reader).description)"
+                return
+                    " \(title) \(try RecordDecoder.decode(schema, version, from: &reader).description)"
             default: return " controlType: UNKNOWN(\(type))"
             }
         } catch {

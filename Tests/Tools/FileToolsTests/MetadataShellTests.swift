@@ -56,9 +56,12 @@ import ToolTestSupport
 
     @Test func timesAreWrittenAsJavaDoes() {
         #expect(ISOInstant(milliseconds: 0).text(.shortest) == "1970-01-01T00:00:00Z")
-        #expect(ISOInstant(milliseconds: 1_709_210_096_120).text(.shortest) == "2024-02-29T12:34:56.12Z")
+        #expect(
+            ISOInstant(milliseconds: 1_709_210_096_120).text(.shortest) == "2024-02-29T12:34:56.12Z"
+        )
         #expect(ISOInstant(milliseconds: -1).text(.shortest) == "1969-12-31T23:59:59.999Z")
-        #expect(ISOInstant(milliseconds: 1_735_689_599_000).text(.shortest) == "2024-12-31T23:59:59Z")
+        #expect(
+            ISOInstant(milliseconds: 1_735_689_599_000).text(.shortest) == "2024-12-31T23:59:59Z")
     }
 
     // MARK: Tree

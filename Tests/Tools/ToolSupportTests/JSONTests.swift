@@ -7,8 +7,8 @@ import Testing
 @Suite struct JSONTests {
     @Test func writesAsKafkaDoes() {
         let value = JSONValue.members([
-"b": .integer(1), "a": .array([.null, .boolean(true), .string("x\"\n\u{1}")]),
-])
+            "b": .integer(1), "a": .array([.null, .boolean(true), .string("x\"\n\u{1}")]),
+        ])
         #expect(value.description == #"{"b":1,"a":[null,true,"x\"\n\u0001"]}"#)
     }
 

@@ -39,7 +39,10 @@ extension AccessRule {
 
     var json: JSONValue {
         [
-"resourceType": .string(resourceName), "resourceName": .string(name ?? ""), "patternType": .string(patternName), "principal": .string(principal ?? ""), "host": .string(host ?? ""), "operation": .string(operationName), "permissionType": .string(permissionName),
-]
+            "resourceType": .string(resourceName), "resourceName": .string(name ?? ""),
+            "patternType": .string(patternName), "principal": .string(principal ?? ""),
+            "host": .string(host ?? ""), "operation": .string(operationName),
+            "permissionType": .string(permissionName),
+        ]
     }
 }

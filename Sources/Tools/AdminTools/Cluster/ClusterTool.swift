@@ -54,7 +54,8 @@ enum ClusterTool: Tool {
             let id = try cluster.ask { try await $0.describeCluster().clusterID }
             console.print(
                 options.has("--json")
-                    ? JSONValue.members(["clusterId": .string(id)]).description : "Cluster ID: \(id)")
+                    ? JSONValue.members(["clusterId": .string(id)]).description
+                    : "Cluster ID: \(id)")
         case "unregister":
             let id = try requiredID(options)
             do { try cluster.ask { try await $0.unregisterBroker(id) } } catch {
@@ -93,7 +94,8 @@ enum ClusterTool: Tool {
             try await $0.describeCluster(includingFenced: fenced).nodes
         }
         if options.has("--json") {
-            return console.print(JSONValue.array(nodes.map { json($0, areControllers) }).description)
+            return console.print(
+                JSONValue.array(nodes.map { json($0, areControllers) }).description)
         }
         let hostWidth = nodes.map(\.address.host.count).max() ?? 100
         let rackWidth = nodes.compactMap(\.rack?.count).max() ?? 10
@@ -112,11 +114,13 @@ enum ClusterTool: Tool {
 
     private static func json(_ node: ClusterDescription.Node, _ isController: Bool) -> JSONValue {
         let state = isController ? [] : [("fenced", JSONValue.boolean(node.isFenced))]
-        return .object(JSONObject([
-                ("id", .integer(node.id.rawValue)), ("host", .string(node.address.host)),
-                ("port", .integer(node.address.port)),
-                ("rack", .stringOrNull(node.rack)),
-            ] + state))
+        return .object(
+            JSONObject(
+                [
+                    ("id", .integer(node.id.rawValue)), ("host", .string(node.address.host)),
+                    ("port", .integer(node.address.port)),
+                    ("rack", .stringOrNull(node.rack)),
+                ] + state))
     }
 }
 

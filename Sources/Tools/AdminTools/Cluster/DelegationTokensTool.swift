@@ -98,7 +98,9 @@ enum DelegationTokensTool: Tool {
         let tokens = try cluster.ask {
             try await $0.describeDelegationTokens(owners: owners.isEmpty ? nil : owners)
         }
-        if options.has("--json") { return console.print(JSONValue.array(tokens.map(json)).description) }
+        if options.has("--json") {
+            return console.print(JSONValue.array(tokens.map(json)).description)
+        }
         console.print("Total number of tokens : \(tokens.count)")
         try show(tokens, console)
     }
@@ -128,7 +130,11 @@ enum DelegationTokensTool: Tool {
 
     private static func json(_ token: DelegationToken) -> JSONValue {
         [
-"tokenId": .string(token.id), "hmac": .string(token.hmac.password.text), "owner": .string(token.owner), "requester": .string(token.requester ?? ""), "renewers": .strings(token.renewers), "issueTimestamp": .integer(token.issued), "expiryTimestamp": .integer(token.expires), "maxTimestamp": .integer(token.expiresAtLatest),
-]
+            "tokenId": .string(token.id), "hmac": .string(token.hmac.password.text),
+            "owner": .string(token.owner), "requester": .string(token.requester ?? ""),
+            "renewers": .strings(token.renewers), "issueTimestamp": .integer(token.issued),
+            "expiryTimestamp": .integer(token.expires),
+            "maxTimestamp": .integer(token.expiresAtLatest),
+        ]
     }
 }

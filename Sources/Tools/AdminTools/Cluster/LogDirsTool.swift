@@ -34,8 +34,9 @@ enum LogDirsTool: Tool {
         let found = try cluster.ask { try await $0.describeLogDirs(of: brokers) }
         let documents = try brokers.map { broker in
             JSONValue.members([
-"broker": .integer(broker.rawValue), "logDirs": .array(directories(try found[broker]?.get() ?? [:], topics)),
-])
+                "broker": .integer(broker.rawValue),
+                "logDirs": .array(directories(try found[broker]?.get() ?? [:], topics)),
+            ])
         }
         if !isQuiet { console.print("Received log directory information from brokers \(list)") }
         console.print(
@@ -68,13 +69,16 @@ enum LogDirsTool: Tool {
             }
             return [
 
-"partitions": .array(
-                        replicas.map { id, replica in
-                            [
-"partition": .string(id.description), "size": .integer(replica.size), "offsetLag": .integer(replica.offsetLag), "isFuture": .boolean(replica.isFuture),
-]
-                        }), "error": directory.error.map { .string($0.name) } ?? .null, "logDir": .string(path),
-]
+                "partitions": .array(
+                    replicas.map { id, replica in
+                        [
+                            "partition": .string(id.description), "size": .integer(replica.size),
+                            "offsetLag": .integer(replica.offsetLag),
+                            "isFuture": .boolean(replica.isFuture),
+                        ]
+                    }), "error": directory.error.map { .string($0.name) } ?? .null,
+                "logDir": .string(path),
+            ]
         }
     }
 }

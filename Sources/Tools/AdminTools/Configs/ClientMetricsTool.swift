@@ -118,8 +118,10 @@ enum ClientMetricsTool: Tool {
             let documents = resources.map { resource in
                 let entries = found[resource] ?? []
                 return JSONValue.members([
-"name": .string(resource.name), "configs": .object(JSONObject(entries.map { ($0.name, .stringOrNull($0.value)) })),
-])
+                    "name": .string(resource.name),
+                    "configs": .object(
+                        JSONObject(entries.map { ($0.name, .stringOrNull($0.value)) })),
+                ])
             }
             return console.print(JSONValue.array(documents).description)
         }

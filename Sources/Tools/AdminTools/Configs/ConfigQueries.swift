@@ -15,8 +15,9 @@ extension ConfigEntry {
 
     var json: JSONValue {
         [
-"name": .string(name), "value": .stringOrNull(value), "source": .string(source.title), "sensitive": .boolean(isSensitive),
-]
+            "name": .string(name), "value": .stringOrNull(value), "source": .string(source.title),
+            "sensitive": .boolean(isSensitive),
+        ]
     }
 }
 

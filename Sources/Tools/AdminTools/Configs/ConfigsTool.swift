@@ -115,8 +115,9 @@ enum ConfigsTool: Tool {
                 .filter { all || $0.source == source }.sorted { $0.name < $1.name }
             documents.append(
                 [
-"type": .string(entity.type), "name": .string(resource.name), "configs": .array(entries.map(\.json)),
-])
+                    "type": .string(entity.type), "name": .string(resource.name),
+                    "configs": .array(entries.map(\.json)),
+                ])
             guard !options.has("--json") else { continue }
             console.print(
                 resource.name.isEmpty

@@ -100,23 +100,28 @@ struct QuotaConfigs {
     ) -> JSONValue {
         [
 
-"quotas": .array(
-                    quotas.map { entity, values in
-                        [
+            "quotas": .array(
+                quotas.map { entity, values in
+                    [
 
-"entity": .object(JSONObject(entity.sorted { $0.key < $1.key }.map {
-                                        ($0.key, .stringOrNull($0.value))
-                                    })), "configs": .object(JSONObject(values.map { ($0.key, .double($0.value)) })),
-]
-                    }), 
-"scram": .array(
-                    credentials.map { user, result in
-                        let found = names((try? result.get()) ?? [:])
-                        return [
-"user": .string(user), "iterations": .object(JSONObject(found.map { ($0.name, .integer($0.iterations)) })),
-]
-                    }),
-]
+                        "entity": .object(
+                            JSONObject(
+                                entity.sorted { $0.key < $1.key }.map {
+                                    ($0.key, .stringOrNull($0.value))
+                                })),
+                        "configs": .object(JSONObject(values.map { ($0.key, .double($0.value)) })),
+                    ]
+                }),
+            "scram": .array(
+                credentials.map { user, result in
+                    let found = names((try? result.get()) ?? [:])
+                    return [
+                        "user": .string(user),
+                        "iterations": .object(
+                            JSONObject(found.map { ($0.name, .integer($0.iterations)) })),
+                    ]
+                }),
+        ]
     }
 
     // MARK: Alter

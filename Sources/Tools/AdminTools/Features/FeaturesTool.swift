@@ -78,8 +78,10 @@ enum FeaturesTool: Tool {
                 + "  Epoch: \(features.epoch >= 0 ? "\(features.epoch)" : "-")"
             documents.append(
                 [
-"feature": .string(name), "supportedMinVersion": .integer(range.lowerBound), "supportedMaxVersion": .integer(range.upperBound), "finalizedVersionLevel": .integer(finalized), "epoch": .integer(features.epoch),
-])
+                    "feature": .string(name), "supportedMinVersion": .integer(range.lowerBound),
+                    "supportedMaxVersion": .integer(range.upperBound),
+                    "finalizedVersionLevel": .integer(finalized), "epoch": .integer(features.epoch),
+                ])
             if !options.has("--json") { console.print(line) }
         }
         if options.has("--json") { console.print(JSONValue.array(documents).description) }

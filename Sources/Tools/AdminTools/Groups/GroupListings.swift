@@ -37,7 +37,8 @@ enum GroupListings {
     /// Returns a group's `--json` representation.
     static func json(_ group: GroupListing) -> JSONValue {
         [
-"group": .string(group.id), "type": .string(group.typeName), "protocol": .string(group.protocolType), "state": .string(group.stateName),
-]
+            "group": .string(group.id), "type": .string(group.typeName),
+            "protocol": .string(group.protocolType), "state": .string(group.stateName),
+        ]
     }
 }

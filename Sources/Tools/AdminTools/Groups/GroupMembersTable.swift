@@ -92,19 +92,28 @@ struct GroupMembersTable {
     }
 
     private static func json(_ partitions: [TopicPartition]) -> JSONValue {
-        .object(JSONObject(byTopic(partitions).map { topic, numbers in
-                (topic, .array(numbers.map { .integer($0) }))
-            }))
+        .object(
+            JSONObject(
+                byTopic(partitions).map { topic, numbers in
+                    (topic, .array(numbers.map { .integer($0) }))
+                }))
     }
 
     var json: JSONValue {
         let documents = members.map { member in
             JSONValue.members([
-"consumerId": .string(member.id), "groupInstanceId": .stringOrNull(member.instanceID), "host": .string(member.host), "clientId": .string(member.clientID), "currentEpoch": .integerOrNull(member.epoch), "currentAssignment": Self.json(member.assignment), "targetEpoch": .integerOrNull(group.targetEpoch), "targetAssignment": member.target.map(Self.json) ?? .null, "upgraded": upgraded(member).map(JSONValue.boolean) ?? .null,
-])
+                "consumerId": .string(member.id),
+                "groupInstanceId": .stringOrNull(member.instanceID), "host": .string(member.host),
+                "clientId": .string(member.clientID), "currentEpoch": .integerOrNull(member.epoch),
+                "currentAssignment": Self.json(member.assignment),
+                "targetEpoch": .integerOrNull(group.targetEpoch),
+                "targetAssignment": member.target.map(Self.json) ?? .null,
+                "upgraded": upgraded(member).map(JSONValue.boolean) ?? .null,
+            ])
         }
         return [
-"group": .string(group.id), "state": .string(group.groupState.rawValue), "members": .array(documents),
-]
+            "group": .string(group.id), "state": .string(group.groupState.rawValue),
+            "members": .array(documents),
+        ]
     }
 }

@@ -20,8 +20,14 @@ struct GroupOffsetsTable {
 
         var json: JSONValue {
             [
-"topic": .string(partition.topic), "partition": .integer(partition.partition), "currentOffset": .integerOrNull(committed?.offset.rawValue), "leaderEpoch": .integerOrNull(committed?.knownEpoch), "logEndOffset": .integerOrNull(logEndOffset?.rawValue), "lag": .integerOrNull(lag), "consumerId": member.map { .string($0.id) } ?? .null, "host": member.map { .string($0.host) } ?? .null, "clientId": member.map { .string($0.clientID) } ?? .null,
-]
+                "topic": .string(partition.topic), "partition": .integer(partition.partition),
+                "currentOffset": .integerOrNull(committed?.offset.rawValue),
+                "leaderEpoch": .integerOrNull(committed?.knownEpoch),
+                "logEndOffset": .integerOrNull(logEndOffset?.rawValue), "lag": .integerOrNull(lag),
+                "consumerId": member.map { .string($0.id) } ?? .null,
+                "host": member.map { .string($0.host) } ?? .null,
+                "clientId": member.map { .string($0.clientID) } ?? .null,
+            ]
         }
     }
 

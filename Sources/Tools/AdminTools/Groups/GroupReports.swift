@@ -66,8 +66,9 @@ struct GroupReports {
         if options.has("--state") { return GroupStateTable(group, try coordinator(of: group)).json }
         let rows = try GroupOffsetsTable.rows(of: group, cluster)
         return [
-"group": .string(group.id), "state": .string(group.groupState.rawValue), "partitions": .array(rows.map(\.json)),
-]
+            "group": .string(group.id), "state": .string(group.groupState.rawValue),
+            "partitions": .array(rows.map(\.json)),
+        ]
     }
 
     private func coordinator(of group: GroupDescription) throws -> BrokerAddress? {
@@ -124,10 +125,15 @@ struct GroupStateTable {
 
     var json: JSONValue {
         [
-"group": .string(group.id), "type": .string(group.type), 
-"coordinator": [
-"id": .integer(group.coordinator.rawValue), "host": address.map { .string($0.host) } ?? .null, "port": address.map { .integer($0.port) } ?? .null,
-], "assignmentStrategy": .string(group.assignor), "state": .string(group.groupState.rawValue), "groupEpoch": .integerOrNull(group.epoch), "targetAssignmentEpoch": .integerOrNull(group.targetEpoch), "members": .integer(group.members.count),
-]
+            "group": .string(group.id), "type": .string(group.type),
+            "coordinator": [
+                "id": .integer(group.coordinator.rawValue),
+                "host": address.map { .string($0.host) } ?? .null,
+                "port": address.map { .integer($0.port) } ?? .null,
+            ], "assignmentStrategy": .string(group.assignor),
+            "state": .string(group.groupState.rawValue), "groupEpoch": .integerOrNull(group.epoch),
+            "targetAssignmentEpoch": .integerOrNull(group.targetEpoch),
+            "members": .integer(group.members.count),
+        ]
     }
 }

@@ -186,8 +186,10 @@ struct OffsetReset {
         if options.has("--json") {
             let documents = rows.map { group, partition, offset in
                 JSONValue.members([
-"group": .string(group), "topic": .string(partition.topic), "partition": .integer(partition.partition), "newOffset": .integer(offset.rawValue),
-])
+                    "group": .string(group), "topic": .string(partition.topic),
+                    "partition": .integer(partition.partition),
+                    "newOffset": .integer(offset.rawValue),
+                ])
             }
             return console.print(JSONValue.array(documents).description)
         }

@@ -114,20 +114,27 @@ struct StreamsGroupReports {
 
     private func json(_ group: StreamsGroupDescription) throws -> JSONValue {
         [
-"group": .string(group.id), "state": .string(group.state), "groupEpoch": .integer(group.epoch), 
-"members": .array(
-                    group.members.map { member in
-                        [
-"member": .string(member.id), "process": .string(member.processID), "clientId": .string(member.clientID), "activeTasks": .array(member.assignment.active.map { .string($0.text) }),
-]
-                    }), 
-"partitions": .array(
-                    try places(of: group).map { place in
-                        [
-"topic": .string(place.partition.topic), "partition": .integer(place.partition.partition), "currentOffset": .integerOrNull(place.committed?.offset.rawValue), "logEndOffset": .integerOrNull(place.end?.rawValue), "lag": .integerOrNull(place.lag),
-]
-                    }),
-]
+            "group": .string(group.id), "state": .string(group.state),
+            "groupEpoch": .integer(group.epoch),
+            "members": .array(
+                group.members.map { member in
+                    [
+                        "member": .string(member.id), "process": .string(member.processID),
+                        "clientId": .string(member.clientID),
+                        "activeTasks": .array(member.assignment.active.map { .string($0.text) }),
+                    ]
+                }),
+            "partitions": .array(
+                try places(of: group).map { place in
+                    [
+                        "topic": .string(place.partition.topic),
+                        "partition": .integer(place.partition.partition),
+                        "currentOffset": .integerOrNull(place.committed?.offset.rawValue),
+                        "logEndOffset": .integerOrNull(place.end?.rawValue),
+                        "lag": .integerOrNull(place.lag),
+                    ]
+                }),
+        ]
     }
 }
 

@@ -62,8 +62,11 @@ enum GetOffsetsTool: Tool {
                 if options.has("--json") {
                     documents.append(
                         [
-"topic": .string(partition.topic), "partition": .integer(partition.partition), "offset": .integer(offset.rawValue), "timestamp": .integer(found.timestamp),
-])
+                            "topic": .string(partition.topic),
+                            "partition": .integer(partition.partition),
+                            "offset": .integer(offset.rawValue),
+                            "timestamp": .integer(found.timestamp),
+                        ])
                 } else {
                     console.print("\(partition.topic):\(partition.partition):\(offset)")
                 }

@@ -109,8 +109,9 @@ enum LeaderElectionTool: Tool {
             }
             console.print(
                 JSONValue.members([
-"elected": list(elected), "unchanged": list(unchanged), "failed": list(failed.map(\.0)),
-]).description)
+                    "elected": list(elected), "unchanged": list(unchanged),
+                    "failed": list(failed.map(\.0)),
+                ]).description)
         } else {
             if !elected.isEmpty {
                 console.print(

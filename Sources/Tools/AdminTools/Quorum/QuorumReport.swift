@@ -123,12 +123,23 @@ struct QuorumReport {
         let leader = try leader()
         let members = try members().map { replica, status in
             JSONValue.members([
-"id": .integer(replica.id.rawValue), "directoryId": .string("\(replica.directoryID)"), "status": .string(status.lowercased()), "logEndOffset": .integer(replica.logEndOffset.rawValue), "lag": .integer(self.lag(of: replica, behind: leader)), "lastFetchTimestamp": .integer(replica.lastFetchTimestamp ?? -1), "lastCaughtUpTimestamp": .integer(replica.lastCaughtUpTimestamp ?? -1), "endpoints": .array(endpoints(of: replica).map(JSONValue.string)),
-])
+                "id": .integer(replica.id.rawValue),
+                "directoryId": .string("\(replica.directoryID)"),
+                "status": .string(status.lowercased()),
+                "logEndOffset": .integer(replica.logEndOffset.rawValue),
+                "lag": .integer(self.lag(of: replica, behind: leader)),
+                "lastFetchTimestamp": .integer(replica.lastFetchTimestamp ?? -1),
+                "lastCaughtUpTimestamp": .integer(replica.lastCaughtUpTimestamp ?? -1),
+                "endpoints": .array(endpoints(of: replica).map(JSONValue.string)),
+            ])
         }
         return [
-"clusterId": .string(clusterID), "leaderId": .integer(quorum.leader.rawValue), "leaderEpoch": .integer(quorum.leaderEpoch), "highWatermark": .integer(quorum.highWatermark.rawValue), "maxFollowerLag": .integer(lag.records), "maxFollowerLagTimeMs": .integer(lag.milliseconds), "members": .array(members),
-]
+            "clusterId": .string(clusterID), "leaderId": .integer(quorum.leader.rawValue),
+            "leaderEpoch": .integer(quorum.leaderEpoch),
+            "highWatermark": .integer(quorum.highWatermark.rawValue),
+            "maxFollowerLag": .integer(lag.records),
+            "maxFollowerLagTimeMs": .integer(lag.milliseconds), "members": .array(members),
+        ]
     }
 }
 

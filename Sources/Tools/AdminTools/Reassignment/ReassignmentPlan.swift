@@ -138,14 +138,17 @@ struct ReassignmentPlan: Equatable {
     var json: String {
         let partitions = targets.sorted { $0.partition < $1.partition }.map { target in
             JSONValue.members([
-"topic": .string(target.partition.topic), "partition": .integer(target.partition.partition), "replicas": .array(target.replicas.map { .integer($0) }), 
-"log_dirs": .array(
-                        target.replicas.map { broker in
-                            let place = ReplicaPlace(broker: broker, partition: target.partition)
-                            return .string(directories[place] ?? Self.anyDirectory)
-                        }),
-])
+                "topic": .string(target.partition.topic),
+                "partition": .integer(target.partition.partition),
+                "replicas": .array(target.replicas.map { .integer($0) }),
+                "log_dirs": .array(
+                    target.replicas.map { broker in
+                        let place = ReplicaPlace(broker: broker, partition: target.partition)
+                        return .string(directories[place] ?? Self.anyDirectory)
+                    }),
+            ])
         }
-        return JSONValue.members(["version": .integer(1), "partitions": .array(partitions)]).description
+        return JSONValue.members(["version": .integer(1), "partitions": .array(partitions)])
+            .description
     }
 }

@@ -76,24 +76,30 @@ struct RebalanceReport {
         let after = layout.applying(plan).holdings
         func holding(_ one: Holding) -> JSONValue {
             [
-"replicas": .integer(one.replicas), "leaders": .integer(one.leaders), "bytes": .integer(one.bytes),
-]
+                "replicas": .integer(one.replicas), "leaders": .integer(one.leaders),
+                "bytes": .integer(one.bytes),
+            ]
         }
         func list(_ brokers: [Int32]) -> JSONValue { .array(brokers.map { .integer($0) }) }
         return [
 
-"changes": .array(
-                    plan.changes.map { change in
-                        [
-"topic": .string(change.partition.topic), "partition": .integer(change.partition.partition), "from": list(change.from), "to": list(change.to), "bytes": .integer(change.movedBytes),
-]
-                    }), 
-"brokers": .array(
-                    layout.brokers.map { broker in
-                        [
-"id": .integer(broker.id), "rack": .stringOrNull(broker.rack), "before": holding(before[broker.id] ?? Holding()), "after": holding(after[broker.id] ?? Holding()),
-]
-                    }), "problems": .strings(plan.problems),
-]
+            "changes": .array(
+                plan.changes.map { change in
+                    [
+                        "topic": .string(change.partition.topic),
+                        "partition": .integer(change.partition.partition),
+                        "from": list(change.from), "to": list(change.to),
+                        "bytes": .integer(change.movedBytes),
+                    ]
+                }),
+            "brokers": .array(
+                layout.brokers.map { broker in
+                    [
+                        "id": .integer(broker.id), "rack": .stringOrNull(broker.rack),
+                        "before": holding(before[broker.id] ?? Holding()),
+                        "after": holding(after[broker.id] ?? Holding()),
+                    ]
+                }), "problems": .strings(plan.problems),
+        ]
     }
 }

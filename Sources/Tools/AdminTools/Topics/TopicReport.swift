@@ -65,14 +65,23 @@ struct TopicReport {
     /// The report as JSON.
     var json: JSONValue {
         [
-"topic": .string(topic.name), "topicId": .string(topic.id.description), "partitionCount": .integer(topic.partitions.count), "replicationFactor": .integer(replicationFactor), "configs": .object(JSONObject(changedConfigs.map { ($0.name, .stringOrNull($0.value)) })), "partitions": .array(topic.partitions.map(Self.json)),
-]
+            "topic": .string(topic.name), "topicId": .string(topic.id.description),
+            "partitionCount": .integer(topic.partitions.count),
+            "replicationFactor": .integer(replicationFactor),
+            "configs": .object(
+                JSONObject(changedConfigs.map { ($0.name, .stringOrNull($0.value)) })),
+            "partitions": .array(topic.partitions.map(Self.json)),
+        ]
     }
 
     private static func json(_ partition: TopicDescription.Partition) -> JSONValue {
         func list(_ ids: [BrokerID]) -> JSONValue { .array(ids.map { .integer($0.rawValue) }) }
         return [
-"partition": .integer(partition.partition), "leader": .integer(partition.leader?.rawValue ?? -1), "replicas": list(partition.replicas), "isr": list(partition.inSyncReplicas), "elr": partition.eligibleLeaders.map(list) ?? .null, "lastKnownElr": partition.lastKnownEligibleLeaders.map(list) ?? .null,
-]
+            "partition": .integer(partition.partition),
+            "leader": .integer(partition.leader?.rawValue ?? -1),
+            "replicas": list(partition.replicas), "isr": list(partition.inSyncReplicas),
+            "elr": partition.eligibleLeaders.map(list) ?? .null,
+            "lastKnownElr": partition.lastKnownEligibleLeaders.map(list) ?? .null,
+        ]
     }
 }

@@ -49,8 +49,14 @@ struct HangingTransactions {
         }
         let documents = hanging.map { found in
             JSONValue.members([
-"topic": .string(found.partition.topic), "partition": .integer(found.partition.partition), "producerId": .integer(found.producer.producerID.rawValue), "producerEpoch": .integer(found.producer.epoch), "coordinatorEpoch": .integerOrNull(found.producer.knownCoordinatorEpoch), "startOffset": .integerOrNull(found.producer.transactionStart?.rawValue), "lastTimestamp": .integer(found.producer.lastTimestamp),
-])
+                "topic": .string(found.partition.topic),
+                "partition": .integer(found.partition.partition),
+                "producerId": .integer(found.producer.producerID.rawValue),
+                "producerEpoch": .integer(found.producer.epoch),
+                "coordinatorEpoch": .integerOrNull(found.producer.knownCoordinatorEpoch),
+                "startOffset": .integerOrNull(found.producer.transactionStart?.rawValue),
+                "lastTimestamp": .integer(found.producer.lastTimestamp),
+            ])
         }
         TransactionReports.show(header, rows, documents, options, console)
     }

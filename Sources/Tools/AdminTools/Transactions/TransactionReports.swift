@@ -18,8 +18,11 @@ enum TransactionReports {
         }
         let documents = found.map { transaction in
             JSONValue.members([
-"transactionalId": .string(transaction.transactionalID), "coordinator": .integer(transaction.coordinator.rawValue), "producerId": .integer(transaction.producerID.rawValue), "state": .string(transaction.state),
-])
+                "transactionalId": .string(transaction.transactionalID),
+                "coordinator": .integer(transaction.coordinator.rawValue),
+                "producerId": .integer(transaction.producerID.rawValue),
+                "state": .string(transaction.state),
+            ])
         }
         show(header, rows, documents, options, console)
     }
@@ -45,8 +48,13 @@ enum TransactionReports {
             found.partitions.map(\.description).joined(separator: ","),
         ]
         let document = JSONValue.members([
-"transactionalId": .string(id), "coordinator": .integer(found.coordinator.rawValue), "producerId": .integer(found.producerID.rawValue), "producerEpoch": .integer(found.producerEpoch), "state": .string(found.state), "timeoutMs": .integer(found.timeout.wholeMilliseconds), "startTimeMs": .integerOrNull(found.startTime), "durationMs": .integerOrNull(duration), "partitions": .array(found.partitions.map { .string($0.description) }),
-])
+            "transactionalId": .string(id), "coordinator": .integer(found.coordinator.rawValue),
+            "producerId": .integer(found.producerID.rawValue),
+            "producerEpoch": .integer(found.producerEpoch), "state": .string(found.state),
+            "timeoutMs": .integer(found.timeout.wholeMilliseconds),
+            "startTimeMs": .integerOrNull(found.startTime), "durationMs": .integerOrNull(duration),
+            "partitions": .array(found.partitions.map { .string($0.description) }),
+        ])
         show(header, [row], [document], options, console)
     }
 
@@ -73,8 +81,13 @@ enum TransactionReports {
         }
         let documents = producers.map { producer in
             JSONValue.members([
-"producerId": .integer(producer.producerID.rawValue), "producerEpoch": .integer(producer.epoch), "coordinatorEpoch": .integerOrNull(producer.knownCoordinatorEpoch), "lastSequence": .integer(producer.lastSequence), "lastTimestamp": .integer(producer.lastTimestamp), "transactionStartOffset": .integerOrNull(producer.transactionStart?.rawValue),
-])
+                "producerId": .integer(producer.producerID.rawValue),
+                "producerEpoch": .integer(producer.epoch),
+                "coordinatorEpoch": .integerOrNull(producer.knownCoordinatorEpoch),
+                "lastSequence": .integer(producer.lastSequence),
+                "lastTimestamp": .integer(producer.lastTimestamp),
+                "transactionStartOffset": .integerOrNull(producer.transactionStart?.rawValue),
+            ])
         }
         show(header, rows, documents, options, console)
     }

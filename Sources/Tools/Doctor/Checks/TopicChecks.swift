@@ -80,8 +80,9 @@ extension ClusterPicture {
             let turn = others.isEmpty ? 0 : Int(number) % others.count
             let replicas = [first] + (others[turn...] + others[..<turn]).prefix(2)
             return JSONValue.members([
-"topic": .string(topic), "partition": .integer(number), "replicas": .array(replicas.map { .integer($0) }),
-])
+                "topic": .string(topic), "partition": .integer(number),
+                "replicas": .array(replicas.map { .integer($0) }),
+            ])
         }
         let plan = JSONValue.members(["version": .integer(1), "partitions": .array(moved)])
         return "echo '\(plan)' | martlet reassign-partitions --execute "

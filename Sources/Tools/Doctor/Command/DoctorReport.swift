@@ -69,19 +69,23 @@ struct DoctorReport {
 
     var json: JSONValue {
         [
-"healthy": .boolean(findings.isEmpty), "findings": .array(findings.map { json($0.finding, $0.check) }), 
-"notChecked": .array(
-                    picture.gaps.map { gap in
-                        [
-"checks": .array(checks(gap).map(JSONValue.string)), "subject": .string(gap.subject), "reason": .string(gap.reason),
-]
-                    }),
-]
+            "healthy": .boolean(findings.isEmpty),
+            "findings": .array(findings.map { json($0.finding, $0.check) }),
+            "notChecked": .array(
+                picture.gaps.map { gap in
+                    [
+                        "checks": .array(checks(gap).map(JSONValue.string)),
+                        "subject": .string(gap.subject), "reason": .string(gap.reason),
+                    ]
+                }),
+        ]
     }
 
     private func json(_ finding: Finding, _ check: String) -> JSONValue {
         [
-"check": .string(check), "subject": .string(finding.subject), "cause": .string(finding.cause), "effect": .string(finding.effect), "remedy": .string(finding.remedy), "command": .stringOrNull(finding.command),
-]
+            "check": .string(check), "subject": .string(finding.subject),
+            "cause": .string(finding.cause), "effect": .string(finding.effect),
+            "remedy": .string(finding.remedy), "command": .stringOrNull(finding.command),
+        ]
     }
 }

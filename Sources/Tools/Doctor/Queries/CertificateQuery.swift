@@ -17,7 +17,8 @@ enum CertificateQuery {
             }
             return try ask(address)
         } catch {
-            throw error as? QueryError ?? QueryError(reason: "\(text) shows no certificate: \(error.reason)")
+            throw error as? QueryError
+                ?? QueryError(reason: "\(text) shows no certificate: \(error.reason)")
         }
     }
 

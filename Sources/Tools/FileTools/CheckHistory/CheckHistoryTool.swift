@@ -77,16 +77,22 @@ enum CheckHistoryTool: Tool {
     private static func json(_ report: HistoryReport) -> JSONValue {
         func number(_ value: Int) -> JSONValue { .integer(value) }
         return [
-"valid": .boolean(report.counts.isEmpty), "events": number(report.events), "sent": number(report.writes), "acknowledged": number(report.acknowledged), "unread": number(report.unread), "reads": number(report.reads), "transactions": number(report.transactions), 
-"counts": .object(JSONObject(Anomaly.Kind.allCases.compactMap { kind in
+            "valid": .boolean(report.counts.isEmpty), "events": number(report.events),
+            "sent": number(report.writes), "acknowledged": number(report.acknowledged),
+            "unread": number(report.unread), "reads": number(report.reads),
+            "transactions": number(report.transactions),
+            "counts": .object(
+                JSONObject(
+                    Anomaly.Kind.allCases.compactMap { kind in
                         report.counts[kind].map { (kind.rawValue, number($0)) }
-                    })), 
-"anomalies": .array(
-                    report.anomalies.map {
-                        [
-"kind": .string($0.kind.rawValue), "text": .string($0.text), "lines": .array($0.lines.map(number)),
-]
-                    }),
-]
+                    })),
+            "anomalies": .array(
+                report.anomalies.map {
+                    [
+                        "kind": .string($0.kind.rawValue), "text": .string($0.text),
+                        "lines": .array($0.lines.map(number)),
+                    ]
+                }),
+        ]
     }
 }

@@ -133,7 +133,10 @@ enum ImageTree {
     private static func quotas(_ quotas: ClientQuotasImage) -> ShellNode {
         .directory(
             quotas.entities.map { entity in
-                (ImageText.text(entity), { .files(quotas[entity]) { JSONValue.double($0).description } })
+                (
+                    ImageText.text(entity),
+                    { .files(quotas[entity]) { JSONValue.double($0).description } }
+                )
             })
     }
 

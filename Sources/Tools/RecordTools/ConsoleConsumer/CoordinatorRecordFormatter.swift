@@ -51,8 +51,8 @@ struct CoordinatorRecordFormatter: RecordFormatter {
             let type = Int(try reader.readInt16())
             guard let schema = schemas.first(where: { $0.kind == .key(type) }) else { return }
             let keyJSON = JSONValue.members([
-"type": .integer(type), "data": try RecordDecoder.decode(schema, 0, from: &reader),
-])
+                "type": .integer(type), "data": try RecordDecoder.decode(schema, 0, from: &reader),
+            ])
             let valueJSON = try record.content.value.map { bytes throws(WireError) in
                 try value(bytes, type)
             }
@@ -71,7 +71,7 @@ struct CoordinatorRecordFormatter: RecordFormatter {
         let version = Int(try reader.readInt16())
         let data = try RecordDecoder.decode(schema, version, from: &reader)
         return [
-"version": .integer(version), "data": RecordText.namingStatus(data),
-]
+            "version": .integer(version), "data": RecordText.namingStatus(data),
+        ]
     }
 }

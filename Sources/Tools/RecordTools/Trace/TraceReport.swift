@@ -53,7 +53,9 @@ struct TraceReport {
     }
 
     private func appended(_ record: RecordSeen) -> [String] {
-        let time = record.timestamp < 0 ? "no timestamp" : ISOInstant(milliseconds: record.timestamp).text(.shortest)
+        let time =
+            record.timestamp < 0
+            ? "no timestamp" : ISOInstant(milliseconds: record.timestamp).text(.shortest)
         let clock =
             record.timestampType == .logAppendTime
             ? "by the leader's clock (LogAppendTime)"
@@ -99,7 +101,9 @@ struct TraceReport {
 
     private func readable(_ record: RecordSeen) -> String {
         guard isReadable else { return "not yet: replicas in sync lack it" }
-        let since = trace.readableSince.map { "since about \(ISOInstant(milliseconds: $0).text(.shortest))" }
+        let since = trace.readableSince.map {
+            "since about \(ISOInstant(milliseconds: $0).text(.shortest))"
+        }
         let text = since ?? "yes; since when is not known, for no node watched the log then"
         return record.transaction == .open ? "\(text); with read_committed not yet" : text
     }
@@ -156,8 +160,11 @@ struct TraceReport {
 
     private func json(_ record: RecordSeen) -> JSONValue {
         [
-"timestamp": .integer(record.timestamp), "timestampType": .string(record.timestampType.name), "leaderEpoch": .integer(record.leaderEpoch), "producerId": .integer(record.producerID), "transaction": .string(record.transaction.rawValue),
-]
+            "timestamp": .integer(record.timestamp),
+            "timestampType": .string(record.timestampType.name),
+            "leaderEpoch": .integer(record.leaderEpoch), "producerId": .integer(record.producerID),
+            "transaction": .string(record.transaction.rawValue),
+        ]
     }
 
     private func json(_ replica: RecordTrace.Replica) -> JSONValue {
@@ -169,8 +176,9 @@ struct TraceReport {
             case .unknown: "unknown"
             }
         return [
-"broker": .integer(replica.broker), "inSync": .boolean(replica.isInSync), "state": .string(state),
-]
+            "broker": .integer(replica.broker), "inSync": .boolean(replica.isInSync),
+            "state": .string(state),
+        ]
     }
 
     private func json(_ group: RecordTrace.Group) -> JSONValue {
@@ -181,7 +189,10 @@ struct TraceReport {
         case nil: break
         }
         return [
-"group": .string(group.id), "committedOffset": .integer(group.committed), "hasPassed": .boolean(group.committed > trace.offset), "committedMs": .integerOrNull(time), "isFirstCommit": .boolean(isExact), "member": .stringOrNull(group.member),
-]
+            "group": .string(group.id), "committedOffset": .integer(group.committed),
+            "hasPassed": .boolean(group.committed > trace.offset),
+            "committedMs": .integerOrNull(time), "isFirstCommit": .boolean(isExact),
+            "member": .stringOrNull(group.member),
+        ]
     }
 }
