@@ -1,28 +1,75 @@
 import Foundation
+import TestSupport
 import Testing
 
 /// Checks which modules each target imports, and which APIs a core must not use.
 @Suite struct LayeringTests {
-    @Test func everyTargetHasARule() {
-        let targets = Set(SourceTree.sources.map(\.target))
-        #expect(targets.subtracting(TargetRule.all.keys) == [])
-        #expect(Set(TargetRule.all.keys).subtracting(targets) == [])
-    }
+    /// The folders of `Sources`. Each imports only itself and the folders before it.
+    private static let layers = [
+        "Base", "Wire", "Formats", "Network", "Storage", "Cluster", "Broker", "Client", "Streams",
+        "Connect", "Connectors", "Gateway", "Simulation", "Tools",
+    ]
+    /// Modules of the toolchain, which a target need not declare.
+    private static let system: Set<String> = [
+        "Builtin", "Darwin", "Dispatch", "Foundation", "FoundationEssentials", "Glibc", "Musl",
+        "Synchronization", "Testing",
+    ]
+    /// The modules from outside this package that a core may import. None performs I/O.
+    private static let pure: Set<String> = [
+        "Builtin", "CCompression", "Crypto", "CryptoExtras", "DequeModule", "HeapModule",
+        "Histogram",
+    ]
 
-    @Test func importsFollowTheTable() {
-        for file in SourceTree.sources {
-            let allowed = TargetRule.all[file.target]?.mayImport ?? []
-            let extra = file.imports.subtracting(allowed)
-                .subtracting(isStandIn(file) ? ["Synchronization"] : []).sorted()
-            #expect(extra == [], "\(file.path) imports what its target may not")
+    private let targets: [DeclaredTarget]
+
+    init() throws { targets = try DeclaredTarget.all() }
+
+    @Test func foldersImportOnlyEarlierFolders() throws {
+        for edge in folderEdges {
+            let from = try #require(Self.layers.firstIndex(of: edge.from))
+            let to = try #require(Self.layers.firstIndex(of: edge.to))
+            #expect(to < from, "\(edge.from) imports a target of \(edge.to)")
         }
     }
 
-    @Test func packageSettingsAgreeOnWhatIsACore() throws {
-        let package = try SourceTree.text("Package.swift")
-        let declaration = /target\(\s*"\w+",\s*"(\w+)",[^()]*?,\s*core(?:\)| \+)/
-        let cores = Set(package.matches(of: declaration).map { String($0.output.1) })
-        #expect(cores == Set(TargetRule.all.filter(\.value.isCore).keys))
+    @Test func architectureDiagramShowsTheImports() throws {
+        let edges = folderEdges
+        func reaches(_ from: String, _ to: String) -> Bool {
+            edges.contains { $0.from == from && ($0.to == to || reaches($0.to, to)) }
+        }
+        let direct = edges.filter { edge in
+            !edges.contains { $0.from == edge.from && reaches($0.to, edge.to) }
+        }
+        let arrows = try Repository.text("docs/ARCHITECTURE.md").matches(of: /(\w+) --> (\w+)/)
+            .map { Edge(from: String($0.output.1), to: String($0.output.2)) }
+            .filter { Self.layers.contains($0.from) && Self.layers.contains($0.to) }
+        #expect(Set(arrows) == direct)
+    }
+
+    @Test func targetsDeclareExactlyWhatTheyImport() {
+        let files = Dictionary(grouping: SourceTree.sources + SourceTree.tests, by: \.targetPath)
+        #expect(Set(files.keys) == Set(targets.map(\.path)))
+        for target in targets {
+            let own = files[target.path, default: []]
+            let imported = Set(own.flatMap(\.imports)).subtracting(Self.system)
+            #expect(imported == target.dependencies, "\(target.path)")
+        }
+    }
+
+    @Test func testsMirrorSources() {
+        let sources = Set(targets.map(\.path))
+        for path in sources where path.hasSuffix("Tests") && !path.hasPrefix("Tests/Project/") {
+            #expect(sources.contains("Sources" + path.dropFirst(5).dropLast(5)), "\(path)")
+        }
+    }
+
+    @Test func coresImportOnlyCores() {
+        let allowed = Self.pure.union(cores.map(\.target))
+        for file in cores {
+            let extra = file.imports.subtracting(allowed)
+                .subtracting(isStandIn(file) ? ["Synchronization"] : []).sorted()
+            #expect(extra == [], "\(file.path)")
+        }
     }
 
     @Test func coresAreSynchronous() {
@@ -41,7 +88,23 @@ import Testing
     private func isStandIn(_ file: SourceFile) -> Bool { file.name == "MemoryFileSystem.swift" }
 
     private var cores: [SourceFile] {
-        SourceTree.sources.filter { TargetRule.all[$0.target]?.isCore == true }
+        let paths = Set(targets.filter(\.isCore).map(\.path))
+        return SourceTree.sources.filter { paths.contains($0.targetPath) }
+    }
+
+    private struct Edge: Hashable {
+        let from: String
+        let to: String
+    }
+
+    /// The pairs of different folders in which the first imports a target of the second.
+    private var folderEdges: Set<Edge> {
+        let folders = Dictionary(SourceTree.sources.map { ($0.target, $0.layer) }) { $1 }
+        return Set(
+            SourceTree.sources.flatMap { file in
+                file.imports.compactMap { folders[$0] }.filter { $0 != file.layer }
+                    .map { Edge(from: file.layer, to: $0) }
+            })
     }
 }
 

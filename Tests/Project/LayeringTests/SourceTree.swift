@@ -3,18 +3,21 @@ import TestSupport
 
 /// One Swift file of the repository, as its text and as its code alone.
 struct SourceFile: Sendable {
-    /// Path from the repository's root, `Sources/Wire/KafkaWire/WireReader.swift`.
+    /// Path from the repository's root, `Sources/Base/KafkaWire/WireReader.swift`.
     let path: String
     let text: String
     /// The text with comments and the contents of string literals blanked out; lines stay.
     let code: String
+    /// The modules that the file imports.
+    let imports: Set<String>
 
     var name: String { String(path.split(separator: "/").last ?? "") }
-    /// The SwiftPM target: third component under `Sources`, second under `Tests`.
-    var target: String {
-        let parts = path.split(separator: "/")
-        return String(parts[2])
-    }
+    /// The folder below `Sources` or `Tests`.
+    var layer: String { String(path.split(separator: "/")[1]) }
+    /// The name of the SwiftPM target.
+    var target: String { String(path.split(separator: "/")[2]) }
+    /// The directory of the SwiftPM target.
+    var targetPath: String { path.split(separator: "/").prefix(3).joined(separator: "/") }
     /// Written by `protocolgen`: exempt from sizes and layout, not from layering.
     var isGenerated: Bool { path.contains("/Generated/") }
     var isTest: Bool { path.hasPrefix("Tests/") }
@@ -23,6 +26,7 @@ struct SourceFile: Sendable {
         self.path = path
         self.text = text
         code = CodeText.strip(text)
+        imports = Self.imports(in: code)
     }
 
     /// 1-based line numbers of the code lines in which the pattern matches, with the match.
@@ -38,15 +42,16 @@ struct SourceFile: Sendable {
         return found
     }
 
-    /// The modules that the file imports, without `public`, `@testable` or `struct` before them.
-    var imports: Set<String> {
-        let pattern =
-            #/
-            (?m)^\s*(?:@\w+(?:\([^)]*\))?\s+)*
-            (?:(?:public|package|internal|private)\s+)?
-            import\s+(?:(?:struct|enum|class|func|protocol)\s+)?(\w+)
-            /#
-        return Set(code.matches(of: pattern).map { String($0.output.1) })
+    /// Returns the module names of the import declarations, whatever their attributes and kinds.
+    private static func imports(in code: String) -> Set<String> {
+        let kinds: Set<Substring> = ["struct", "enum", "class", "func", "protocol", "typealias"]
+        let lines = code.utf8.split(separator: UInt8(ascii: "\n")).lazy.map(Substring.init)
+        return Set(
+            lines.compactMap { line in
+                let words = line.utf8.split(separator: UInt8(ascii: " ")).map(Substring.init)
+                return words.drop { $0 != "import" }.dropFirst().first { !kinds.contains($0) }
+                    .map { String($0.prefix { $0 != "." }) }
+            })
     }
 }
 
@@ -67,7 +72,9 @@ enum SourceTree {
         let names = FileManager.default.enumerator(atPath: root.appendingPathComponent(folder).path)
         var files: [SourceFile] = []
         while let name = names?.nextObject() as? String {
-            guard name.hasSuffix(".swift"), let text = try? text("\(folder)/\(name)") else {
+            guard name.hasSuffix(".swift"), !name.contains(".docc/"),
+                let text = try? text("\(folder)/\(name)")
+            else {
                 continue
             }
             files.append(SourceFile(path: "\(folder)/\(name)", text: text))
