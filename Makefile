@@ -11,58 +11,67 @@ VENV := .build/venv
 BUILD := LD_PRELOAD=libmimalloc.so.2 swift build
 # The C++ library's headers, precompiled: a third of the time for each of BoringSSL's 526 files.
 HEADERS := .build/headers
-CLANG := $(dir $(realpath $(shell PATH="$(PATH)" command -v swift)))clang
+SWIFT_BIN := $(dir $(realpath $(shell PATH="$(PATH)" command -v swift)))
+CLANG := $(SWIFT_BIN)clang
 precompiled = -Xcxx -include-pch -Xcxx $(CURDIR)/$(HEADERS)/O$1.pch
-# What a backtrace needs. To describe variables too, for a debugger, takes a tenth of a build.
+# Enough for backtraces. Describing variables for a debugger too would add a tenth to a build.
 LINES_ONLY := -Xswiftc -gline-tables-only -Xcc -gline-tables-only -Xcxx -gline-tables-only
-# A quarter of a debug build: the index serves to find tests only, and each batch imports all again.
-THRIFTY := -Xswiftc -index-ignore-system-modules -Xswiftc -index-ignore-clang-modules \
-    -Xcxx -index-ignore-system-symbols -Xswiftc -driver-batch-count -Xswiftc 1
-# A quarter less again, but after a change its whole module is compiled anew: for those who build once.
-ifdef ONCE
-THRIFTY += -Xswiftc -wmo -Xswiftc -no-emit-module-separately-wmo -Xswiftc -disable-batch-mode \
-    -Xswiftc -num-threads -Xswiftc 1
-endif
-# Debug builds have a folder of their own, so that they need not wait for the release.
-TESTS := .build/tests
-# One set of flags for all debug builds of `test` and `verify`, so that nothing is built twice.
-STRICT := --scratch-path $(TESTS) -Xswiftc -warnings-as-errors \
-    --explicit-target-dependency-import-check error $(LINES_ONLY) $(THRIFTY) $(call precompiled,0)
-DEBUG_BUILD := CC=$(CURDIR)/scripts/debug-clang CLANG=$(CLANG) $(BUILD) $(STRICT)
-# With Swift's libraries inside: the binary runs where there is no Swift, starts in half the time and needs less memory.
-# Debug builds and fuzzing look for overlapping accesses, releases do not (ADR 17).
-RELEASE = -c release --static-swift-stdlib -Xswiftc -enforce-exclusivity=unchecked $(LINES_ONLY) $(LAYOUT) \
-    $(call precompiled,2)
-# What nothing calls is left out, and what a node runs stands together (ADR 24).
+# SwiftPM needs its index only to discover tests.
+SMALL_INDEX := -Xswiftc -index-ignore-system-modules -Xswiftc -index-ignore-clang-modules
+
+# Debug builds serve the edit-and-test loop. They have their own directory, so they can run beside a release build.
+DEBUG := .build/tests
+DEBUG_FLAGS := --scratch-path $(DEBUG) -Xswiftc -warnings-as-errors $(LINES_ONLY) $(SMALL_INDEX) \
+    -Xcxx -index-ignore-system-symbols -Xswiftc -driver-batch-count -Xswiftc 1 $(call precompiled,0)
+DEBUG_BUILD := MARTLET_TEST_TARGETS=$$(grep -svx all $(DEBUG)/selection) \
+    CC=$(CURDIR)/scripts/debug-clang CLANG=$(CLANG) $(BUILD) $(DEBUG_FLAGS)
+
+# One release build serves the binary and all tests (ADR 31). SwiftPM looks for the toolchain's libraries
+# beside the compiler, and rebuilds everything when the compiler's path changes.
+WRAPPER := .build/toolchain-$(firstword $(shell cksum scripts/release-swiftc))/bin/swiftc
+# The linker drops unused functions and places those that a node runs together (ADR 24).
 LAYOUT := -Xswiftc -Xfrontend -Xswiftc -function-sections -Xswiftc -use-ld=lld -Xlinker --no-export-dynamic \
     -Xlinker --symbol-ordering-file=$(CURDIR)/packaging/link-order.txt -Xlinker --no-warn-symbol-ordering
+# Debug builds and fuzzing check for overlapping accesses; release builds do not (ADR 17).
+RELEASE_BUILD := SWIFT_EXEC=$(CURDIR)/$(WRAPPER) SWIFT_EXEC_MANIFEST=$(SWIFT_BIN)swiftc SWIFTC=$(SWIFT_BIN)swiftc \
+    $(BUILD) -c release -Xswiftc -enforce-exclusivity=unchecked $(LINES_ONLY) $(SMALL_INDEX) $(LAYOUT) \
+    $(call precompiled,2)
+UNIT_TESTS := $(if $(TARGET),$(DEBUG)/debug,.build/release)/martletPackageTests.xctest --testing-library swift-testing
+# The examples that client tests run.
+PROGRAMS := exactly-once-copy record-pipe word-count order-totals
+
 SWIFT_SOURCES = $(shell git ls-files 'Package.swift' 'Sources/*.swift' 'Tests/*.swift' \
-    'Examples/*.swift' | grep -v /Generated/)
+    'Examples/*.swift' 'bench/*.swift' | grep -v /Generated/)
 MINUTES ?= 3
 # `simulate-seeds` runs so many times as many.
 TIMES ?= 1
 JOBS ?= $(shell nproc)
-# Tests with nodes of their own, which run by themselves: beside thousands that compute, they would time out.
+# Tests that start nodes run by themselves: beside thousands of CPU-bound tests they would time out.
 WITH_NODES := ^(Martlet[A-Za-z]*|martlet|RegistryService|SharedFetching)Tests[.]
-# Those of tools block their threads: behind hundreds of them, the others would time out, too.
+# Tests of tools block their threads, so the number that run at once is limited.
 FEW_AT_A_TIME := SWT_EXPERIMENTAL_MAXIMUM_PARALLELIZATION_WIDTH=8
-# To find out that nothing is to be built takes SwiftPM up to half a minute.
-BUILT := --assume-old=build --assume-old=build-tests
-# Three at a time: they mostly wait, for timeouts that clients and brokers have.
-CLIENT_TESTS ?= -m "not slow" -n 3 --dist worksteal
+# Spares a sub-make the time that SwiftPM takes to find that nothing needs building.
+BUILT := --assume-old=build --assume-old=build-tests --assume-old=programs
+# Client tests mostly wait, so more of them run at once than there are cores.
+CLIENT_TESTS ?= -n 8 --dist loadgroup
+PYTEST := $(VENV)/bin/python -m pytest $(if $(findstring tests-clients/,$(CLIENT_TESTS)),,tests-clients)
+# The suites of client tests that need another server or a browser.
+SUITES := postgres activemq rabbitmq mosquitto kerberos prometheus browser
+LIBRARIES := libsnappy-dev liblz4-dev libzstd-dev zlib1g-dev openssl libmimalloc2.0
 
 .DEFAULT_GOAL := build
 MAKEFLAGS += --no-print-directory
-.PHONY: build start cluster test test-swift test-clients verify format lint generate \
-    check-generated check-docs check-released bench link-order chaos coverage docs simulate simulate-seeds \
-    planted marks power-cuts fuzz fuzz-smoke soak install package package-test clean libraries \
-    all-libraries clients programs build-tests tests-meanwhile seeds-meanwhile
+.PHONY: build start cluster test test-swift test-debug test-clients $(SUITES:%=test-%) verify format lint \
+    generate check-generated check-docs check-released bench link-order chaos coverage docs screenshots \
+    simulate simulate-seeds planted marks power-cuts fuzz fuzz-smoke soak install package package-test clean \
+    libraries all-libraries clients servers programs build-tests test-planted test-suites build-in-background \
+    checks-in-background build-debug-tests debug
 
 ## build: the release binary at .build/release/martlet
 build: libraries
-	@test -x $(BINARY) || echo "Building Martlet for release. A first build also builds its" \
-	    "libraries: about twenty minutes on two cores. Later ones take seconds."
-	$(BUILD) $(RELEASE) --product martlet
+	@test -x $(BINARY) || echo "Building Martlet for release. The first build includes its" \
+	    "dependencies and takes about twenty minutes on two cores."
+	$(RELEASE_BUILD) --product martlet
 
 ## start: a node on localhost:9092 with its data under ./data
 start: build
@@ -72,90 +81,116 @@ start: build
 cluster: build
 	exec scripts/cluster
 
-## test: real clients against a release server, then unit tests
-test: all-libraries
-	$(MAKE) -j test-clients tests-meanwhile $(MEANWHILE)
+## test: real clients against the release binary, and the unit tests; installs only libraries and clients
+test:
+	@scripts/install-clients --plan $(LIBRARIES) liblmdb-dev
+	$(MAKE) all-libraries
+	$(MAKE) -j $(if $(VERIFYING),--assume-old=build) programs clients
+	$(MAKE) -j --assume-old=programs test-clients build-in-background
 	$(MAKE) $(BUILT) test-swift
+	@test -n "$(VERIFYING)" || echo "Not run, because they need another server or a browser:" \
+	    "$(SUITES:%=make test-%;) make verify runs them all."
 
-# The release is often built on one core, and clients mostly wait. These get what they leave.
-tests-meanwhile:
-	@mkdir -p .build
+# Client tests mostly wait, so CPU-bound work runs beside them at idle priority.
+build-in-background:
 	chrt --idle 0 $(MAKE) build-tests >.build/tests.log 2>&1 || { tail -n 100 .build/tests.log; exit 1; }
 
-seeds-meanwhile: programs
-	chrt --idle 0 $(MAKE) simulate-seeds
+checks-in-background:
+	chrt --idle 0 $(MAKE) $(BUILT) check-generated check-docs check-released simulate-seeds test-planted
 
 build-tests: all-libraries
-	@test -d $(TESTS) || echo "Building the tests: about a quarter of an hour on two cores, the first time."
-	$(DEBUG_BUILD) --build-tests
+	$(RELEASE_BUILD) --build-tests
 
-## test-swift: unit tests; TARGET=LogStorage builds and runs only that module's, FILTER= selects by name
-ifdef TARGET
-# SwiftPM does not notice that the variable changed the manifest, so it must plan the build again.
-test-swift: export MARTLET_TEST_TARGETS = $(TARGET)
-test-swift: all-libraries
-	$(DEBUG_BUILD) --disable-build-manifest-caching --product martletPackageTests
-	$(FEW_AT_A_TIME) swift test --skip-build $(STRICT) $(if $(FILTER),--filter '$(FILTER)'); \
-	    status=$$?; rm -f $(TESTS)/debug.yaml; exit $$status
+## test-swift: unit tests; FILTER= selects by name; TARGET=LogStorage builds only that module's, in a debug build
+test-swift: $(if $(TARGET),build-debug-tests,build-tests)
+ifneq ($(FILTER)$(filter-out all,$(TARGET)),)
+	$(FEW_AT_A_TIME) $(UNIT_TESTS) $(if $(FILTER),--filter '$(FILTER)')
 else
-test-swift: build-tests
-ifdef FILTER
-	swift test --skip-build $(STRICT) --filter '$(FILTER)'
-else
-	swift test --skip-build $(STRICT) --skip '$(WITH_NODES)'
-	$(FEW_AT_A_TIME) swift test --skip-build $(STRICT) --filter '$(WITH_NODES)'
-endif
+	$(UNIT_TESTS) --skip '$(WITH_NODES)'
+	$(FEW_AT_A_TIME) $(UNIT_TESTS) --filter '$(WITH_NODES)'
 endif
 
-test-clients: programs clients
-	$(VENV)/bin/python -m pytest tests-clients $(CLIENT_TESTS)
+# SwiftPM does not notice that the variable changes the manifest, so a new selection discards its build plan.
+build-debug-tests: all-libraries
+	@grep -qsx '$(TARGET)' $(DEBUG)/selection \
+	    || { mkdir -p $(DEBUG); rm -f $(DEBUG)/debug.yaml; echo '$(TARGET)' >$(DEBUG)/selection; }
+	$(DEBUG_BUILD) --product martletPackageTests
 
-# What client tests run besides the server.
+## test-debug: all unit tests in a debug build, which adds assertions and checks for overlapping accesses
+test-debug:
+	$(MAKE) test-swift TARGET=all
+
+# The tests of the simulator itself need planted bugs and marks, which release builds omit (ADR 9).
+test-planted:
+	$(MAKE) test-swift TARGET=LogStorage,BrokerCore,ClusterSimulator FILTER='Planted|MarkTests'
+
+## debug: an unoptimized binary at .build/tests/debug/martlet; MARTLET=that path runs client tests against it
+debug: all-libraries
+	for product in martlet $(PROGRAMS); do $(DEBUG_BUILD) --product $$product || exit 1; done
+
+## test-clients: the client tests that need no other server; CLIENT_TESTS= replaces pytest's options
+test-clients: $(if $(MARTLET),,programs) clients
+	$(PYTEST) -m "core and not slow" $(CLIENT_TESTS)
+
+## test-postgres, test-activemq, test-rabbitmq, test-mosquitto, test-kerberos, test-prometheus, test-browser
+$(SUITES:%=test-%): test-%: $(if $(MARTLET),,programs) clients
+	$(PYTEST) -m "$* and not slow" $(CLIENT_TESTS)
+
+test-suites: programs clients servers
+	$(PYTEST) -m "not core and not slow" $(CLIENT_TESTS)
+
 programs: build
-	for example in exactly-once-copy record-pipe word-count; do \
-	    $(BUILD) $(RELEASE) --product $$example || exit 1; done
+	for product in $(PROGRAMS); do $(RELEASE_BUILD) --product $$product || exit 1; done
 
 ## verify: everything that must hold before a change lands
-verify: MEANWHILE = seeds-meanwhile
-verify: lint test
-	$(MAKE) -j $(BUILT) check-generated check-docs check-released
+verify: export STRICT = 1
+verify: lint
+	$(MAKE) all-libraries
+	$(MAKE) -j build clients servers
+	$(MAKE) test VERIFYING=1
+	$(MAKE) -j $(BUILT) test-suites checks-in-background
 
 ## format: rewrite the sources as `swift format` wants them
 format:
 	swift format --in-place --parallel $(SWIFT_SOURCES)
 
-## lint: fail on any source that `swift format` would complain about
+## lint: `swift format` for Swift; linters and type checkers for Python, shell and JavaScript
 lint:
 	swift format lint --strict --parallel $(SWIFT_SOURCES)
+	scripts/lint
 
 ## generate: write the Swift of every message in Schemas/, and the tables of docs/
 generate: all-libraries
 	$(DEBUG_BUILD) --product protocolgen
-	$(TESTS)/debug/protocolgen
-	$(DEBUG_BUILD) --build-tests
-	REWRITE=1 swift test --skip-build $(STRICT) --filter ManualTests
+	$(DEBUG)/debug/protocolgen
+	REWRITE=1 $(MAKE) test-swift TARGET=RecordDecoding,martlet FILTER='RecordSchemasTests|ManualTests'
 
-# The tables of docs/ are among what `test-swift` checks (ManualTests).
+# The tables of docs/ are checked by a unit test (ManualTests).
 check-generated: build-tests
-	$(TESTS)/debug/protocolgen --check
+	.build/release/protocolgen --check
 
-# Seconds, since the modules are built: links of the client's reference and articles lead somewhere.
+# DocC's links resolve, and the Swift examples of the manual compile.
 check-docs: build-tests
 	scripts/docs
+	scripts/check-snippets .build/release
 
-# What releases have promised: data, flags, config keys and API, where the kit that tries them is at hand.
-check-released: build build-tests
-	@! test -x ../shared/released/check || BUILD=$(TESTS) ../shared/released/check
+## check-released: stored data, flags, routes and API of earlier releases; needs ../shared/released
+check-released: build-tests
+	@if test -x ../shared/released/check; then \
+	    BUILD=.build BINARY=$(BINARY) ../shared/released/check data cli http api; \
+	else echo "Skipped: the checks of earlier releases, because ../shared/released is missing."; fi
 
 ## bench: measure and print a Markdown table (docs/reference/performance.md)
-bench: build all-libraries clients
-	for product in client-load streams-load; do \
-	    $(BUILD) $(RELEASE) --product $$product || exit 1; done
-	scripts/install-packages gcc libc6-dev librdkafka-dev wrk
-	$(BUILD) $(RELEASE) --product imagescale
+bench: programs all-libraries clients
+	for product in client-load streams-load imagescale; do $(RELEASE_BUILD) --product $$product || exit 1; done
+	scripts/install-packages gcc libc6-dev librdkafka-dev wrk valgrind
 	$(VENV)/bin/python bench/bench.py
+ifndef ONLY
+	$(VENV)/bin/python bench/instructions.py
+	$(PYTEST) -s -m timing
+endif
 
-## link-order: find out anew which functions a node runs, and link them together (ADR 24)
+## link-order: profile which functions a node runs, and link them together (ADR 24)
 link-order: build clients
 	scripts/install-packages valgrind
 	$(VENV)/bin/python scripts/link-order
@@ -164,19 +199,17 @@ link-order: build clients
 
 ## simulate: clusters under faults by seed, for so many minutes
 simulate: libraries
-	$(BUILD) $(RELEASE) --product simulate
+	$(RELEASE_BUILD) --product simulate
 	.build/release/simulate --jobs $(JOBS) --minutes $(MINUTES)
 
 ## planted: which planted bugs the simulator finds, and after how many seeds (docs/internals/testing.md)
 planted: libraries
-	$(BUILD) $(RELEASE) --product simulate -Xswiftc -DPLANTED_BUGS \
-	    --scratch-path .build/planted
+	$(RELEASE_BUILD) --product simulate -Xswiftc -DPLANTED_BUGS --scratch-path .build/planted
 	.build/planted/release/simulate --planted all --seeds 1...1000 --times 3 --minutes 5
 
 ## marks: which rare paths the simulator takes; fails when one is not taken (docs/internals/testing.md)
 marks: libraries
-	$(BUILD) $(RELEASE) --product simulate -Xswiftc -DPLANTED_BUGS \
-	    --scratch-path .build/planted
+	$(RELEASE_BUILD) --product simulate -Xswiftc -DPLANTED_BUGS --scratch-path .build/planted
 	.build/planted/release/simulate --marks --operators --jobs $(JOBS) \
 	    --seeds 1...$(or $(SEEDS),2000)
 
@@ -185,12 +218,11 @@ coverage: all-libraries
 	scripts/coverage
 
 ## power-cuts: every power cut at every call to the file system of scripted logs (docs/internals/testing.md)
-power-cuts: build-tests
-	POWER_CUTS=$(or $(CUTS),256) swift test --skip-build $(STRICT) --filter Crash
+power-cuts:
+	POWER_CUTS=$(or $(CUTS),256) $(MAKE) test-swift FILTER=Crash
 
 # The same seeds each time, so that a change is judged by itself; `make simulate` draws new ones.
-simulate-seeds: libraries
-	$(BUILD) $(RELEASE) --product simulate
+simulate-seeds: build-tests
 	$(call seeds,200,--short)
 	$(call seeds,80,--operators --short)
 	$(call seeds,25,--operators)
@@ -211,11 +243,10 @@ fuzz-smoke: libraries
 	scripts/fuzz --runs 20000
 
 ## soak: what takes too long for every change: nodes killed while they compact, and while applications and connectors run; wild requests
-soak: build clients fuzz-smoke .build/seaweedfs
+soak: programs clients test-debug fuzz-smoke .build/seaweedfs
 	for seed in 1 2 3 4 5 6; do SEED=$$seed ROUNDS=$(or $(ROUNDS),50) $(VENV)/bin/python -m pytest -s \
 	    tests-clients/test_compaction_kill.py || exit 1; done
 	KILLS=60 $(VENV)/bin/python -m pytest tests-clients/test_add_ons.py
-	$(BUILD) $(RELEASE) --product word-count
 	$(MAKE) simulate-seeds TIMES=5
 	.build/release/simulate --streams --jobs $(JOBS) --seeds 1...20000
 	RECORDS=1000000 KILLS=50 NODE_KILLS=20 $(VENV)/bin/python -m pytest -s -m slow \
@@ -224,14 +255,17 @@ soak: build clients fuzz-smoke .build/seaweedfs
 	    tests-clients/test_{connector_soak,jms_amqp,connect_distributed,odd_text,frames}.py
 
 ## chaos: a cluster of real nodes under faults and load; SEED=, ROUNDS=, NODES=, LONGEST_PAUSE=, TLS=1
-chaos: build clients
-	$(BUILD) $(RELEASE) --product record-pipe
+chaos: programs clients
 	ROUNDS=$(or $(ROUNDS),200) $(VENV)/bin/python -m pytest -s -m slow tests-clients/test_chaos.py
 
 ## docs: the references and articles of the client and of streams, by DocC, at .build/docs*
 docs: libraries
-	$(DEBUG_BUILD) --target MartletStreams
+	$(RELEASE_BUILD) --target MartletStreams
 	scripts/docs
+
+## screenshots: the console's pictures in docs/images
+screenshots: build clients
+	$(VENV)/bin/python scripts/screenshots
 
 ## install: the binary and its kafka-* links under PREFIX
 install: build
@@ -251,8 +285,12 @@ package-test:
 clean:
 	rm -rf .build
 
-libraries: $(HEADERS)/O0.pch $(HEADERS)/O2.pch
-	@scripts/install-packages libsnappy-dev liblz4-dev libzstd-dev zlib1g-dev openssl libmimalloc2.0
+libraries: $(HEADERS)/O0.pch $(HEADERS)/O2.pch $(WRAPPER)
+	@scripts/install-packages $(LIBRARIES)
+
+$(WRAPPER):
+	@install -D scripts/release-swiftc $@
+	@ln -sfn $(SWIFT_BIN)../lib $(@D)/../lib
 
 # With the flags of SwiftPM that change the language; made anew for other headers or another compiler.
 $(HEADERS)/O%.pch: packaging/precompiled.h $(CLANG)
@@ -266,6 +304,9 @@ all-libraries: libraries
 
 clients:
 	@scripts/install-clients
+
+servers:
+	@scripts/install-servers
 
 # Debian has none.
 .build/seaweedfs:
