@@ -135,24 +135,19 @@ let swiftTargets: [Target] = [
     shell(
         "Gateway/MartletConsole",
         [
-            "AsyncHTTPClient", "CConsolePage", "ConnectCore", "ConnectWorkerCore", "Hummingbird",
-            "KafkaConfig", "KafkaText", "KafkaWire", "Logging", "MartletClient", "NIOCore",
-            "NIOHTTP1", "Rebalancing", "SharedFetching",
+            "CConsolePage", "Hummingbird", "KafkaConfig", "KafkaText", "KafkaWire", "Logging",
+            "MartletClient", "NIOCore", "RESTCore", "Rebalancing", "SharedFetching", "SimpleHTTP",
         ]),
     shell(
         "Gateway/MartletGateway",
         [
-            "ClientCore", "ConnectCore", "HTTPServer", "Hummingbird", "KafkaProtocol",
-            "KafkaSecurity", "KafkaText", "KafkaWire", "Logging", "MartletClient", "MartletConsole",
-            "NIOCore", "RESTCore", "RegistryService", "SchemaLanguages", "SchemaRegistry",
-            "SharedFetching",
+            "ClientCore", "HTTPServer", "Hummingbird", "KafkaProtocol", "KafkaSecurity",
+            "KafkaText", "KafkaWire", "Logging", "MartletClient", "MartletConsole", "NIOCore",
+            "RESTCore", "RegistryService", "SchemaLanguages", "SchemaRegistry", "SharedFetching",
         ]),
     core(
         "Gateway/RESTCore",
-        [
-            "ClientCore", "ConnectCore", "KafkaProtocol", "KafkaRecords", "KafkaSecurity",
-            "KafkaText", "KafkaWire",
-        ]),
+        ["ClientCore", "KafkaProtocol", "KafkaRecords", "KafkaSecurity", "KafkaText", "KafkaWire"]),
     shell(
         "Gateway/RegistryService",
         [
@@ -366,19 +361,13 @@ let testTargets: [Target] = [
     tests("Connectors/S3Connector", ["MartletConnect", "Parquet", "S3Connector"]),
     tests(
         "Gateway/MartletConsole",
-        [
-            "ConnectCore", "ConnectWorkerCore", "HTTPServer", "Logging", "MartletClient",
-            "MartletConsole", "MartletTesting",
-        ]),
+        ["HTTPServer", "KafkaText", "Logging", "MartletClient", "MartletConsole", "MartletTesting"]),
     tests(
         "Gateway/MartletGateway",
-        ["ConnectCore", "Hummingbird", "Logging", "MartletGateway", "MartletTesting", "RESTCore"]),
+        ["Hummingbird", "KafkaText", "Logging", "MartletGateway", "MartletTesting", "RESTCore"]),
     tests(
         "Gateway/RESTCore",
-        [
-            "ClientCore", "ConnectCore", "KafkaProtocol", "KafkaRecords", "KafkaText", "KafkaWire",
-            "RESTCore",
-        ]),
+        ["ClientCore", "KafkaProtocol", "KafkaRecords", "KafkaText", "KafkaWire", "RESTCore"]),
     tests(
         "Gateway/RegistryService",
         ["HTTPServer", "Logging", "MartletClient", "MartletTesting", "RegistryService"]),

@@ -489,7 +489,7 @@ def test_a_renewed_certificate_is_used_at_once(server, tmp_path):
 
 
 @pytest.mark.parametrize("flags,words", [
-    (["--listener", "https://localhost:1"], "needs a certificate"), (["--listener", "x"], "give http://HOST:PORT"),
+    (["--listener", "https://localhost:1"], "needs a certificate"), (["--listener", "x"], "expected http://HOST:PORT"),
     (["--listener", "http://192.0.2.1:80"], "cannot listen on"), (["--port", "1"], "--port"),
 ])
 def test_mistakes_are_told(flags, words):

@@ -1,4 +1,4 @@
-import ConnectCore
+import KafkaText
 import MartletClient
 
 /// The reason why a request was rejected, and a suggested remedy.
@@ -65,7 +65,7 @@ struct ConsoleError: Error {
         }
     }
 
-    var body: ConnectValue {
-        .map(["error": .string(message), "remedy": remedy.map { .string($0) } ?? .null])
+    var body: JSONValue {
+        .object(["error": .string(message), "remedy": remedy.map { .string($0) } ?? .null])
     }
 }

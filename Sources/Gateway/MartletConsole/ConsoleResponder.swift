@@ -1,5 +1,4 @@
-import ConnectCore
-import ConnectWorkerCore
+import KafkaText
 import Hummingbird
 import Logging
 import MartletClient
@@ -133,10 +132,10 @@ package final class ConsoleResponder: HTTPResponder {
 
 extension Response {
     /// Creates a JSON response.
-    init(_ value: ConnectValue, status: Int = 200) {
+    init(_ value: JSONValue, status: Int = 200) {
         self.init(
             status: .init(code: status),
             headers: [.contentType: "application/json", .cacheControl: "no-store"],
-            body: .init(byteBuffer: ByteBuffer(bytes: PlainJSON.bytes(value))))
+            body: .init(byteBuffer: ByteBuffer(bytes: value.bytes)))
     }
 }

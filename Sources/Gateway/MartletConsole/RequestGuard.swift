@@ -1,4 +1,5 @@
 import Hummingbird
+import KafkaText
 
 /// The name of a header, whose type Hummingbird does not export by name.
 typealias HeaderName = HTTPFields.Element.Name
@@ -32,11 +33,7 @@ struct RequestGuard: Sendable {
 
     init(hosts: Set<String>? = nil) {
         self.hosts = hosts
-        var random = SystemRandomNumberGenerator()
-        token = (0..<2).map { _ in
-            let half = String(random.next() as UInt64, radix: 16)
-            return String(repeating: "0", count: 16 - half.count) + half
-        }.joined()
+        token = Hex.encode((0..<16).map { _ in UInt8.random(in: .min ... .max) })
     }
 
     /// - Parameter authority: the `host:port` that the browser requested.

@@ -1,7 +1,6 @@
-import ConnectCore
+import KafkaText
 import Foundation
 import Hummingbird
-import KafkaText
 import NIOCore
 import RESTCore
 
@@ -9,7 +8,7 @@ import RESTCore
 struct Answer: Sendable {
     enum Body: Sendable {
         case none
-        case value(ConnectValue)
+        case value(JSONValue)
         case bytes([UInt8])
         case stream(ResponseBody)
     }
@@ -27,7 +26,7 @@ struct Answer: Sendable {
         self.contentType = contentType
     }
 
-    init(_ value: ConnectValue, status: Int = 200) {
+    init(_ value: JSONValue, status: Int = 200) {
         self.init(status: status, body: .value(value))
     }
 
@@ -39,7 +38,7 @@ struct Answer: Sendable {
         switch body {
         case .none: return Response(status: .init(code: status))
         case .value(let value):
-            content = ResponseBody(byteBuffer: ByteBuffer(bytes: PlainJSON.bytes(value)))
+            content = ResponseBody(byteBuffer: ByteBuffer(bytes: value.bytes))
         case .bytes(let bytes): content = ResponseBody(byteBuffer: ByteBuffer(bytes: bytes))
         case .stream(let stream): content = stream
         }

@@ -1,3 +1,4 @@
+import KafkaText
 import ClientCore
 import HTTPServer
 public import Logging
@@ -13,7 +14,7 @@ public final class Gateway: Sendable {
     let listener: HTTPListener
     let api: RESTService
     private let parts: [GatewayPart]
-    private let address: HTTPAddress
+    private let address: HTTPListenerAddress
 
     /// Binds the address of `settings` and starts serving.
     ///
@@ -60,14 +61,14 @@ public final class Gateway: Sendable {
     ///
     /// - Parameter fallsBack: whether to use a free port if that of `address` is in use.
     package static func bind(
-        _ address: HTTPAddress, fallsBack: Bool = false
+        _ address: HTTPListenerAddress, fallsBack: Bool = false
     ) throws(GatewayFailure) -> BoundSocket {
         do {
             let socket = try BoundSocket(host: address.host, port: address.port)
             try socket.listen()
             return socket
         } catch {
-            if fallsBack { return try bind(HTTPAddress(host: address.host, port: 0)) }
+            if fallsBack { return try bind(HTTPListenerAddress(host: address.host, port: 0)) }
             throw GatewayFailure(
                 reason: "The gateway cannot listen on \(address.url): \(error.reason). Set another "
                     + "port.")

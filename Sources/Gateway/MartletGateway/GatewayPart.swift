@@ -88,7 +88,7 @@ final class GatewayPart: Sendable {
             try ConsoleResponder(
                 try access.network(for: login), connect: settings.connect,
                 schemas: schemaSource(for: login, api),
-                hosts: settings.address.isLocal ? [] : nil,
+                hosts: settings.address.address.isLoopback ? [] : nil,
                 isAuthenticated: { await isStillValid(login, api.users) }, logger: access.log)
         }
     }

@@ -1,3 +1,4 @@
+import KafkaText
 import Hummingbird
 import Logging
 import MartletConsole
@@ -12,7 +13,8 @@ final class GatewayResponder: HTTPResponder {
     private let log: Logger
 
     init(_ settings: GatewaySettings, _ parts: [GatewayPart], _ api: RESTService, _ log: Logger) {
-        rules = OriginRules(allowed: settings.allowedOrigins, isLocal: settings.address.isLocal)
+        rules = OriginRules(
+            allowed: settings.allowedOrigins, isLocal: settings.address.address.isLoopback)
         self.parts = parts
         self.api = api
         self.log = log

@@ -1,10 +1,10 @@
+public import KafkaText
 @_exported public import class HTTPServer.ListenerTLS
-public import RESTCore
 
 /// The configuration of a gateway.
 public struct GatewaySettings: Sendable {
     /// The address to listen on.
-    public var address: HTTPAddress
+    public var address: HTTPListenerAddress
     /// The TLS configuration, required for an https address.
     public var tls: ListenerTLS?
     /// Kafka client properties, such as `bootstrap.servers` and `security.protocol`.
@@ -20,7 +20,7 @@ public struct GatewaySettings: Sendable {
     /// The maximum size in bytes of a body, or of one record in a streamed body.
     public var bodyLimit = 16 << 20
 
-    public init(_ address: HTTPAddress, properties: [String: String]) {
+    public init(_ address: HTTPListenerAddress, properties: [String: String]) {
         self.address = address
         self.properties = properties
     }

@@ -1,4 +1,4 @@
-import ConnectCore
+import KafkaText
 import MartletTesting
 import Testing
 
@@ -7,10 +7,10 @@ import Testing
 @Suite(.martlet, .serialized) struct ClusterAPITests {
     @Test func brokersAreShownWithTheirDisks() async throws {
         try await ConsolePage.with { page in
-            try await page.post("topics", ["name": "birds", "partitions": .number(3)])
+            try await page.post("topics", ["name": "birds", "partitions": .integer(3)])
             let broker = try #require(try await page.get("brokers").rows.first)
             #expect(broker["leaders"]?.integer == 3)
-            let disk = try #require(broker["disks"]?.array?.first?.map)
+            let disk = try #require(broker["disks"]?.array?.first?.object)
             #expect(try #require(disk["total"]?.integer) > 0)
             #expect(try await page.get("quorum").rows.first?["role"]?.string == "leader")
             #expect(try await page.get("reassignments").json["total"]?.integer == 0)
@@ -22,7 +22,7 @@ import Testing
 
     @Test func usersGetPasswordsAndLoseThem() async throws {
         try await ConsolePage.with { page in
-            let alice: ConnectMap = [
+            let alice: JSONObject = [
                 "name": "alice", "password": "secret", "mechanism": "SCRAM-SHA-256",
             ]
             try await page.post("users", alice)

@@ -1,5 +1,4 @@
-import ConnectCore
-import ConnectWorkerCore
+import KafkaText
 import Foundation
 import FoundationNetworking
 import HTTPServer
@@ -18,8 +17,8 @@ final class ConsolePage: Sendable {
         let text: String
 
         /// The body's fields.
-        var json: ConnectMap { PlainJSON.value(Array(text.utf8))?.map ?? [:] }
-        var rows: [ConnectMap] { json["rows"]?.array?.compactMap(\.map) ?? [] }
+        var json: JSONObject { (try? JSONValue(parsing: text))?.object ?? [:] }
+        var rows: [JSONObject] { json["rows"]?.array?.compactMap(\.object) ?? [] }
     }
 
     let console: ConsoleResponder
@@ -59,13 +58,13 @@ final class ConsolePage: Sendable {
     /// - Parameter headers: Headers in addition to those that the page sends. A `nil` value omits
     ///   one.
     func send(
-        _ method: String, _ path: String, _ body: ConnectMap? = nil,
+        _ method: String, _ path: String, _ body: JSONObject? = nil,
         headers: [String: String?] = [:]
     ) async throws -> Answer {
         var request = URLRequest(url: try #require(URL(string: origin + path)))
         request.httpMethod = method
         if method != "GET" {
-            request.httpBody = Data(PlainJSON.bytes(.map(body ?? [:])))
+            request.httpBody = Data(JSONValue.object(body ?? [:]).bytes)
             request.setValue(origin, forHTTPHeaderField: "Origin")
             request.setValue(token, forHTTPHeaderField: "X-Martlet-Token")
         }
@@ -79,7 +78,7 @@ final class ConsolePage: Sendable {
 
     /// Sends a POST request and expects success.
     @discardableResult
-    func post(_ path: String, _ body: ConnectMap) async throws -> ConnectMap {
+    func post(_ path: String, _ body: JSONObject) async throws -> JSONObject {
         let answer = try await send("POST", "/console/api/\(path)", body)
         #expect(answer.status == 200, "\(path): \(answer.text)")
         return answer.json

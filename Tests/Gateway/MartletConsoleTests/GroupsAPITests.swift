@@ -1,4 +1,4 @@
-import ConnectCore
+import KafkaText
 import MartletClient
 import MartletTesting
 import Testing
@@ -8,10 +8,10 @@ import Testing
 @Suite(.martlet, .serialized) struct GroupsAPITests {
     /// A topic of two partitions, with ten records in the first, of which a group has read four.
     private func read(_ page: ConsolePage) async throws {
-        try await page.post("topics", ["name": "birds", "partitions": .number(2)])
+        try await page.post("topics", ["name": "birds", "partitions": .integer(2)])
         for _ in 0..<10 {
             try await page.post(
-                "topics/birds/records", ["value": .map(["text": "v"]), "partition": .number(0)])
+                "topics/birds/records", ["value": .object(["text": "v"]), "partition": .integer(0)])
         }
         let admin = try Admin(bootstrap: try #require(Martlet.current).bootstrap)
         let first = TopicPartition(topic: "birds", partition: 0)
@@ -26,31 +26,31 @@ import Testing
             try await read(page)
             let group = try #require(try await page.get("groups?search=watch").rows.first)
             #expect(group["id"]?.string == "watchers/1")
-            #expect(group["lag"]?.integer == 6)
+            #expect(group["lag"]?.int64 == 6)
             var offsets = try await page.get("groups/watchers%2F1/offsets?sort=lag&order=desc")
             // Ages are looked up in the background and appear within a few seconds.
-            while offsets.rows.first?["age"]?.integer == nil {
+            while offsets.rows.first?["age"]?.int64 == nil {
                 offsets = try await page.get("groups/watchers%2F1/offsets?sort=lag&order=desc")
             }
-            #expect(offsets.json["lag"]?.integer == 6)
+            #expect(offsets.json["lag"]?.int64 == 6)
             let row = try #require(offsets.rows.first)
-            #expect(row["committed"]?.integer == 4)
-            #expect(try #require(row["age"]?.integer) >= 0)
+            #expect(row["committed"]?.int64 == 4)
+            #expect(try #require(row["age"]?.int64) >= 0)
         }
     }
 
     @Test(
         arguments: [
             (["to": "earliest"], [0]), (["to": "latest"], [10]),
-            (["to": "shift", "at": .number(-3)], [1]),
-            (["to": "offset", "at": .number(99), "topic": "birds"], [10, 0]),
-            (["to": "time", "at": .number(0), "topic": "birds", "partition": .number(0)], [0]),
-        ] as [(ConnectMap, [Int64])])
-    func offsetsAreSetAsThePlanSaid(_ plan: ConnectMap, _ offsets: [Int64]) async throws {
+            (["to": "shift", "at": .integer(-3)], [1]),
+            (["to": "offset", "at": .integer(99), "topic": "birds"], [10, 0]),
+            (["to": "time", "at": .integer(0), "topic": "birds", "partition": .integer(0)], [0]),
+        ] as [(JSONObject, [Int64])])
+    func offsetsAreSetAsThePlanSaid(_ plan: JSONObject, _ offsets: [Int64]) async throws {
         try await ConsolePage.with { page in
             try await read(page)
             let rows = try await page.post("groups/watchers%2F1/plan", plan)["rows"]
-            let planned = rows?.array?.compactMap { $0.map?["offset"]?.integer }
+            let planned = rows?.array?.compactMap { $0.object?["offset"]?.int64 }
             #expect(planned == offsets)
             #expect(try await committed(page) == [4])
             try await page.post("groups/watchers%2F1/offsets", ["offsets": rows ?? .null])
@@ -60,7 +60,7 @@ import Testing
 
     private func committed(_ page: ConsolePage) async throws -> [Int64] {
         try await page.get("groups/watchers%2F1/offsets").rows.compactMap {
-            $0["committed"]?.integer
+            $0["committed"]?.int64
         }
     }
 
@@ -73,13 +73,13 @@ import Testing
             try consumer.subscribe(to: ["birds"])
             _ = try await consumer.poll(timeout: .seconds(20))
             let members = try await page.get("groups/watchers%2F1/members").rows
-            #expect(members.first?["partitions"]?.integer == 2)
+            #expect(members.first?["partitions"]?.int64 == 2)
             let path = "/console/api/groups/watchers%2F1"
             let refused = try await page.send(
                 "POST", path + "/offsets",
                 [
                     "offsets": .array([
-                        .map(["topic": "birds", "partition": .number(0), "offset": .number(0)])
+                        .object(["topic": "birds", "partition": .integer(0), "offset": .integer(0)])
                     ])
                 ])
             #expect(refused.status == 409, "\(refused.text)")

@@ -1,4 +1,4 @@
-import ConnectCore
+import KafkaText
 import MartletTesting
 import Testing
 
@@ -6,7 +6,7 @@ import Testing
 
 /// Pages of other sites cannot act for the user, and text cannot become a script.
 @Suite(.martlet, .serialized) struct GuardTests {
-    private let change: ConnectMap = ["name": "birds"]
+    private let change: JSONObject = ["name": "birds"]
 
     @Test func changesNeedTheOriginAndTheTokenOfThePage() async throws {
         try await ConsolePage.with { page in

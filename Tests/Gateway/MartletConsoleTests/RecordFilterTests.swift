@@ -34,6 +34,13 @@ import Testing
         }
     }
 
+    @Test(arguments: ["7", "-1.5", "true", "null", "123456789012345678901234567890"])
+    func scalarFieldMatchesItsText(_ text: String) {
+        let bytes = Array(#"{"a":\#(text)}"#.utf8)
+        let isMatch = term(.value, text, isWhole: true).matches(["a"], in: bytes.span)
+        #expect(isMatch)
+    }
+
     @Test func filterSizeIsLimited() {
         let longest = String(repeating: "a", count: RecordFilter.maxBytes)
         #expect(throws: Never.self) { try RecordFilter(longest) }

@@ -1,4 +1,4 @@
-import ConnectCore
+import KafkaText
 import MartletClient
 import MartletTesting
 import Synchronization
@@ -7,16 +7,16 @@ import Testing
 @testable import MartletConsole
 
 @Suite(.martlet, .serialized) struct RecordsAPITests {
-    private func texts(_ rows: [ConnectMap], _ part: String = "value") -> [String] {
-        rows.map { $0[part]?.map?["text"]?.string ?? "" }
+    private func texts(_ rows: [JSONObject], _ part: String = "value") -> [String] {
+        rows.map { $0[part]?.object?["text"]?.string ?? "" }
     }
 
-    private func rows(_ answer: ConnectMap) -> [ConnectMap] {
-        answer["rows"]?.array?.compactMap(\.map) ?? []
+    private func rows(_ answer: JSONObject) -> [JSONObject] {
+        answer["rows"]?.array?.compactMap(\.object) ?? []
     }
 
     private func fill(_ page: ConsolePage, partitions: Int32 = 1, count: Int) async throws {
-        try await page.post("topics", ["name": "birds", "partitions": .number(partitions)])
+        try await page.post("topics", ["name": "birds", "partitions": .integer(partitions)])
         let producer = try Producer(bootstrap: try #require(Martlet.current).bootstrap)
         for number in 0..<count {
             var record = ProducerRecord(
@@ -34,8 +34,9 @@ import Testing
             try await fill(page, partitions: 2, count: 200)
             func search(from start: Int64) async throws -> ConsolePage.Answer {
                 let rest = (0..<2).map {
-                    ConnectValue.map([
-                        "partition": .number($0), "from": .int64(start), "to": .int64(.max),
+                    JSONValue.object([
+                        "partition": .integer($0), "from": .integer(start),
+                        "to": .integer(Int64.max),
                     ])
                 }
                 return try await page.send(
@@ -49,7 +50,7 @@ import Testing
 
     @Test func matchesBeyondTheMemoryLimitAreReadAgain() async throws {
         try await ConsolePage.with { page in
-            try await page.post("topics", ["name": "birds", "partitions": .number(1)])
+            try await page.post("topics", ["name": "birds", "partitions": .integer(1)])
             let producer = try Producer(bootstrap: try #require(Martlet.current).bootstrap)
             // Each is estimated at over 8 KiB, so the newest 200 are not kept.
             for number in 0..<1200 {
@@ -59,15 +60,15 @@ import Testing
             }
             try await producer.close()
             let answer = try await page.post(
-                "topics/birds/search", ["filter": "dodo", "limit": .number(400)])
+                "topics/birds/search", ["filter": "dodo", "limit": .integer(400)])
             #expect(texts(rows(answer), "key") == (800..<1200).reversed().map { "k\($0)" })
         }
     }
 
     @Test func listsOmitHeadersBeyondTheLimit() async throws {
         try await ConsolePage.with { page in
-            try await page.post("topics", ["name": "birds", "partitions": .number(1)])
-            let headers = [ConnectValue](repeating: .map(["key": ""]), count: 129)
+            try await page.post("topics", ["name": "birds", "partitions": .integer(1)])
+            let headers = [JSONValue](repeating: .object(["key": ""]), count: 129)
             try await page.post("topics/birds/records", ["headers": .array(headers)])
             let row = rows(try await page.post("topics/birds/search", [:])).first
             #expect(row?["headers"]?.array?.count == 128 && row?["omittedHeaders"]?.integer == 1)
@@ -80,10 +81,10 @@ import Testing
         try await ConsolePage.with { page in
             try await fill(page, partitions: 3, count: 100)
             var found: [String] = []
-            var rest = ConnectValue.null
+            var rest = JSONValue.null
             repeat {
                 let answer = try await page.post(
-                    "topics/birds/search", ["limit": .number(7), "rest": rest])
+                    "topics/birds/search", ["limit": .integer(7), "rest": rest])
                 found += texts(rows(answer), "key")
                 rest = answer["rest"] ?? .null
             } while rest.array?.isEmpty == false
@@ -93,11 +94,11 @@ import Testing
 
     @Test(
         arguments: [
-            (["from": "oldest"], 0, 50), (["from": "offset", "at": .number(90)], 90, 10),
-            (["from": "time", "at": .number(1_000_095)], 95, 5),
-        ] as [(ConnectMap, Int, Int)])
+            (["from": "oldest"], 0, 50), (["from": "offset", "at": .integer(90)], 90, 10),
+            (["from": "time", "at": .integer(1_000_095)], 95, 5),
+        ] as [(JSONObject, Int, Int)])
     func searchesBeginWhereTheyAreToldTo(
-        _ start: ConnectMap, _ first: Int, _ count: Int
+        _ start: JSONObject, _ first: Int, _ count: Int
     ) async throws {
         try await ConsolePage.with { page in
             try await fill(page, count: 100)
@@ -115,7 +116,7 @@ import Testing
         try await ConsolePage.with { page in
             try await fill(page, count: 100)
             let answer = try await page.post(
-                "topics/birds/search", ["filter": .string(filter), "limit": .number(50)])
+                "topics/birds/search", ["filter": .string(filter), "limit": .integer(50)])
             #expect(rows(answer).count == count, "\(texts(rows(answer), "key"))")
         }
     }
@@ -127,20 +128,20 @@ import Testing
             try await page.post(
                 "topics/birds/records",
                 [
-                    "key": .map(["text": "dodo"]), "value": .map(["text": .string(script)]),
-                    "headers": .array([.map(["key": "a", "value": .null])]),
+                    "key": .object(["text": "dodo"]), "value": .object(["text": .string(script)]),
+                    "headers": .array([.object(["key": "a", "value": .null])]),
                 ])
             try await page.post(
                 "topics/birds/records",
-                ["value": .map(["base64": "AP8="]), "partition": .number(0)])
-            try await page.post("topics/birds/records", ["key": .map(["text": "dodo"])])
+                ["value": .object(["base64": "AP8="]), "partition": .integer(0)])
+            try await page.post("topics/birds/records", ["key": .object(["text": "dodo"])])
 
             let first = try await page.get("topics/birds/records/0/0").json
-            #expect(first["value"]?.map?["text"]?.string == script)
-            #expect(first["headers"]?.array?.first?.map?["key"]?.string == "a")
+            #expect(first["value"]?.object?["text"]?.string == script)
+            #expect(first["headers"]?.array?.first?.object?["key"]?.string == "a")
             let second = try await page.get("topics/birds/records/0/1").json
-            #expect(second["value"]?.map?["base64"]?.string == "AP8=")
-            #expect(try await page.get("topics/birds/records/0/2").json["value"]?.isNull == true)
+            #expect(second["value"]?.object?["base64"]?.string == "AP8=")
+            #expect(try await page.get("topics/birds/records/0/2").json["value"] == .null)
             #expect(try await page.get("topics/birds/records/0/3").status == 404)
         }
     }
@@ -150,7 +151,7 @@ import Testing
             try await fill(page, count: 10)
             let refused = try await page.send(
                 "POST", "/console/api/topics/birds/search",
-                ["from": "offset", "at": .number(10), "partition": .number(0)])
+                ["from": "offset", "at": .integer(10), "partition": .integer(0)])
             #expect(refused.status == 400)
             #expect(refused.json["remedy"]?.string == "Its last record is at 9.")
         }
@@ -166,15 +167,15 @@ import Testing
             let follower = RecordFollower(
                 clients: clients, starts: [TopicPartition(topic: "birds", partition: 0): 0],
                 filter: try RecordFilter("key=wanted"), schemas: nil)
-            let found = Mutex<[ConnectMap]>([])
+            let found = Mutex<[JSONObject]>([])
             let run = Task {
                 try await follower.run { event in
-                    if let event { found.withLock { $0 += rows(event.map ?? [:]) } }
+                    if let event { found.withLock { $0 += rows(event.object ?? [:]) } }
                 }
             }
             for key in ["other", "wanted"] {
                 try await page.post(
-                    "topics/birds/records", ["key": .map(["text": .string(key)])])
+                    "topics/birds/records", ["key": .object(["text": .string(key)])])
             }
             let deadline = ContinuousClock.now + .seconds(20)
             while found.withLock({ $0.isEmpty }), .now < deadline { await Task.yield() }

@@ -1,4 +1,4 @@
-import ConnectCore
+import KafkaText
 import MartletTesting
 import Testing
 
@@ -13,7 +13,7 @@ import Testing
         try await ConsolePage.with { page in
             for name in ["birds", "orders", "orders.dead"] {
                 try await page.post(
-                    "topics", ["name": .string(name), "partitions": .number(name.count)])
+                    "topics", ["name": .string(name), "partitions": .integer(name.count)])
             }
             #expect(names(try await page.get("topics")) == ["birds", "orders", "orders.dead"])
             #expect(names(try await page.get("topics?search=ORD")) == ["orders", "orders.dead"])
@@ -22,7 +22,7 @@ import Testing
             #expect(largest.json["total"]?.integer == 3)
             #expect(names(try await page.get("topics?from=1&count=1")) == ["orders"])
 
-            try await page.post("topics/birds/partitions", ["count": .number(7)])
+            try await page.post("topics/birds/partitions", ["count": .integer(7)])
             let last = try await page.get(
                 "topics/birds/partitions?sort=partition&order=desc&count=1")
             #expect(last.rows.first?["partition"]?.integer == 6)
@@ -37,8 +37,8 @@ import Testing
     @Test func configsComeWithWhatTheyMean() async throws {
         try await ConsolePage.with { page in
             try await page.post(
-                "topics", ["name": "birds", "configs": .map(["retention.ms": "60000"])])
-            func row(_ key: String) async throws -> ConnectMap? {
+                "topics", ["name": "birds", "configs": .object(["retention.ms": "60000"])])
+            func row(_ key: String) async throws -> JSONObject? {
                 try await page.get("configs/topics/birds").rows.first { $0["name"]?.string == key }
             }
             let retention = try #require(try await row("retention.ms"))
@@ -50,7 +50,7 @@ import Testing
             try await page.post(
                 "configs/topics/birds",
                 [
-                    "set": .map(["cleanup.policy": "compact"]),
+                    "set": .object(["cleanup.policy": "compact"]),
                     "reset": .array(["retention.ms"]),
                 ])
             #expect(try await row("cleanup.policy")?["value"]?.string == "compact")
@@ -68,8 +68,8 @@ import Testing
             let refused = try await page.send(
                 "POST", "/console/api/\(path)",
                 [
-                    "name": "birds", "count": .number(3),
-                    "set": .map(["retention.ms": "for ever"]),
+                    "name": "birds", "count": .integer(3),
+                    "set": .object(["retention.ms": "for ever"]),
                 ])
             #expect(refused.status == status, "\(refused.text)")
             #expect(refused.json["error"]?.string?.contains(part) == true, "\(refused.text)")
@@ -83,8 +83,8 @@ import Testing
             }
             #expect(try await page.get("nothing").status == 404)
             #expect(try await page.get("topics/none").status == 404)
-            let wrong: [ConnectMap] = [
-                [:], ["name": .number(3)], ["name": "a", "partitions": "x"],
+            let wrong: [JSONObject] = [
+                [:], ["name": .integer(3)], ["name": "a", "partitions": "x"],
             ]
             for body in wrong {
                 let refused = try await page.send("POST", "/console/api/topics", body)

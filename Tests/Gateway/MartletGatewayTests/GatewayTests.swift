@@ -1,4 +1,4 @@
-import ConnectCore
+import KafkaText
 import Hummingbird
 import Logging
 import MartletTesting
@@ -14,8 +14,8 @@ import Testing
         let text: String
         let contentType: String?
         /// The parsed body, or null if it is not valid JSON.
-        var json: ConnectValue { PlainJSON.value(Array(text.utf8)) ?? .null }
-        subscript(name: String) -> ConnectValue? { json.map?[name] }
+        var json: JSONValue { (try? JSONValue(parsing: text)) ?? .null }
+        subscript(name: String) -> JSONValue? { json.object?[name] }
     }
 
     final class Collector: ResponseBodyWriter {
@@ -52,7 +52,7 @@ import Testing
 
     private func cluster() async throws -> String {
         let list = try await ask(.get, "/v3/clusters")
-        let cluster = list["data"]?.array?.first?.map?["cluster_id"]?.string
+        let cluster = list["data"]?.array?.first?.object?["cluster_id"]?.string
         return "/v3/clusters/\(try #require(cluster))"
     }
 
@@ -115,7 +115,7 @@ import Testing
         let offset = #"{"offsets":[{"topic":"seeds","partition":0,"offset":0}]}"#
         #expect(try await ask(.post, "\(path)/offsets", offset).status == 200)
         let committed = try await ask(.get, "\(path)/offsets")
-        #expect(committed["offsets"]?.array?.first?.map?["offset"]?.integer == 1, "\(committed)")
+        #expect(committed["offsets"]?.array?.first?.object?["offset"]?.integer == 1, "\(committed)")
         let cluster = try await cluster()
         let lag = try await ask(.get, "\(cluster)/consumer-groups/g/lags/seeds/partitions/0")
         #expect(lag["lag"]?.integer == 1, "\(lag)")
@@ -123,7 +123,7 @@ import Testing
         let small = try await ask(.get, "\(path)/records?timeout=20000&max_bytes=1")
         #expect(small.json.array?.count == 1, "\(small)")
         let rest = try await ask(.get, "\(path)/records?timeout=20000")
-        #expect(rest.json.array?.first?.map?["offset"]?.integer == 1, "\(rest)")
+        #expect(rest.json.array?.first?.object?["offset"]?.integer == 1, "\(rest)")
         let other = try await ask(
             .get, "\(path)/records", nil, [.accept: "application/vnd.kafka.binary.v2+json"])
         #expect(other["error_code"]?.integer == 40601)
@@ -137,7 +137,9 @@ import Testing
         let documents = (0..<200).map { #"{"value":{"type":"JSON","data":\#($0)}}"# }
         let body = documents.joined(separator: "\n") + #"{"value":{"type":"BINARY","data":"?"}}{"#
         let reply = try await ask(.post, path, body, [.contentType: "application/json"])
-        let lines = reply.text.split(separator: "\r\n").map { PlainJSON.value(Array($0.utf8))?.map }
+        let lines = reply.text.split(separator: "\r\n").map {
+            (try? JSONValue(parsing: String($0)))?.object
+        }
         #expect(reply.status == 200 && lines.count == 202)
         #expect(lines.prefix(200).map { $0?["offset"]?.integer } == (0..<200).map { $0 })
         #expect(lines.suffix(2).map { $0?["error_code"]?.integer } == [400, 400])
@@ -145,8 +147,8 @@ import Testing
             #"{"entries":[{"id":"x","value":{"type":"STRING","data":"é"}},{"id":"y","value":1}]}"#
         let answer = try await ask(.post, "\(path):batch", batch)
         #expect(answer.status == 207, "\(answer)")
-        #expect(answer["successes"]?.array?.first?.map?["id"]?.string == "x")
-        #expect(answer["failures"]?.array?.first?.map?["id"]?.string == "y")
+        #expect(answer["successes"]?.array?.first?.object?["id"]?.string == "x")
+        #expect(answer["failures"]?.array?.first?.object?["id"]?.string == "y")
     }
 
     @Test func canonicallyEquivalentGroupsAndInstancesAreDistinct() async throws {
@@ -167,7 +169,7 @@ import Testing
 
     @Test func dataWithSchemaIsLimited() async throws {
         func produce(_ topic: String, _ schema: String, _ values: [String]) async throws -> Reply {
-            let text = String(decoding: PlainJSON.bytes(.string(schema)), as: UTF8.self)
+            let text = String(decoding: JSONValue.string(schema).bytes, as: UTF8.self)
             let records = values.map { #"{"value":\#($0)}"# }.joined(separator: ",")
             return try await ask(
                 .post, "/topics/\(topic)", #"{"value_schema":\#(text),"records":[\#(records)]}"#,

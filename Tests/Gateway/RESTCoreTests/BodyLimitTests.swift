@@ -1,4 +1,4 @@
-import ConnectCore
+import KafkaText
 import Testing
 
 @testable import RESTCore
@@ -61,6 +61,6 @@ import Testing
     @Test func lagOfExtremeOffsetDoesNotOverflow() {
         let lag = GroupLag("t", 0, currentOffset: .min, endOffset: 5, member: nil)
         let summary = Resources(base: "", cluster: "c").lagSummary([lag, lag], of: "g")
-        #expect(summary?.map?["total_lag"]?.integer == .max)
+        #expect(summary?.object?["total_lag"]?.integer == .max)
     }
 }

@@ -1,5 +1,5 @@
+import KafkaText
 import ClientCore
-import ConnectCore
 import KafkaProtocol
 import Testing
 
@@ -61,8 +61,8 @@ import Testing
     ])
     func resourcesHaveTheirMembers(_ path: String, _ members: [String]) throws {
         let route = try #require(Route.all.first { $0.path == path && $0.method == "GET" })
-        let example = try #require(route.reply.example?.map)
-        #expect(example.entries.compactMap(\.key.string) == Self.own + members)
+        let example = try #require(route.reply.example?.object)
+        #expect(example.members.map(\.name) == Self.own + members)
     }
 
     @Test func linksAreWhole() throws {
@@ -70,13 +70,13 @@ import Testing
         let group = resources.group(
             "a/b ü", isSimple: false, assignor: "range", state: "PreparingRebalance",
             type: "Classic", isMixed: false, coordinator: 2)
-        let map = try #require(group.map)
+        let map = try #require(group.object)
         #expect(
-            map["metadata"]?.map?["self"]?.string
+            map["metadata"]?.object?["self"]?.string
                 == "http://h:1/v3/clusters/c/consumer-groups/a%2Fb%20%C3%BC")
         #expect(map["state"]?.string == "PREPARING_REBALANCE")
         #expect(
-            map["coordinator"]?.map?["related"]?.string == "http://h:1/v3/clusters/c/brokers/2")
+            map["coordinator"]?.object?["related"]?.string == "http://h:1/v3/clusters/c/brokers/2")
     }
 
     @Test func lagIsSummedUp() throws {
@@ -86,7 +86,7 @@ import Testing
             GroupLag("t", 0, currentOffset: 1, endOffset: 5, member: nil),
             GroupLag("t", 1, currentOffset: 0, endOffset: 9, member: Example.member),
         ]
-        let map = try #require(resources.lagSummary(lags, of: "g")?.map)
+        let map = try #require(resources.lagSummary(lags, of: "g")?.object)
         #expect(map["max_lag"]?.integer == 9 && map["total_lag"]?.integer == 13)
         #expect(map["max_lag_consumer_id"]?.string == Example.member.id)
     }
@@ -112,7 +112,7 @@ import Testing
         #expect(RESTError(.security(.noCredentials("x"))).status == 401)
         #expect(RESTError(.invalidState("x")).code == 40903)
         #expect(RESTError(.closed).status == 500)
-        let body = RESTError.noTopic("birds").body.map
+        let body = RESTError.noTopic("birds").body.object
         #expect(body?["error_code"]?.integer == 40401)
         #expect(body?["message"]?.string?.hasPrefix("Topic birds not found") == true)
     }

@@ -1,4 +1,4 @@
-import ConnectCore
+import KafkaText
 import Testing
 
 @testable import RESTCore
@@ -20,7 +20,7 @@ import Testing
         var request = try RESTRequest(route.method, Self.path(of: route), [])
         #expect(request.route.path == route.path)
         #expect(request.route.operation == route.operation)
-        if let body = route.body { try request.read(PlainJSON.bytes(body.example)) }
+        if let body = route.body { try request.read(body.example.bytes) }
         #expect(!route.summary.isEmpty && !route.summary.hasSuffix("."))
     }
 
@@ -91,15 +91,15 @@ import Testing
     // MARK: Page
 
     @Test func thePageHasAllRoutes() throws {
-        let page = try #require(OpenAPI.page(base: "http://localhost:8082", version: "1").map)
-        let paths = try #require(page["paths"]?.map)
+        let page = try #require(OpenAPI.page(base: "http://localhost:8082", version: "1").object)
+        let paths = try #require(page["paths"]?.object)
         for route in Route.all {
-            let operation = paths[route.path]?.map?[route.method.lowercased()]?.map
+            let operation = paths[route.path]?.object?[route.method.lowercased()]?.object
             #expect(operation?["summary"]?.string == route.summary)
-            #expect(operation?["responses"]?.map?["default"] != nil)
+            #expect(operation?["responses"]?.object?["default"] != nil)
         }
-        let ids = paths.entries.flatMap { $0.value.map?.entries ?? [] }
-            .compactMap { $0.value.map?["operationId"]?.string }
+        let ids = paths.members.flatMap { $0.value.object?.members ?? [] }
+            .compactMap { $0.value.object?["operationId"]?.string }
         #expect(Set(ids).count == Route.all.count)
     }
 }

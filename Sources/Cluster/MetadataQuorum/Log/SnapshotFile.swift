@@ -1,3 +1,4 @@
+import KafkaText
 import KafkaProtocol
 import KafkaRecords
 import KafkaWire
@@ -20,8 +21,8 @@ public struct SnapshotID: Hashable, Comparable, Sendable {
 
     /// `00000000000000000064-0000000001.checkpoint`
     public var fileName: String {
-        Self.padded(endOffset.rawValue, 20) + "-" + Self.padded(Int64(epoch.rawValue), 10)
-            + ".checkpoint"
+        let offset = "\(endOffset.rawValue)".zeroPadded(to: 20)
+        return offset + "-" + "\(epoch.rawValue)".zeroPadded(to: 10) + ".checkpoint"
     }
 
     /// Parses the file name of a complete snapshot. Returns `nil` for any other name.
@@ -35,11 +36,6 @@ public struct SnapshotID: Hashable, Comparable, Sendable {
             let epoch = Int32(parts[1]), offset >= 0, epoch >= 0
         else { return nil }
         self.init(endOffset: Offset(offset), epoch: LeaderEpoch(epoch))
-    }
-
-    private static func padded(_ value: Int64, _ width: Int) -> String {
-        let digits = String(value)
-        return String(repeating: "0", count: max(0, width - digits.utf8.count)) + digits
     }
 }
 

@@ -1,4 +1,4 @@
-import ConnectCore
+import KafkaText
 import Hummingbird
 import MartletClient
 
@@ -29,7 +29,7 @@ extension ConsoleAPI {
         }
     }
 
-    private func rules(_ call: ConsoleCall) async throws -> ConnectValue {
+    private func rules(_ call: ConsoleCall) async throws -> JSONValue {
         let page = try ListPage(call.query, sort: "principal")
         let all = try await admin.describeACLs(AccessRule(pattern: nil))
         let found = all.filter { page.finds($0.principal ?? "", $0.name ?? "") }
@@ -43,10 +43,10 @@ extension ConsoleAPI {
                     ($0.name ?? "", $0.principal ?? "") < ($1.name ?? "", $1.principal ?? "")
                 },
             ])
-        return .map(page.answer(rows, of: found.count) { .map($0.json) })
+        return .object(page.answer(rows, of: found.count) { .object($0.json) })
     }
 
-    private func users(_ call: ConsoleCall) async throws -> ConnectValue {
+    private func users(_ call: ConsoleCall) async throws -> JSONValue {
         let page = try ListPage(call.query, sort: "name")
         let found = try await admin.describeScramCredentials(exactUsers: nil).compactMap {
             (name, result) -> (name: String, mechanisms: [ScramMechanism: Int32])? in
@@ -54,19 +54,19 @@ extension ConsoleAPI {
             return (name, mechanisms)
         }
         let rows = try page.cut(found, ["name": { $0.name < $1.name }])
-        return .map(
+        return .object(
             page.answer(rows, of: found.count) { user in
-                .map([
+                .object([
                     "name": .string(user.name),
                     "mechanisms": .array(
                         user.mechanisms.sorted { $0.key.rawValue < $1.key.rawValue }.map {
-                            .map(["name": .string($0.name), "iterations": .number($1)])
+                            .object(["name": .string($0.name), "iterations": .integer($1)])
                         }),
                 ])
             })
     }
 
-    private func setPassword(_ body: BodyFields) async throws -> ConnectValue {
+    private func setPassword(_ body: BodyFields) async throws -> JSONValue {
         let user = try body.text("name")
         let password = try body.text("password")
         guard !user.isEmpty, !password.isEmpty else {
@@ -143,14 +143,14 @@ extension AccessRule {
         return found.1
     }
 
-    fileprivate var json: ConnectMap {
-        func word<Value: Equatable>(_ value: Value?, _ words: [(String, Value)]) -> ConnectValue {
-            .text(words.first { $0.1 == value }?.0)
+    fileprivate var json: JSONObject {
+        func word<Value: Equatable>(_ value: Value?, _ words: [(String, Value)]) -> JSONValue {
+            .stringOrNull(words.first { $0.1 == value }?.0)
         }
         return [
-            "resource": word(resource, Self.resources), "name": .text(name),
-            "pattern": word(pattern, Self.patterns), "principal": .text(principal),
-            "host": .text(host), "operation": word(operation, Self.operations),
+            "resource": word(resource, Self.resources), "name": .stringOrNull(name),
+            "pattern": word(pattern, Self.patterns), "principal": .stringOrNull(principal),
+            "host": .stringOrNull(host), "operation": word(operation, Self.operations),
             "permission": word(permission, Self.permissions),
         ]
     }

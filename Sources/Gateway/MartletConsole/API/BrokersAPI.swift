@@ -1,4 +1,4 @@
-import ConnectCore
+import KafkaText
 import Hummingbird
 import MartletClient
 
@@ -14,7 +14,7 @@ extension ConsoleAPI {
 
     // MARK: Reading
 
-    private func brokers() async throws -> ConnectValue {
+    private func brokers() async throws -> JSONValue {
         let look = try await looks.current()
         var leaders: [BrokerID: Int] = [:]
         var replicas: [BrokerID: Int] = [:]
@@ -22,58 +22,59 @@ extension ConsoleAPI {
             if let leader = part.leader { leaders[leader, default: 0] += 1 }
             for replica in part.replicas { replicas[replica, default: 0] += 1 }
         }
-        let rows = look.cluster.nodes.map { node -> ConnectValue in
-            var row: ConnectMap = [
-                "id": .number(node.id.rawValue), "host": .string(node.address.host),
-                "port": .number(node.address.port), "rack": .text(node.rack),
+        let rows = look.cluster.nodes.map { node -> JSONValue in
+            var row: JSONObject = [
+                "id": .integer(node.id.rawValue), "host": .string(node.address.host),
+                "port": .integer(node.address.port), "rack": .stringOrNull(node.rack),
                 "isFenced": .boolean(node.isFenced),
                 "isController": .boolean(node.id == look.cluster.controller),
-                "leaders": .number(leaders[node.id] ?? 0),
-                "replicas": .number(replicas[node.id] ?? 0), "bytes": .number(look.bytes[node.id]),
+                "leaders": .integer(leaders[node.id] ?? 0),
+                "replicas": .integer(replicas[node.id] ?? 0),
+                "bytes": .integer(look.bytes[node.id]),
             ]
             switch look.disks[node.id] {
             case .success(let disks)?: row["disks"] = .array(Self.rows(disks))
             case .failure(let error)?: row["problem"] = .string("\(error)")
             case nil: row["disks"] = .array([])
             }
-            return .map(row)
+            return .object(row)
         }
-        return .map(["rows": .array(rows)])
+        return .object(["rows": .array(rows)])
     }
 
-    private static func rows(_ disks: [String: LogDirDescription]) -> [ConnectValue] {
+    private static func rows(_ disks: [String: LogDirDescription]) -> [JSONValue] {
         disks.sorted { $0.key < $1.key }.map { path, disk in
-            .map([
-                "path": .string(path), "total": .number(disk.totalBytes),
-                "usable": .number(disk.usableBytes), "error": .text(disk.error?.name),
+            .object([
+                "path": .string(path), "total": .integer(disk.totalBytes),
+                "usable": .integer(disk.usableBytes), "error": .stringOrNull(disk.error?.name),
                 "isCordoned": .boolean(disk.isCordoned),
             ])
         }
     }
 
-    private func quorum() async throws -> ConnectValue {
+    private func quorum() async throws -> JSONValue {
         let quorum = try await admin.describeQuorum()
-        func rows(_ replicas: [QuorumDescription.Replica], _ role: String) -> [ConnectValue] {
+        func rows(_ replicas: [QuorumDescription.Replica], _ role: String) -> [JSONValue] {
             replicas.map { replica in
-                .map([
-                    "id": .number(replica.id.rawValue),
+                .object([
+                    "id": .integer(replica.id.rawValue),
                     "role": .string(replica.id == quorum.leader ? "leader" : role),
-                    "end": .number(replica.logEndOffset.rawValue),
-                    "lag": .number(
+                    "end": .integer(replica.logEndOffset.rawValue),
+                    "lag": .integer(
                         max(0, quorum.highWatermark.rawValue - replica.logEndOffset.rawValue)),
-                    "lastFetch": .number(replica.lastFetchTimestamp),
+                    "lastFetch": .integer(replica.lastFetchTimestamp),
                 ])
             }
         }
-        return .map([
-            "epoch": .number(quorum.leaderEpoch),
+        return .object([
+            "epoch": .integer(quorum.leaderEpoch),
             "rows": .array(rows(quorum.voters, "voter") + rows(quorum.observers, "observer")),
         ])
     }
 
     /// Lists the reassignments in progress, with the bytes copied to the new replicas and the total
     /// to copy.
-    private func reassignments(_ call: ConsoleCall) async throws -> ConnectValue {
+    private func reassignments(_ call: ConsoleCall) async throws -> JSONValue {
         let page = try ListPage(call.query, sort: "partition")
         let moves = try await admin.listPartitionReassignments()
         let found = moves.keys.filter { page.finds($0.topic) }
@@ -89,20 +90,20 @@ extension ConsoleAPI {
                 }
             }
         }
-        return .map(
+        return .object(
             page.answer(ids, of: found.count) { id in
                 let move = moves[id]
-                func numbers(_ brokers: [BrokerID]?) -> ConnectValue {
-                    .array((brokers ?? []).map { .number($0.rawValue) })
+                func numbers(_ brokers: [BrokerID]?) -> JSONValue {
+                    .array((brokers ?? []).map { .integer($0.rawValue) })
                 }
                 let adding = move?.adding ?? []
                 let whole = sizes[id]?.filter { !adding.contains($0.key) }.values.max()
                 let copied = adding.reduce(0) { $0 + min(sizes[id]?[$1] ?? 0, whole ?? 0) }
-                return .map([
-                    "topic": .string(id.topic), "partition": .number(id.partition),
+                return .object([
+                    "topic": .string(id.topic), "partition": .integer(id.partition),
                     "replicas": numbers(move?.replicas), "adding": numbers(adding),
-                    "removing": numbers(move?.removing), "copied": .number(copied),
-                    "bytes": .number(whole.map { $0 * Int64(adding.count) }),
+                    "removing": numbers(move?.removing), "copied": .integer(copied),
+                    "bytes": .integer(whole.map { $0 * Int64(adding.count) }),
                 ])
             })
     }
@@ -110,7 +111,7 @@ extension ConsoleAPI {
     // MARK: Updates
 
     /// Reassigns a partition. Without `replicas`, cancels the reassignment in progress.
-    private func reassign(_ body: BodyFields) async throws -> ConnectValue {
+    private func reassign(_ body: BodyFields) async throws -> JSONValue {
         let id = TopicPartition(
             topic: try body.text("topic"), partition: try body.number("partition"))
         let replicas = try body.numbers("replicas").map { BrokerID($0) }
@@ -121,7 +122,7 @@ extension ConsoleAPI {
     }
 
     /// Triggers a preferred leader election for each partition.
-    private func elect(_ body: BodyFields) async throws -> ConnectValue {
+    private func elect(_ body: BodyFields) async throws -> JSONValue {
         var chosen: [TopicPartition]?
         if let topic = try body.optionalText("topic") {
             let found: TopicDescription = try await admin.describeTopics([topic]).result(topic)

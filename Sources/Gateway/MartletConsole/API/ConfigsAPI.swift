@@ -1,4 +1,4 @@
-import ConnectCore
+import KafkaText
 import Hummingbird
 import KafkaConfig
 import MartletClient
@@ -9,7 +9,7 @@ extension ConsoleAPI {
         api.json(.get, "configs/:kind/:name") { try await configs($0) }
         api.json(.post, "configs/:kind/:name") { try await changeConfigs($0) }
         api.json(.get, "topic-keys") { _ in
-            .map(["rows": .array(TopicConfigs.all.filter { !$0.isInternal }.map(Self.meaning))])
+            .object(["rows": .array(TopicConfigs.all.filter { !$0.isInternal }.map(Self.meaning))])
         }
     }
 
@@ -26,7 +26,7 @@ extension ConsoleAPI {
         }
     }
 
-    private func configs(_ call: ConsoleCall) async throws -> ConnectValue {
+    private func configs(_ call: ConsoleCall) async throws -> JSONValue {
         let resource = try Self.resource(call)
         let entries = try await admin.describeConfigs(
             [resource], includingSynonyms: true, includingDocumentation: true
@@ -34,25 +34,26 @@ extension ConsoleAPI {
         let rows = entries.sorted { $0.name < $1.name }.map { entry in
             Self.row(entry, of: resource.kind)
         }
-        return .map(["rows": .array(rows)])
+        return .object(["rows": .array(rows)])
     }
 
-    private static func row(_ entry: ConfigEntry, of kind: ConfigResource.Kind) -> ConnectValue {
-        var row = ConnectMap()
-        if let definition = definition(entry.name, of: kind), let known = meaning(definition).map {
+    private static func row(_ entry: ConfigEntry, of kind: ConfigResource.Kind) -> JSONValue {
+        var row = JSONObject()
+        if let definition = definition(entry.name, of: kind), let known = meaning(definition).object
+        {
             row = known
         } else {
             row["name"] = .string(entry.name)
             // Use the broker's documentation for keys that this binary does not know.
-            row["documentation"] = .text(entry.documentation)
+            row["documentation"] = .stringOrNull(entry.documentation)
         }
-        row["value"] = .text(entry.value)
+        row["value"] = .stringOrNull(entry.value)
         row["isOwn"] = .boolean(isOwn(entry.source, of: kind))
         row["source"] = .string(words(for: entry.source))
         row["isReadOnly"] = .boolean(entry.isReadOnly)
         row["isSensitive"] = .boolean(entry.isSensitive)
-        row["inherited"] = .text(inherited(entry, of: kind) ?? row["default"]?.string)
-        return .map(row)
+        row["inherited"] = .stringOrNull(inherited(entry, of: kind) ?? row["default"]?.string)
+        return .object(row)
     }
 
     /// Returns the value that would apply without the resource's override, or nil if only the
@@ -77,10 +78,10 @@ extension ConsoleAPI {
         }
     }
 
-    private static func meaning(_ definition: ConfigDefinition) -> ConnectValue {
-        .map([
+    private static func meaning(_ definition: ConfigDefinition) -> JSONValue {
+        .object([
             "name": .string(definition.name), "type": .string(definition.type.name.lowercased()),
-            "default": .text(definition.defaultValue),
+            "default": .stringOrNull(definition.defaultValue),
             "valid": .string("\(definition.validValues)"),
             "importance": .string(definition.importance.rawValue),
             "documentation": .string(definition.documentation),
@@ -113,7 +114,7 @@ extension ConsoleAPI {
         }
     }
 
-    private func changeConfigs(_ call: ConsoleCall) async throws -> ConnectValue {
+    private func changeConfigs(_ call: ConsoleCall) async throws -> JSONValue {
         let resource = try Self.resource(call)
         var changes: [String: ConfigChange] = [:]
         for (name, value) in try call.body.properties("set") { changes[name] = .set(value) }

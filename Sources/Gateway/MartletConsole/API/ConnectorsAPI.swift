@@ -1,5 +1,4 @@
-import ConnectCore
-import Foundation
+import KafkaText
 import Hummingbird
 
 /// Routes for connectors and their tasks. They require a configured Connect worker.
@@ -8,20 +7,19 @@ extension ConsoleAPI {
         api.json(.get, "connectors") { try await connectors($0) }
         api.json(.get, "connectors/:name") { call in
             let path = Self.path(call)
-            var answer = try await worker().call(.GET, path + "/status").map ?? [:]
-            answer["config"] = try await worker().call(.GET, path + "/config")
-            return .map(answer)
+            var answer = try await worker().call("GET", path + "/status").object ?? [:]
+            answer["config"] = try await worker().call("GET", path + "/config")
+            return .object(answer)
         }
         api.json(.post, "connectors/:name/config") { call in
             let config = try call.body.properties("config").sorted { $0.key < $1.key }
-            let entries = config.map { ConnectMap.Entry(.string($0.key), .string($0.value)) }
-            return try await worker().call(
-                .PUT, Self.path(call) + "/config", .map(ConnectMap(uniqueEntries: entries)))
+            let body = JSONObject(config.map { ($0.key, .string($0.value)) })
+            return try await worker().call("PUT", Self.path(call) + "/config", .object(body))
         }
         api.json(.post, "connectors/:name/:action") { try await control($0) }
         api.json(.delete, "connectors/:name") { call in
-            _ = try await worker().call(.DELETE, Self.path(call))
-            return .map(["done": .boolean(true)])
+            _ = try await worker().call("DELETE", Self.path(call))
+            return .object(["done": .boolean(true)])
         }
     }
 
@@ -35,45 +33,39 @@ extension ConsoleAPI {
     }
 
     private static func path(_ call: ConsoleCall) -> String {
-        let letters = CharacterSet.alphanumerics.union(CharacterSet(charactersIn: "-._~"))
-        let name = call.name("name").addingPercentEncoding(withAllowedCharacters: letters) ?? ""
-        return "/connectors/\(name)"
+        "/connectors/\(PercentEncoding.encode(call.name("name")))"
     }
 
-    private func connectors(_ call: ConsoleCall) async throws -> ConnectValue {
+    private func connectors(_ call: ConsoleCall) async throws -> JSONValue {
         let page = try ListPage(call.query, sort: "name")
-        let all = try await worker().call(.GET, "/connectors?expand=status&expand=info").map ?? [:]
-        let found = all.entries.compactMap { entry -> (name: String, parts: ConnectMap)? in
-            guard let name = entry.key.string, page.finds(name), let parts = entry.value.map else {
-                return nil
-            }
-            return (name, parts)
-        }
+        let all =
+            try await worker().call("GET", "/connectors?expand=status&expand=info").object ?? [:]
+        let found = all.members.filter { page.finds($0.name) && $0.value.object != nil }
         let rows = try page.cut(found, ["name": { $0.name < $1.name }])
-        return .map(
-            page.answer(rows, of: found.count) { name, parts in
-                let status = parts["status"]?.map
-                let tasks = status?["tasks"]?.array?.compactMap(\.map) ?? []
-                return .map([
-                    "name": .string(name), "type": status?["type"] ?? .null,
-                    "state": status?["connector"]?.map?["state"] ?? .null,
-                    "class": parts["info"]?.map?["config"]?.map?["connector.class"] ?? .null,
-                    "tasks": .number(tasks.count),
-                    "failed": .number(tasks.count { $0["state"]?.string == "FAILED" }),
+        return .object(
+            page.answer(rows, of: found.count) { connector in
+                let status = connector.value["status"]
+                let tasks = status?["tasks"]?.array?.compactMap(\.object) ?? []
+                return .object([
+                    "name": .string(connector.name), "type": status?["type"] ?? .null,
+                    "state": status?["connector"]?["state"] ?? .null,
+                    "class": connector.value["info"]?["config"]?["connector.class"] ?? .null,
+                    "tasks": .integer(tasks.count),
+                    "failed": .integer(tasks.count { $0["state"]?.string == "FAILED" }),
                 ])
             })
     }
 
-    private func control(_ call: ConsoleCall) async throws -> ConnectValue {
+    private func control(_ call: ConsoleCall) async throws -> JSONValue {
         let path = Self.path(call)
         switch call.name("action") {
         case "pause", "resume", "stop":
-            _ = try await worker().call(.PUT, "\(path)/\(call.name("action"))")
+            _ = try await worker().call("PUT", "\(path)/\(call.name("action"))")
         case "restart":
-            _ = try await worker().call(.POST, path + "/restart?includeTasks=true")
+            _ = try await worker().call("POST", path + "/restart?includeTasks=true")
         case let other:
             throw ConsoleError(404, "'\(other)': give pause, resume, stop or restart")
         }
-        return .map(["done": .boolean(true)])
+        return .object(["done": .boolean(true)])
     }
 }

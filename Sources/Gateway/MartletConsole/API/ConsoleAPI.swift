@@ -1,4 +1,4 @@
-import ConnectCore
+import KafkaText
 import Hummingbird
 import MartletClient
 
@@ -38,20 +38,20 @@ struct ConsoleAPI: Sendable {
     }
 
     /// Returns the cluster summary for the page header and the commands that the page displays.
-    private func cluster() async throws -> ConnectValue {
+    private func cluster() async throws -> JSONValue {
         let look = try await looks.current()
         let settings = clients.settings
-        return .map([
+        return .object([
             "clusterID": .string(look.cluster.clusterID),
             "bootstrap": .string(settings.bootstrap.map(\.description).joined(separator: ",")),
             "isSecured": .boolean(clients.isSecured),
-            "connect": .text(connect?.url),
-            "brokers": .number(look.cluster.nodes.count { !$0.isFenced }),
-            "brokersAway": .number(look.cluster.nodes.count(where: \.isFenced)),
-            "topics": .number(look.topics.count { !$0.isInternal }),
-            "partitions": .number(look.topics.reduce(0) { $0 + $1.partitions.count }),
-            "underReplicated": .number(look.topics.reduce(0) { $0 + $1.underReplicated }),
-            "withoutLeader": .number(look.topics.reduce(0) { $0 + $1.withoutLeader }),
+            "connect": .stringOrNull(connect?.url),
+            "brokers": .integer(look.cluster.nodes.count { !$0.isFenced }),
+            "brokersAway": .integer(look.cluster.nodes.count(where: \.isFenced)),
+            "topics": .integer(look.topics.count { !$0.isInternal }),
+            "partitions": .integer(look.topics.reduce(0) { $0 + $1.partitions.count }),
+            "underReplicated": .integer(look.topics.reduce(0) { $0 + $1.underReplicated }),
+            "withoutLeader": .integer(look.topics.reduce(0) { $0 + $1.withoutLeader }),
         ])
     }
 }

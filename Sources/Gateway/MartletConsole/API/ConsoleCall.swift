@@ -1,7 +1,6 @@
-import ConnectCore
-import ConnectWorkerCore
-import Foundation
+import KafkaText
 import Hummingbird
+import RESTCore
 
 /// A parsed console API request.
 struct ConsoleCall: Sendable {
@@ -25,7 +24,7 @@ struct ConsoleCall: Sendable {
     /// Returns a decoded path parameter, such as a topic name.
     func name(_ parameter: String) -> String {
         let text = parameters.get(parameter) ?? ""
-        return text.removingPercentEncoding ?? text
+        return text.percentDecoded ?? text
     }
 
     private static func body(_ request: Request) async throws -> BodyFields {
@@ -33,22 +32,24 @@ struct ConsoleCall: Sendable {
         do { bytes = try await request.body.collect(upTo: bodyLimit) } catch {
             throw ConsoleError(413, "the body has more than \(bodyLimit) bytes, or ended too early")
         }
-        let value: ConnectValue
-        do throws(DataError) { value = try PlainJSON.parse(Array(bytes.readableBytesView)) } catch {
+        let value: JSONValue
+        do throws(DataError) {
+            value = try JSONValue(parsingBody: Array(bytes.readableBytesView))
+        } catch {
             throw ConsoleError(400, "the body is no JSON: \(error)")
         }
-        guard let map = value.map ?? (value.isNull ? [:] : nil) else {
+        guard let fields = value.object ?? (value == .null ? [:] : nil) else {
             throw ConsoleError(400, "the body has to be a JSON object")
         }
-        return BodyFields(map)
+        return BodyFields(fields)
     }
 }
 
 /// The fields of a JSON object, with accessors that validate their types.
 struct BodyFields: Sendable {
-    private let map: ConnectMap
+    private let object: JSONObject
 
-    init(_ map: ConnectMap) { self.map = map }
+    init(_ object: JSONObject) { self.object = object }
 
     /// Returns a required string, which may be empty.
     func text(_ name: String) throws(ConsoleError) -> String {
@@ -57,7 +58,7 @@ struct BodyFields: Sendable {
     }
 
     func optionalText(_ name: String) throws(ConsoleError) -> String? {
-        guard let value = map[name], !value.isNull else { return nil }
+        guard let value = object[name], value != .null else { return nil }
         guard let text = value.string else { throw missing(name, "a text") }
         return text
     }
@@ -65,8 +66,8 @@ struct BodyFields: Sendable {
     func optionalNumber<Number: FixedWidthInteger>(
         _ name: String, as type: Number.Type = Number.self
     ) throws(ConsoleError) -> Number? {
-        guard let value = map[name], !value.isNull else { return nil }
-        guard let number = value.integer.flatMap(Number.init(exactly:)) else {
+        guard let value = object[name], value != .null else { return nil }
+        guard let number = value.int64.flatMap(Number.init(exactly:)) else {
             throw missing(name, "a whole number from \(Number.min) to \(Number.max)")
         }
         return number
@@ -83,20 +84,20 @@ struct BodyFields: Sendable {
 
     /// Returns a Boolean; false if the field is absent.
     func flag(_ name: String) throws(ConsoleError) -> Bool {
-        guard let value = map[name], !value.isNull else { return false }
+        guard let value = object[name], value != .null else { return false }
         guard let flag = value.boolean else { throw missing(name, "true or false") }
         return flag
     }
 
-    func object(_ name: String) throws(ConsoleError) -> BodyFields? {
-        guard let value = map[name], !value.isNull else { return nil }
-        guard let map = value.map else { throw missing(name, "an object") }
-        return BodyFields(map)
+    func fields(_ name: String) throws(ConsoleError) -> BodyFields? {
+        guard let value = object[name], value != .null else { return nil }
+        guard let fields = value.object else { throw missing(name, "an object") }
+        return BodyFields(fields)
     }
 
     /// Returns an array of objects; empty if the field is absent.
     func rows(_ name: String) throws(ConsoleError) -> [BodyFields] {
-        try list(name, "a list of objects") { $0.map.map(BodyFields.init) }
+        try list(name, "a list of objects") { $0.object.map(BodyFields.init) }
     }
 
     /// Returns an array of strings; empty if the field is absent.
@@ -106,13 +107,13 @@ struct BodyFields: Sendable {
 
     /// Returns an array of integers; empty if the field is absent.
     func numbers(_ name: String) throws(ConsoleError) -> [Int32] {
-        try list(name, "a list of whole numbers") { $0.integer.flatMap(Int32.init(exactly:)) }
+        try list(name, "a list of whole numbers") { $0.int64.flatMap(Int32.init(exactly:)) }
     }
 
     private func list<Element>(
-        _ name: String, _ kind: String, _ read: (ConnectValue) -> Element?
+        _ name: String, _ kind: String, _ read: (JSONValue) -> Element?
     ) throws(ConsoleError) -> [Element] {
-        guard let value = map[name], !value.isNull else { return [] }
+        guard let value = object[name], value != .null else { return [] }
         let elements = value.array?.compactMap(read)
         guard let elements, elements.count == value.array?.count else { throw missing(name, kind) }
         return elements
@@ -120,12 +121,10 @@ struct BodyFields: Sendable {
 
     /// Returns an object of strings; empty if the field is absent.
     func properties(_ name: String) throws(ConsoleError) -> [String: String] {
-        guard let value = map[name], !value.isNull else { return [:] }
+        guard let value = object[name], value != .null else { return [:] }
         var properties: [String: String] = [:]
-        for entry in value.map?.entries ?? [] {
-            if let key = entry.key.string, let text = entry.value.string { properties[key] = text }
-        }
-        guard let count = value.map?.count, count == properties.count else {
+        for member in value.object?.members ?? [] { properties[member.name] = member.value.string }
+        guard let count = value.object?.members.count, count == properties.count else {
             throw missing(name, "an object whose values are texts")
         }
         return properties
@@ -140,7 +139,7 @@ extension RouterGroup<BasicRequestContext> {
     /// Adds a route that responds with JSON.
     func json(
         _ method: HTTPRequest.Method, _ path: RouterPath,
-        _ answer: @escaping @Sendable (ConsoleCall) async throws -> ConnectValue
+        _ answer: @escaping @Sendable (ConsoleCall) async throws -> JSONValue
     ) {
         on(path, method: method) { request, context in
             let call = try await ConsoleCall(request, context)
@@ -150,7 +149,9 @@ extension RouterGroup<BasicRequestContext> {
                 let refusal = ConsoleError(error)
                 guard method == .get, refusal.status == 501 else { throw refusal }
                 return Response(
-                    .map(["lacks": .string(refusal.message), "remedy": .text(refusal.remedy)]))
+                    .object([
+                        "lacks": .string(refusal.message), "remedy": .stringOrNull(refusal.remedy),
+                    ]))
             }
         }
     }

@@ -1,6 +1,5 @@
-import ConnectCore
-import Hummingbird
 import KafkaText
+import Hummingbird
 import MartletClient
 
 /// Routes for the members, lag and offsets of all group types.
@@ -12,7 +11,7 @@ extension ConsoleAPI {
         api.json(.get, "groups") { try await groups($0) }
         api.json(.get, "groups/:group") { call in
             let listing = try await listing(call.name("group"))
-            return .map(try await GroupView.find(listing, admin).json)
+            return .object(try await GroupView.find(listing, admin).json)
         }
         api.json(.delete, "groups/:group") { call in
             let id = call.name("group")
@@ -36,7 +35,7 @@ extension ConsoleAPI {
 
     // MARK: Reading
 
-    private func groups(_ call: ConsoleCall) async throws -> ConnectValue {
+    private func groups(_ call: ConsoleCall) async throws -> JSONValue {
         let page = try ListPage(call.query, sort: "id")
         let type = call.query["type"]?.lowercased() ?? ""
         let found = try await admin.listGroups().filter {
@@ -63,19 +62,19 @@ extension ConsoleAPI {
                 },
             ])
         if summaries.isEmpty { summaries = await lag.summaries(Array(rows)) }
-        return .map(
+        return .object(
             page.answer(rows, of: found.count) { group in
                 let summary = summaries[group.id]
-                return .map([
+                return .object([
                     "id": .string(group.id), "type": .string(group.type),
                     "state": .string(group.state), "protocol": .string(group.protocolType),
-                    "members": .number(summary?.members), "lag": .number(summary?.lag),
-                    "problem": .text(summary?.problem),
+                    "members": .integer(summary?.members), "lag": .integer(summary?.lag),
+                    "problem": .stringOrNull(summary?.problem),
                 ])
             })
     }
 
-    private func members(_ call: ConsoleCall) async throws -> ConnectValue {
+    private func members(_ call: ConsoleCall) async throws -> JSONValue {
         let page = try ListPage(call.query, sort: "client")
         let view = try await GroupView.find(try await listing(call.name("group")), admin)
         let found = view.members.filter { page.finds($0.id, $0.clientID, $0.host) }
@@ -85,13 +84,13 @@ extension ConsoleAPI {
                 "client": { ($0.clientID, $0.id) < ($1.clientID, $1.id) },
                 "partitions": { $0.assignment.count < $1.assignment.count },
             ])
-        return .map(
+        return .object(
             page.answer(rows, of: found.count) { member in
-                .map([
-                    "id": .string(member.id), "instance": .text(member.instanceID),
+                .object([
+                    "id": .string(member.id), "instance": .stringOrNull(member.instanceID),
                     "client": .string(member.clientID), "host": .string(member.host),
-                    "epoch": .number(member.epoch),
-                    "partitions": .number(member.assignment.count),
+                    "epoch": .integer(member.epoch),
+                    "partitions": .integer(member.assignment.count),
                     "topics": .array(
                         Set(member.assignment.map(\.topic)).sorted().prefix(20)
                             .map { .string($0) }),
@@ -100,7 +99,7 @@ extension ConsoleAPI {
             })
     }
 
-    private func groupOffsets(_ call: ConsoleCall) async throws -> ConnectValue {
+    private func groupOffsets(_ call: ConsoleCall) async throws -> JSONValue {
         let page = try ListPage(call.query, sort: "partition")
         let listing = try await listing(call.name("group"))
         let view = try await GroupView.find(listing, admin)
@@ -111,37 +110,37 @@ extension ConsoleAPI {
             found, ["partition": { $0.id < $1.id }, "lag": { ($0.lag ?? -1) < ($1.lag ?? -1) }])
         let ages = try await lag.ages(rows)
         var answer = page.answer(rows, of: found.count) { row in
-            .map([
-                "topic": .string(row.id.topic), "partition": .number(row.id.partition),
-                "committed": .number(row.committed), "start": .number(row.start),
-                "end": .number(row.end), "lag": .number(row.lag),
-                "age": .number(ages[row.id]), "member": .text(row.member),
+            .object([
+                "topic": .string(row.id.topic), "partition": .integer(row.id.partition),
+                "committed": .integer(row.committed), "start": .integer(row.start),
+                "end": .integer(row.end), "lag": .integer(row.lag),
+                "age": .integer(ages[row.id]), "member": .stringOrNull(row.member),
             ])
         }
-        answer["lag"] = .number(all.reduce(0) { $0 + ($1.lag ?? 0) })
+        answer["lag"] = .integer(all.reduce(0) { $0 + ($1.lag ?? 0) })
         answer["topics"] = .array(Set(all.map(\.id.topic)).sorted().map { .string($0) })
-        return .map(answer)
+        return .object(answer)
     }
 
     // MARK: Updates
 
-    private func plan(_ call: ConsoleCall) async throws -> ConnectValue {
+    private func plan(_ call: ConsoleCall) async throws -> JSONValue {
         let plan = try OffsetPlan(call.body)
         let rows = try await plan.rows(try await listing(call.name("group")), self)
-        return .map([
+        return .object([
             "rows": .array(
                 rows.map { row in
-                    .map([
-                        "topic": .string(row.id.topic), "partition": .number(row.id.partition),
-                        "committed": .number(row.committed), "offset": .number(row.new),
-                        "lag": .number(row.end - row.new),
+                    .object([
+                        "topic": .string(row.id.topic), "partition": .integer(row.id.partition),
+                        "committed": .integer(row.committed), "offset": .integer(row.new),
+                        "lag": .integer(row.end - row.new),
                     ])
                 })
         ])
     }
 
     /// Commits the offsets of a previewed plan, so that the result matches the preview.
-    private func setOffsets(_ call: ConsoleCall) async throws -> ConnectValue {
+    private func setOffsets(_ call: ConsoleCall) async throws -> JSONValue {
         let listing = try await listing(call.name("group"))
         var offsets: [TopicPartition: Offset] = [:]
         for row in try call.body.rows("offsets") {

@@ -1,4 +1,4 @@
-import ConnectCore
+import KafkaText
 
 /// The requested page of a long list. The server filters, sorts and paginates, so the browser holds
 /// only the rows that it displays.
@@ -48,9 +48,9 @@ struct ListPage: Sendable {
 
     /// Returns the response body: the total row count and the rows of this page.
     func answer<Row>(
-        _ rows: some Sequence<Row>, of total: Int, _ show: (Row) -> ConnectValue
-    ) -> ConnectMap {
-        ["total": .number(total), "from": .number(from), "rows": .array(rows.map(show))]
+        _ rows: some Sequence<Row>, of total: Int, _ show: (Row) -> JSONValue
+    ) -> JSONObject {
+        ["total": .integer(total), "from": .integer(from), "rows": .array(rows.map(show))]
     }
 }
 
@@ -70,12 +70,9 @@ extension [String: String] {
     }
 }
 
-extension ConnectValue {
-    static func number(_ value: some BinaryInteger) -> ConnectValue {
-        .int64(Int64(clamping: value))
+extension JSONValue {
+    /// Returns an integer, or `null` for nil.
+    static func integer(_ value: (some BinaryInteger)?) -> JSONValue {
+        value.map { .integer($0) } ?? .null
     }
-    static func number(_ value: (some BinaryInteger)?) -> ConnectValue {
-        value.map { .number($0) } ?? .null
-    }
-    static func text(_ value: String?) -> ConnectValue { value.map { .string($0) } ?? .null }
 }

@@ -1,4 +1,4 @@
-import ConnectCore
+import KafkaText
 import Hummingbird
 import MartletClient
 import Rebalancing
@@ -13,7 +13,7 @@ extension ConsoleAPI {
     }
 
     /// Returns the planned moves without applying them.
-    private func plan(_ body: BodyFields) async throws -> ConnectValue {
+    private func plan(_ body: BodyFields) async throws -> JSONValue {
         let goals = RebalanceGoals(
             drained: Set(try body.numbers("drain")), filled: Set(try body.numbers("fill")))
         if let broker = goals.drained.intersection(goals.filled).min() {
@@ -28,22 +28,22 @@ extension ConsoleAPI {
         // Planning takes seconds on a large cluster, and must not block the connections' thread.
         let plan = await Task.detached { RebalancePlanner.plan(layout, goals) }.value
         let (before, after) = (layout.holdings, layout.applying(plan).holdings)
-        let brokers = layout.brokers.map { broker -> ConnectValue in
-            .map([
-                "id": .number(broker.id), "before": Self.row(before[broker.id]),
+        let brokers = layout.brokers.map { broker -> JSONValue in
+            .object([
+                "id": .integer(broker.id), "before": Self.row(before[broker.id]),
                 "after": Self.row(after[broker.id]),
             ])
         }
-        let moves = plan.changes.map { change -> ConnectValue in
-            .map([
+        let moves = plan.changes.map { change -> JSONValue in
+            .object([
                 "topic": .string(change.partition.topic),
-                "partition": .number(change.partition.partition),
-                "replicas": .array(change.to.map { .number($0) }),
+                "partition": .integer(change.partition.partition),
+                "replicas": .array(change.to.map { .integer($0) }),
             ])
         }
-        return .map([
+        return .object([
             "brokers": .array(brokers), "moves": .array(moves),
-            "bytes": .number(plan.changes.reduce(0) { $0 + $1.movedBytes }),
+            "bytes": .integer(plan.changes.reduce(0) { $0 + $1.movedBytes }),
             "problems": .array(plan.problems.map { .string($0) }),
         ])
     }
@@ -57,16 +57,16 @@ extension ConsoleAPI {
             topics: try topics.values.map { try $0.get() })
     }
 
-    private static func row(_ holding: ClusterLayout.Holding?) -> ConnectValue {
+    private static func row(_ holding: ClusterLayout.Holding?) -> JSONValue {
         let holding = holding ?? .init()
-        return .map([
-            "replicas": .number(holding.replicas), "leaders": .number(holding.leaders),
-            "bytes": .number(holding.bytes),
+        return .object([
+            "replicas": .integer(holding.replicas), "leaders": .integer(holding.leaders),
+            "bytes": .integer(holding.bytes),
         ])
     }
 
     /// Starts the moves of a previewed plan.
-    private func start(_ body: BodyFields) async throws -> ConnectValue {
+    private func start(_ body: BodyFields) async throws -> JSONValue {
         let moves = try body.rows("moves").map { move in
             (
                 TopicPartition(
@@ -78,11 +78,11 @@ extension ConsoleAPI {
         return try await changed { try await rebalance.start(moves) }
     }
 
-    private func progress() async -> ConnectValue {
-        guard let progress = await rebalance.progress else { return .map([:]) }
-        return .map([
-            "total": .number(progress.total), "done": .number(progress.done),
-            "isRunning": .boolean(progress.isRunning), "failure": .text(progress.failure),
+    private func progress() async -> JSONValue {
+        guard let progress = await rebalance.progress else { return .object([:]) }
+        return .object([
+            "total": .integer(progress.total), "done": .integer(progress.done),
+            "isRunning": .boolean(progress.isRunning), "failure": .stringOrNull(progress.failure),
         ])
     }
 }

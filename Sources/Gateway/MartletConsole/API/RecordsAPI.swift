@@ -1,4 +1,4 @@
-import ConnectCore
+import KafkaText
 import Hummingbird
 import KafkaWire
 import MartletClient
@@ -23,7 +23,7 @@ extension ConsoleAPI {
 
     // MARK: Searching
 
-    private func search(_ call: ConsoleCall) async throws -> ConnectValue {
+    private func search(_ call: ConsoleCall) async throws -> JSONValue {
         let topic = call.name("topic")
         let filter = try RecordFilter(try call.body.optionalText("filter") ?? "")
         let limit = try call.body.optionalNumber("limit", as: Int.self) ?? 50
@@ -50,14 +50,14 @@ extension ConsoleAPI {
             throw error
         }
         await consumer.close()
-        return .map([
-            "rows": .array(found.map(\.json)), "searched": .number(scan.count),
-            "left": .number(scan.rest.values.reduce(0) { $1.count.saturatingSum($0) }),
+        return .object([
+            "rows": .array(found.map(\.json)), "searched": .integer(scan.count),
+            "left": .integer(scan.rest.values.reduce(0) { $1.count.saturatingSum($0) }),
             "rest": .array(
                 scan.rest.sorted { $0.key < $1.key }.map { number, range in
-                    .map([
-                        "partition": .number(number), "from": .number(range.lowerBound),
-                        "to": .number(range.upperBound),
+                    .object([
+                        "partition": .integer(number), "from": .integer(range.lowerBound),
+                        "to": .integer(range.upperBound),
                     ])
                 }),
         ])
@@ -123,7 +123,7 @@ extension ConsoleAPI {
     }
 
     /// Returns a single record in full.
-    private func record(_ call: ConsoleCall) async throws -> ConnectValue {
+    private func record(_ call: ConsoleCall) async throws -> JSONValue {
         let topic = call.name("topic")
         guard let partition = Int32(call.name("partition")), let offset = Int64(call.name("offset"))
         else { throw ConsoleError(400, "partition and offset have to be whole numbers") }
@@ -170,7 +170,7 @@ extension ConsoleAPI {
 
     // MARK: Producing
 
-    private func produce(_ call: ConsoleCall) async throws -> ConnectValue {
+    private func produce(_ call: ConsoleCall) async throws -> JSONValue {
         let body = call.body
         var record = ProducerRecord(
             topic: call.name("topic"), partition: try body.optionalNumber("partition"),
@@ -182,9 +182,9 @@ extension ConsoleAPI {
         }
         let place = try await clients.send(record)
         await looks.forget()
-        return .map([
-            "partition": .number(place.partition), "offset": .number(place.offset?.rawValue),
-            "timestamp": .number(place.timestamp),
+        return .object([
+            "partition": .integer(place.partition), "offset": .integer(place.offset?.rawValue),
+            "timestamp": .integer(place.timestamp),
         ])
     }
 }

@@ -1,4 +1,4 @@
-import ConnectCore
+import KafkaText
 import Hummingbird
 import MartletClient
 
@@ -23,15 +23,15 @@ extension ConsoleAPI {
     }
 
     /// Runs a change to the cluster, then invalidates the cached snapshot.
-    func changed(_ change: () async throws -> Void) async throws -> ConnectValue {
+    func changed(_ change: () async throws -> Void) async throws -> JSONValue {
         try await change()
         await looks.forget()
-        return .map(["done": .boolean(true)])
+        return .object(["done": .boolean(true)])
     }
 
     // MARK: Reading
 
-    private func topics(_ call: ConsoleCall) async throws -> ConnectValue {
+    private func topics(_ call: ConsoleCall) async throws -> JSONValue {
         let page = try ListPage(call.query, sort: "name")
         let showsInternal = call.query["internal"] == "true"
         let found = try await looks.current().topics.filter {
@@ -46,18 +46,18 @@ extension ConsoleAPI {
                 "bytes": { ($0.bytes ?? -1) < ($1.bytes ?? -1) },
                 "rate": { ($0.rate ?? -1) < ($1.rate ?? -1) },
             ])
-        return .map(page.answer(rows, of: found.count, Self.row))
+        return .object(page.answer(rows, of: found.count, Self.row))
     }
 
-    private static func row(_ topic: ClusterLook.Topic) -> ConnectValue {
-        .map([
+    private static func row(_ topic: ClusterLook.Topic) -> JSONValue {
+        .object([
             "name": .string(topic.name), "isInternal": .boolean(topic.isInternal),
-            "partitions": .number(topic.partitions.count),
-            "replicas": .number(topic.partitions.map(\.replicas.count).max() ?? 0),
-            "records": .number(topic.records), "bytes": .number(topic.bytes),
-            "rate": topic.rate.map { .float64($0) } ?? .null,
-            "underReplicated": .number(topic.underReplicated),
-            "withoutLeader": .number(topic.withoutLeader),
+            "partitions": .integer(topic.partitions.count),
+            "replicas": .integer(topic.partitions.map(\.replicas.count).max() ?? 0),
+            "records": .integer(topic.records), "bytes": .integer(topic.bytes),
+            "rate": topic.rate.map { .double($0) } ?? .null,
+            "underReplicated": .integer(topic.underReplicated),
+            "withoutLeader": .integer(topic.withoutLeader),
         ])
     }
 
@@ -73,14 +73,14 @@ extension ConsoleAPI {
         return topic
     }
 
-    private func topic(_ name: String) async throws -> ConnectValue {
+    private func topic(_ name: String) async throws -> JSONValue {
         let topic = try await known(name)
-        guard case .map(var row) = Self.row(topic) else { return .null }
+        guard case .object(var row) = Self.row(topic) else { return .null }
         row["id"] = .string("\(topic.id)")
-        return .map(row)
+        return .object(row)
     }
 
-    private func partitions(_ call: ConsoleCall) async throws -> ConnectValue {
+    private func partitions(_ call: ConsoleCall) async throws -> JSONValue {
         let page = try ListPage(call.query, sort: "partition")
         let all = try await known(call.name("topic")).partitions
         let found = page.search.isEmpty ? all : all.filter { "\($0.number)" == page.search }
@@ -93,22 +93,22 @@ extension ConsoleAPI {
                 "bytes": { ($0.bytes ?? -1) < ($1.bytes ?? -1) },
                 "rate": { ($0.rate ?? -1) < ($1.rate ?? -1) },
             ])
-        return .map(
+        return .object(
             page.answer(rows, of: found.count) { part in
-                .map([
-                    "partition": .number(part.number), "leader": .number(part.leader?.rawValue),
-                    "replicas": .array(part.replicas.map { .number($0.rawValue) }),
-                    "inSync": .array(part.inSync.map { .number($0.rawValue) }),
-                    "start": .number(part.start), "end": .number(part.end),
-                    "records": .number(part.records), "bytes": .number(part.bytes),
-                    "rate": part.rate.map { .float64($0) } ?? .null,
+                .object([
+                    "partition": .integer(part.number), "leader": .integer(part.leader?.rawValue),
+                    "replicas": .array(part.replicas.map { .integer($0.rawValue) }),
+                    "inSync": .array(part.inSync.map { .integer($0.rawValue) }),
+                    "start": .integer(part.start), "end": .integer(part.end),
+                    "records": .integer(part.records), "bytes": .integer(part.bytes),
+                    "rate": part.rate.map { .double($0) } ?? .null,
                 ])
             })
     }
 
     // MARK: Updates
 
-    private func createTopic(_ body: BodyFields) async throws -> ConnectValue {
+    private func createTopic(_ body: BodyFields) async throws -> JSONValue {
         let name = try body.text("name")
         let topic = NewTopic(
             name, partitions: try body.optionalNumber("partitions"),
@@ -121,7 +121,7 @@ extension ConsoleAPI {
     }
 
     /// Deletes the records before an offset, or all records if no offset is given.
-    private func deleteRecords(_ call: ConsoleCall) async throws -> ConnectValue {
+    private func deleteRecords(_ call: ConsoleCall) async throws -> JSONValue {
         let topic = try await known(call.name("topic"))
         var before: [TopicPartition: Offset?] = [:]
         let chosen: Int32? = try call.body.optionalNumber("partition")

@@ -1,15 +1,13 @@
-import AsyncHTTPClient
-import ConnectCore
-import ConnectWorkerCore
+import KafkaText
 import MartletClient
 import NIOCore
-import NIOHTTP1
+import SimpleHTTP
 
 /// A client for a Connect worker's REST API. It opens one connection per request.
 struct ConnectClient: Sendable {
-    private static let patience = TimeAmount.seconds(20)
+    private static let timeout = TimeAmount.seconds(20)
     /// The maximum response size in bytes; larger responses are rejected.
-    private static let mostBytes = 32 << 20
+    private static let maxResponseBytes = 32 << 20
 
     private let worker: BrokerAddress
 
@@ -32,14 +30,22 @@ struct ConnectClient: Sendable {
     ///
     /// - Throws: `ConsoleError` with the worker's message; 503 if the worker does not respond.
     func call(
-        _ method: HTTPMethod, _ path: String, _ body: ConnectValue? = nil
-    ) async throws -> ConnectValue {
-        let (status, bytes): (UInt, [UInt8])
-        do { (status, bytes) = try await exchange(method, path, body) } catch {
+        _ method: String, _ path: String, _ body: JSONValue? = nil
+    ) async throws -> JSONValue {
+        let reply: HTTPReply
+        do throws(HTTPFailure) {
+            var call = try HTTPCall(
+                method, url: url + path, headers: [("Content-Type", "application/json")],
+                body: body?.bytes ?? [])
+            call.timeout = Self.timeout
+            call.maxResponseBytes = Self.maxResponseBytes
+            reply = try await call.send()
+        } catch {
             throw ConsoleError(
                 503, "the Connect worker at \(worker) does not answer: \(error)",
                 remedy: "See whether it runs, and whether its listener can be reached from here.")
         }
+        let status = reply.status
         // Avoid 401, which the page would treat as a rejection of its own user's credentials.
         guard status != 401 else {
             throw ConsoleError(
@@ -47,31 +53,14 @@ struct ConnectClient: Sendable {
                 remedy: "The console sends none. Call the worker's REST API directly: curl -u USER."
             )
         }
-        let answer = PlainJSON.value(bytes) ?? .null
+        // A proxy may respond with a body that is not JSON.
+        let answer = (try? JSONValue(parsing: reply.body)) ?? .null
         guard (200..<300).contains(status) else {
-            let reason = answer.map?["message"]?.string ?? "it answered \(status)"
+            let reason = answer["message"]?.string ?? "it answered \(status)"
             throw ConsoleError(
                 status == 404 ? 404 : status < 500 ? 400 : 503, "the Connect worker says: \(reason)"
             )
         }
         return answer
-    }
-
-    private func exchange(
-        _ method: HTTPMethod, _ path: String, _ body: ConnectValue?
-    ) async throws -> (status: UInt, body: [UInt8]) {
-        var request = HTTPClientRequest(url: url + path)
-        request.method = method
-        request.headers.add(name: "Content-Type", value: "application/json")
-        request.body = body.map { .bytes(ByteBuffer(bytes: PlainJSON.bytes($0))) }
-        var configuration = HTTPClient.Configuration(
-            redirectConfiguration: .disallow, timeout: .init(read: Self.patience))
-        // A user is waiting, so report an unreachable worker immediately.
-        configuration.connectionPool.retryConnectionEstablishment = false
-        return try await HTTPClient.withHTTPClient(configuration: configuration) { client in
-            let answer = try await client.execute(request, timeout: Self.patience)
-            let body = try await answer.body.collect(upTo: Self.mostBytes)
-            return (answer.status.code, Array(body.readableBytesView))
-        }
     }
 }

@@ -1,4 +1,4 @@
-import ConnectCore
+import KafkaText
 import MartletClient
 
 /// The description that all group types have in common.
@@ -91,17 +91,17 @@ struct GroupView: Sendable {
         }
     }
 
-    var json: ConnectMap {
+    var json: JSONObject {
         [
             "id": .string(id), "type": .string(type), "state": .string(state),
-            "assignor": .string(assignor), "epoch": .number(epoch),
-            "coordinator": .number(coordinator?.rawValue), "members": .number(members.count),
+            "assignor": .string(assignor), "epoch": .integer(epoch),
+            "coordinator": .integer(coordinator?.rawValue), "members": .integer(members.count),
             "topology": .array(
                 topology.map { part in
-                    func topics(_ names: [String]) -> ConnectValue {
+                    func topics(_ names: [String]) -> JSONValue {
                         .array(names.map { .string($0) })
                     }
-                    return .map([
+                    return .object([
                         "id": .string(part.id), "sources": topics(part.sourceTopics),
                         "repartitionSources": topics(part.repartitionSourceTopics),
                         "repartitionSinks": topics(part.repartitionSinkTopics),

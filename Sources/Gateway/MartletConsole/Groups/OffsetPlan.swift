@@ -1,4 +1,4 @@
-import ConnectCore
+import KafkaText
 import KafkaWire
 import MartletClient
 

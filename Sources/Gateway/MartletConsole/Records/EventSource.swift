@@ -1,5 +1,4 @@
-import ConnectCore
-import ConnectWorkerCore
+import KafkaText
 import Hummingbird
 import NIOCore
 
@@ -7,7 +6,7 @@ import NIOCore
 struct EventSource: Sendable {
     /// Produces events until its task is cancelled. Sending nil emits a keep-alive, which shows the
     /// browser that the connection is open.
-    typealias Body = @Sendable (_ send: (ConnectValue?) async throws -> Void) async throws -> Void
+    typealias Body = @Sendable (_ send: (JSONValue?) async throws -> Void) async throws -> Void
     let body: Body
 
     func response(to request: Request) -> Response {
@@ -32,11 +31,11 @@ struct EventSource: Sendable {
     }
 
     /// Encodes one event; a comment for nil.
-    static func lines(_ event: ConnectValue?, named name: String?) -> ByteBuffer {
+    static func lines(_ event: JSONValue?, named name: String?) -> ByteBuffer {
         guard let event else { return ByteBuffer(string: ":\n\n") }
         var lines = ByteBuffer(string: name.map { "event: \($0)\n" } ?? "")
         lines.writeString("data: ")
-        lines.writeBytes(PlainJSON.bytes(event))
+        lines.writeBytes(event.bytes)
         lines.writeString("\n\n")
         return lines
     }

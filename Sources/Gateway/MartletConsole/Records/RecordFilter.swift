@@ -1,4 +1,3 @@
-import ConnectCore
 import KafkaText
 import MartletClient
 
@@ -194,7 +193,8 @@ extension RecordFilter.Term {
                 }
             }
         default:
-            if let text = try reader.value().plainText, path.isEmpty {
+            let text = try reader.scalarText()
+            if path.isEmpty {
                 let bytes = Array(text.utf8)
                 isFound = matches(bytes.span)
             }
@@ -209,15 +209,17 @@ extension RecordFilter.Term {
     }
 }
 
-extension ConnectValue {
-    /// The string form of a scalar; nil for a composite value.
-    fileprivate var plainText: String? {
-        switch self {
-        case .null: "null"
-        case .boolean(let value): "\(value)"
-        case .string(let value): value
-        case .float64(let value): "\(value)"
-        default: integer.map { "\($0)" }
+extension JSONReader {
+    /// Reads a value that is not an array or object, and returns it as a string.
+    fileprivate mutating func scalarText() throws(DataError) -> String {
+        switch peek() {
+        case .quote: return try string()
+        case UInt8(ascii: "t"), UInt8(ascii: "f"): return "\(try boolean())"
+        case UInt8(ascii: "n") where null(): return "null"
+        default:
+            let number = try number()
+            if let small = number.small { return "\(small)" }
+            return number.isWhole ? text(number) : "\(double(number))"
         }
     }
 }

@@ -1,4 +1,4 @@
-import ConnectCore
+import KafkaText
 import MartletClient
 import SharedFetching
 import Synchronization
@@ -23,7 +23,7 @@ struct RecordFollower: Sendable {
     let filter: RecordFilter
     let schemas: SchemaReader?
 
-    func run(_ send: (ConnectValue?) async throws -> Void) async throws {
+    func run(_ send: (JSONValue?) async throws -> Void) async throws {
         guard Self.count.add(1, ordering: .relaxed).newValue <= Self.most else {
             Self.count.subtract(1, ordering: .relaxed)
             throw ConsoleError(
@@ -43,7 +43,7 @@ struct RecordFollower: Sendable {
     }
 
     private func follow(
-        _ consumer: SharingConsumer, _ send: (ConnectValue?) async throws -> Void
+        _ consumer: SharingConsumer, _ send: (JSONValue?) async throws -> Void
     ) async throws {
         var waiting: [ShownRecord] = []
         var skipped = 0
@@ -71,7 +71,7 @@ struct RecordFollower: Sendable {
                 continue
             }
             try await send(
-                .map(["rows": .array(waiting.map(\.json)), "skipped": .number(skipped)]))
+                .object(["rows": .array(waiting.map(\.json)), "skipped": .integer(skipped)]))
             (waiting, skipped, lastSent) = ([], 0, .now)
         }
     }

@@ -1,5 +1,4 @@
-import ConnectCore
-import Foundation
+import KafkaText
 import MartletClient
 
 /// A record as sent to the page: as text if possible, otherwise as base64, plus the decoded JSON of
@@ -12,7 +11,7 @@ struct ShownRecord: Sendable {
     /// The JSON of a key or value with a schema may take this multiple of the limit.
     private static let decodedFactor = 8
 
-    let json: ConnectValue
+    let json: JSONValue
     /// An estimate of the memory that `json` takes, in bytes.
     let size: Int
 
@@ -20,7 +19,7 @@ struct ShownRecord: Sendable {
     ///   full sizes are reported too. Headers that do not fit are counted in `omittedHeaders`.
     init(_ record: ConsumerRecord, limit: Int, _ schemas: SchemaReader?) {
         let all = record.headers
-        var headers: [ConnectValue] = []
+        var headers: [JSONValue] = []
         var headerBytes = 0
         for header in all {
             let bytes =
@@ -28,41 +27,41 @@ struct ShownRecord: Sendable {
             guard headerBytes + bytes <= limit * Self.headersFactor else { break }
             headerBytes += bytes
             headers.append(
-                .map(["key": .string(header.key), "value": Self.show(header.value, limit, nil)]))
+                .object(["key": .string(header.key), "value": Self.show(header.value, limit, nil)]))
         }
         let key = Self.show(record.key, limit, schemas)
         let value = Self.show(record.value, limit, schemas)
-        let texts = [key, value].flatMap { $0.map?.entries ?? [] }.compactMap(\.value.string)
+        let texts = [key, value].flatMap { $0.object?.members ?? [] }.compactMap(\.value.string)
         size = texts.reduce(1024 + 2 * headerBytes) { $0 + $1.utf8.count }
-        json = .map([
-            "partition": .number(record.partition), "offset": .number(record.offset.rawValue),
-            "timestamp": .number(record.timestamp),
-            "leaderEpoch": .number(record.leaderEpoch),
+        json = .object([
+            "partition": .integer(record.partition), "offset": .integer(record.offset.rawValue),
+            "timestamp": .integer(record.timestamp),
+            "leaderEpoch": .integer(record.leaderEpoch),
             "key": key, "value": value, "headers": .array(headers),
-            "omittedHeaders": .number(all.count - headers.count),
+            "omittedHeaders": .integer(all.count - headers.count),
         ])
     }
 
     private static func show(
         _ bytes: [UInt8]?, _ limit: Int, _ schemas: SchemaReader?
-    ) -> ConnectValue {
+    ) -> JSONValue {
         guard let bytes else { return .null }
-        var content: ConnectMap = ["size": .number(bytes.count)]
+        var content: JSONObject = ["size": .integer(bytes.count)]
         if let data = schemas?(bytes) {
             // The JSON of data within the limit is longer than the data, but still shown whole.
             let most = bytes.count <= limit ? limit * Self.decodedFactor : limit
             content["data"] = .string(String(decoding: cut(data.json, most), as: UTF8.self))
             if data.json.count > most { content["isDataCut"] = .boolean(true) }
-            content["schema"] = .number(data.schemaID)
+            content["schema"] = .integer(data.schemaID)
         }
         if let text = String(validating: cut(bytes, limit), as: UTF8.self),
             !text.utf8.contains(where: isControl)
         {
             content["text"] = .string(text)
         } else {
-            content["base64"] = .string(Data(bytes.prefix(limit)).base64EncodedString())
+            content["base64"] = .string(Base64.encode(Array(bytes.prefix(limit))))
         }
-        return .map(content)
+        return .object(content)
     }
 
     /// Truncates UTF-8 to `limit` bytes without splitting a character.
@@ -83,11 +82,11 @@ struct ShownRecord: Sendable {
 extension BodyFields {
     /// Decodes bytes sent by the page as `null`, `{"text": …}` or `{"base64": …}`.
     func bytes(_ name: String) throws(ConsoleError) -> [UInt8]? {
-        guard let fields = try object(name) else { return nil }
+        guard let fields = try self.fields(name) else { return nil }
         if let text = try fields.optionalText("text") { return Array(text.utf8) }
-        guard let data = Data(base64Encoded: try fields.text("base64")) else {
+        guard let data = Base64.decode(try fields.text("base64")) else {
             throw ConsoleError(400, "the body's field '\(name).base64' is no base64")
         }
-        return Array(data)
+        return data
     }
 }

@@ -1,5 +1,5 @@
+import KafkaText
 import ClientCore
-import ConnectCore
 import Hummingbird
 import Logging
 import MartletClient
@@ -108,7 +108,8 @@ final class RESTService: Sendable {
                 try await users.acting(for: login) { _ in }
             }
             return Answer(
-                operation == .page ? OpenAPI.page(base: base, version: settings.version) : .map([:])
+                operation == .page
+                    ? OpenAPI.page(base: base, version: settings.version) : .object([:])
             )
         }
         return try await users.acting(for: try http.login()) { clients in

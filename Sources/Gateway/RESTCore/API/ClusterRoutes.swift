@@ -1,4 +1,4 @@
-import ConnectCore
+import KafkaText
 import KafkaSecurity
 
 /// The v3 routes for the cluster, brokers, configs and ACLs.
@@ -60,10 +60,10 @@ extension Route {
                 "POST", "\(path):alter", .config(.alter, scope), "Change configs of \(whose)",
                 body: Body(
                     changes,
-                    .map([
+                    .object([
                         "data": .array([
-                            .map(["name": "retention.ms", "value": "86400000"]),
-                            .map(["name": "cleanup.policy", "operation": "DELETE"]),
+                            .object(["name": "retention.ms", "value": "86400000"]),
+                            .object(["name": "cleanup.policy", "operation": "DELETE"]),
                         ])
                     ])), .none),
             Route(
@@ -71,7 +71,7 @@ extension Route {
                 Reply(200, data.config(Example.config, scope, of: owner))),
             Route(
                 "PUT", "\(path)/{name}", .config(.set, scope), "Set a config of \(whose)",
-                body: Body(.object([value]), .map(["value": "86400000"])), .none),
+                body: Body(.object([value]), .object(["value": "86400000"])), .none),
             Route(
                 "DELETE", "\(path)/{name}", .config(.reset, scope),
                 "Set a config of \(whose) back to its default", .none),
@@ -115,7 +115,7 @@ extension Route {
             "operation", .choice(ACLFields.operations + ["ANY"]), "What is allowed or denied"),
         Parameter("permission", .choice(ACLFields.permissions + ["ANY"]), "ALLOW or DENY"),
     ]
-    private static let ruleExample: ConnectValue = .map([
+    private static let ruleExample: JSONValue = .object([
         "resource_type": "TOPIC", "resource_name": "birds", "pattern_type": "LITERAL",
         "principal": "User:alice", "host": "*", "operation": "READ", "permission": "ALLOW",
     ])
@@ -131,11 +131,11 @@ extension Route {
             "POST", "\(root)/acls:batch", .acl(.createBatch), "Create access rules",
             body: Body(
                 .object([.init("data", .list(rule), isRequired: true)]),
-                .map(["data": .array([ruleExample])])), Reply(201, nil)),
+                .object(["data": .array([ruleExample])])), Reply(201, nil)),
         Route(
             "DELETE", "\(root)/acls", .acl(.delete),
             "Delete the access rules that match; resource_type, pattern_type, operation and "
                 + "permission are needed", query: filter,
-            Reply(200, .map(["data": .array([data.acl(Example.rule)])]))),
+            Reply(200, .object(["data": .array([data.acl(Example.rule)])]))),
     ]
 }

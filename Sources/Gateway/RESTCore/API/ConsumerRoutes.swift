@@ -1,4 +1,4 @@
-import ConnectCore
+import KafkaText
 
 /// The v2 routes for consumer instances.
 extension Route {
@@ -6,7 +6,7 @@ extension Route {
     private static let group = "/consumers/{group}"
     private static let instance = "\(group)/instances/{instance}"
 
-    private static func v2Body(_ shape: Shape, _ example: ConnectValue) -> Body {
+    private static func v2Body(_ shape: Shape, _ example: JSONValue) -> Body {
         var body = Body(shape, example)
         body.contentTypes = [v2]
         return body
@@ -17,11 +17,13 @@ extension Route {
     ]
     private static let somePartitions = v2Body(
         .object([.init("partitions", .list(.object(partition)), isRequired: true)]),
-        .map(["partitions": .array([.map(["topic": "birds", "partition": .number(0)])])]))
+        .object(["partitions": .array([.object(["topic": "birds", "partition": .integer(0)])])]))
 
-    private static let offsetExample: ConnectValue = .map([
+    private static let offsetExample: JSONValue = .object([
         "offsets": .array([
-            .map(["topic": "birds", "partition": .number(0), "offset": .number(42), "metadata": ""])
+            .object([
+                "topic": "birds", "partition": .integer(0), "offset": .integer(42), "metadata": "",
+            ])
         ])
     ])
     private static let offset = Shape.list(
@@ -48,13 +50,14 @@ extension Route {
             body: {
                 var body = v2Body(
                     newInstance,
-                    .map(["name": "reader-1", "format": "json", "auto.offset.reset": "earliest"]))
+                    .object(["name": "reader-1", "format": "json", "auto.offset.reset": "earliest"])
+                )
                 body.isRequired = false
                 return body
             }(),
             Reply(
                 200,
-                .map([
+                .object([
                     "instance_id": "reader-1",
                     "base_uri": "http://localhost:8082/consumers/readers/instances/reader-1",
                 ]), v2)),
@@ -64,10 +67,10 @@ extension Route {
             "Subscribe to topics, or to those that match a pattern",
             body: v2Body(
                 .object([.init("topics", .list(.text)), .init("topic_pattern", .text)]),
-                .map(["topics": .array(["birds"])])), .none),
+                .object(["topics": .array(["birds"])])), .none),
         Route(
             "GET", "\(instance)/subscription", .consumer(.subscription), "List subscribed topics",
-            Reply(200, .map(["topics": .array(["birds"])]), v2)),
+            Reply(200, .object(["topics": .array(["birds"])]), v2)),
         Route(
             "DELETE", "\(instance)/subscription", .consumer(.unsubscribe),
             "Subscribe to nothing any more", .none),
@@ -103,9 +106,9 @@ extension Route {
             Reply(
                 200,
                 .array([
-                    .map([
-                        "topic": "birds", "key": "robin", "value": .map(["count": .number(2)]),
-                        "partition": .number(0), "offset": .number(42),
+                    .object([
+                        "topic": "birds", "key": "robin", "value": .object(["count": .integer(2)]),
+                        "partition": .integer(0), "offset": .integer(42),
                     ])
                 ]), EmbeddedFormat.json.contentType)),
         Route(

@@ -1,4 +1,4 @@
-import ConnectCore
+import KafkaText
 import KafkaSecurity
 
 /// The data for the routes' examples, built by the same code as real responses.

@@ -1,36 +1,36 @@
-public import ConnectCore
+public import KafkaText
 
 /// The OpenAPI 3.0 description of the API, generated from its routes.
 public enum OpenAPI {
     /// - Parameters:
     ///   - base: the gateway's base URL.
     ///   - version: the program's version.
-    public static func page(base: String, version: String) -> ConnectValue {
-        var paths = ConnectMap()
+    public static func page(base: String, version: String) -> JSONValue {
+        var paths = JSONObject()
         for route in Route.all {
-            var operations = paths[route.path]?.map ?? [:]
-            operations[route.method.lowercased()] = .map(operation(route))
-            paths[route.path] = .map(operations)
+            var operations = paths[route.path]?.object ?? [:]
+            operations[route.method.lowercased()] = .object(operation(route))
+            paths[route.path] = .object(operations)
         }
         let error = Shape.object([
             .init("error_code", .integer(0...99_999), isRequired: true),
             .init("message", .text, isRequired: true),
         ])
-        return .map([
+        return .object([
             "openapi": "3.0.3",
-            "info": .map(["title": "Martlet gateway", "version": .string(version)]),
-            "servers": .array([.map(["url": .string(base)])]), "paths": .map(paths),
-            "components": .map([
-                "schemas": .map(["Error": error.schema]),
-                "securitySchemes": .map([
-                    "basic": .map(["type": "http", "scheme": "basic"])
+            "info": .object(["title": "Martlet gateway", "version": .string(version)]),
+            "servers": .array([.object(["url": .string(base)])]), "paths": .object(paths),
+            "components": .object([
+                "schemas": .object(["Error": error.schema]),
+                "securitySchemes": .object([
+                    "basic": .object(["type": "http", "scheme": "basic"])
                 ]),
-            ]), "security": .array([.map([:]), .map(["basic": .array([])])]),
+            ]), "security": .array([.object([:]), .object(["basic": .array([])])]),
         ])
     }
 
-    private static func operation(_ route: Route) -> ConnectMap {
-        var operation: ConnectMap = [
+    private static func operation(_ route: Route) -> JSONObject {
+        var operation: JSONObject = [
             "operationId": .string(id(of: route)), "summary": .string(route.summary),
             "tags": .array([.string(tag(of: route))]),
         ]
@@ -40,35 +40,35 @@ public enum OpenAPI {
         if !parameters.isEmpty { operation["parameters"] = .array(parameters) }
         // OpenAPI does not allow a body for GET.
         if let body = route.body, route.method != "GET" {
-            let media: ConnectValue = .map(["schema": body.shape.schema, "example": body.example])
-            operation["requestBody"] = .map([
+            let media: JSONValue = .object(["schema": body.shape.schema, "example": body.example])
+            operation["requestBody"] = .object([
                 "required": .boolean(body.isRequired),
-                "content": .map(content(body.contentTypes, media)),
+                "content": .object(content(body.contentTypes, media)),
             ])
         }
-        var reply: ConnectMap = ["description": "It is done"]
+        var reply: JSONObject = ["description": "It is done"]
         if let example = route.reply.example {
-            reply["content"] = .map(
-                content([route.reply.contentType], .map(["example": example])))
+            reply["content"] = .object(
+                content([route.reply.contentType], .object(["example": example])))
         }
-        let error: ConnectValue = .map(["schema": .map(["$ref": "#/components/schemas/Error"])])
+        let error: JSONValue = .object(["schema": .object(["$ref": "#/components/schemas/Error"])])
         let types = ["application/json", "application/vnd.kafka.v2+json"]
-        operation["responses"] = .map([
-            "\(route.reply.status)": .map(reply),
-            "default": .map([
+        operation["responses"] = .object([
+            "\(route.reply.status)": .object(reply),
+            "default": .object([
                 "description": "Why it is not, and what to mend",
-                "content": .map(content(types, error)),
+                "content": .object(content(types, error)),
             ]),
         ])
         return operation
     }
 
-    private static func content(_ types: [String], _ media: ConnectValue) -> ConnectMap {
-        ConnectMap(uniqueEntries: types.map { .init(.string($0), media) })
+    private static func content(_ types: [String], _ media: JSONValue) -> JSONObject {
+        JSONObject(types.map { ($0, media) })
     }
 
-    private static func parameter(_ parameter: Route.Parameter, _ place: String) -> ConnectValue {
-        .map([
+    private static func parameter(_ parameter: Route.Parameter, _ place: String) -> JSONValue {
+        .object([
             "name": .string(parameter.name), "in": .string(place),
             "required": .boolean(place == "path"), "description": .string(parameter.help),
             "schema": parameter.shape.schema,

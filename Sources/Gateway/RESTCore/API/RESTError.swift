@@ -1,5 +1,5 @@
+public import KafkaText
 public import ClientCore
-public import ConnectCore
 import KafkaProtocol
 
 /// An error response, with the codes that REST Proxy clients expect.
@@ -21,8 +21,8 @@ public struct RESTError: Error, Sendable, Equatable {
     public init(_ status: Int, _ message: String) { self.init(status, status, message) }
 
     /// The response body.
-    public var body: ConnectValue {
-        .map(["error_code": .int64(Int64(code)), "message": .string(message)])
+    public var body: JSONValue {
+        .object(["error_code": .integer(code), "message": .string(message)])
     }
 }
 

@@ -1,4 +1,4 @@
-import ConnectCore
+import KafkaText
 
 /// A request whose parameters and body are validated against its route.
 public struct RESTRequest: Sendable {
@@ -19,7 +19,7 @@ public struct RESTRequest: Sendable {
         (route, names) = try Route.find(method, path)
         self.query = Dictionary(query, uniquingKeysWith: { $1 })
         for parameter in route.pathParameters {
-            let value = ConnectValue.string(names[parameter.name] ?? "")
+            let value = JSONValue.string(names[parameter.name] ?? "")
             do throws(RESTError) { try parameter.shape.check(value, at: parameter.name) } catch {
                 throw RESTError(404, error.message)
             }
@@ -47,11 +47,11 @@ public struct RESTRequest: Sendable {
     /// - Throws: 400 for invalid JSON or a wrong type; 422 if something is missing.
     public mutating func read(_ bytes: [UInt8]) throws(RESTError) {
         guard let body = route.body else { return }
-        let value: ConnectValue
-        do throws(DataError) { value = try PlainJSON.parse(bytes) } catch {
+        let value: JSONValue
+        do throws(DataError) { value = try JSONValue(parsingBody: bytes) } catch {
             throw RESTError(400, "The body is no JSON: \(error)")
         }
-        if value.isNull {
+        if value == .null {
             guard body.isRequired else { return }
             throw RESTError(
                 422, "Payload error. Request body is empty. Send \(body.example.excerpt)")

@@ -1,4 +1,4 @@
-import ConnectCore
+import KafkaText
 
 /// The v3 routes for records, and the v2 routes for topics and records.
 extension Route {
@@ -15,42 +15,43 @@ extension Route {
         .init("value", .nullable(recordData)),
         .init("timestamp", .nullable(.text), "2021-02-05T19:14:42Z; now without"),
     ]
-    private static let record: ConnectMap = [
-        "key": .map(["type": "STRING", "data": "robin"]),
-        "value": .map(["type": "JSON", "data": .map(["count": .number(2)])]),
+    private static let record: JSONObject = [
+        "key": .object(["type": "STRING", "data": "robin"]),
+        "value": .object(["type": "JSON", "data": .object(["count": .integer(2)])]),
     ]
-    private static let place: ConnectMap = [
+    private static let place: JSONObject = [
         "cluster_id": .string(Example.resources.cluster), "topic_name": "birds",
-        "partition_id": .number(0), "offset": .number(42), "timestamp": "2021-02-05T19:14:42Z",
-        "key": .map(["type": "STRING", "size": .number(5)]),
-        "value": .map(["type": "JSON", "size": .number(11)]),
+        "partition_id": .integer(0), "offset": .integer(42), "timestamp": "2021-02-05T19:14:42Z",
+        "key": .object(["type": "STRING", "size": .integer(5)]),
+        "value": .object(["type": "JSON", "size": .integer(11)]),
     ]
 
-    private static func with(_ name: String, _ value: ConnectValue, _ rest: ConnectMap)
-        -> ConnectValue
-    { .map(ConnectMap(uniqueEntries: [.init(.string(name), value)] + rest.entries)) }
+    private static func with(_ name: String, _ value: JSONValue, _ rest: JSONObject)
+        -> JSONValue
+    { .object(JSONObject([(name, value)] + rest.members.map { ($0.name, $0.value) })) }
 
     static let records: [Route] = {
         let root = "/v3/clusters/{cluster_id}/topics/{topic_name}"
-        var stream = Body(.object(recordMembers), .map(record))
+        var stream = Body(.object(recordMembers), .object(record))
         stream.isStreamed = true
         let entry = Shape.object([.init("id", .text, isRequired: true)] + recordMembers)
         var batch = Body(
             .object([.init("entries", .list(entry), isRequired: true)]),
-            .map(["entries": .array([with("id", "1", record)])]))
+            .object(["entries": .array([with("id", "1", record)])]))
         batch.isStreamed = true
         return [
             Route(
                 "POST", "\(root)/records", .records(.stream),
                 "Write records: JSON documents one after the other, for as long as the connection "
                     + "is open, with an answer for each once it is written",
-                body: stream, Reply(200, with("error_code", .number(200), place))),
+                body: stream, Reply(200, with("error_code", .integer(200), place))),
             Route(
                 "POST", "\(root)/records:batch", .records(.batch), "Write a list of records",
                 body: batch,
                 Reply(
                     207,
-                    .map(["successes": .array([with("id", "1", place)]), "failures": .array([])]))),
+                    .object(["successes": .array([with("id", "1", place)]), "failures": .array([])])
+                )),
             Route(
                 "GET", "/topics/{topic}/events", .records(.follow),
                 "Follow a topic as server-sent events, for browsers",
@@ -72,7 +73,7 @@ extension Route {
     // MARK: v2
 
     private static let v2 = "application/vnd.kafka.v2+json"
-    private static func ok(_ example: ConnectValue) -> Reply { Reply(200, example, v2) }
+    private static func ok(_ example: JSONValue) -> Reply { Reply(200, example, v2) }
 
     private static func produced() -> Body {
         let record = Shape.object([
@@ -80,8 +81,10 @@ extension Route {
         ])
         var body = Body(
             .object([.init("records", .list(record), isRequired: true)]),
-            .map([
-                "records": .array([.map(["key": "robin", "value": .map(["count": .number(2)])])])
+            .object([
+                "records": .array([
+                    .object(["key": "robin", "value": .object(["count": .integer(2)])])
+                ])
             ]))
         body.contentTypes = [EmbeddedFormat.json.contentType, EmbeddedFormat.binary.contentType]
         body.isStreamed = true
@@ -89,30 +92,32 @@ extension Route {
     }
 
     static let proxy: [Route] = {
-        let partition: ConnectValue = .map([
-            "partition": .number(0), "leader": .number(1),
+        let partition: JSONValue = .object([
+            "partition": .integer(0), "leader": .integer(1),
             "replicas": .array([
-                .map(["broker": .number(1), "leader": .boolean(true), "in_sync": .boolean(true)])
+                .object([
+                    "broker": .integer(1), "leader": .boolean(true), "in_sync": .boolean(true),
+                ])
             ]),
         ])
-        let offsets: ConnectValue = .map([
+        let offsets: JSONValue = .object([
             "offsets": .array([
-                .map([
-                    "partition": .number(0), "offset": .number(42), "error_code": .null,
+                .object([
+                    "partition": .integer(0), "offset": .integer(42), "error_code": .null,
                     "error": .null,
                 ])
             ]), "key_schema_id": .null, "value_schema_id": .null,
         ])
-        let topic: ConnectValue = .map([
-            "name": "birds", "configs": .map(["cleanup.policy": "delete"]),
+        let topic: JSONValue = .object([
+            "name": "birds", "configs": .object(["cleanup.policy": "delete"]),
             "partitions": .array([partition]),
         ])
         let path = "/topics/{topic}"
         return [
-            Route("GET", "/", .proxy(.root), "Check that the gateway answers", ok(.map([:]))),
+            Route("GET", "/", .proxy(.root), "Check that the gateway answers", ok(.object([:]))),
             Route(
                 "GET", "/brokers", .proxy(.brokers), "List ids of brokers",
-                ok(.map(["brokers": .array([.number(1)])]))),
+                ok(.object(["brokers": .array([.integer(1)])]))),
             Route("GET", "/topics", .proxy(.topics), "List names of topics", ok(.array(["birds"]))),
             Route("GET", path, .proxy(.topic), "Describe a topic", ok(topic)),
             Route(
@@ -130,7 +135,7 @@ extension Route {
             Route(
                 "GET", "\(path)/partitions/{partition}/offsets", .proxy(.offsets),
                 "Tell the first offset of a partition and the one after its last",
-                ok(.map(["beginning_offset": .number(0), "end_offset": .number(42)]))),
+                ok(.object(["beginning_offset": .integer(0), "end_offset": .integer(42)]))),
         ]
     }()
 }

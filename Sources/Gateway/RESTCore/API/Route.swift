@@ -1,4 +1,4 @@
-import ConnectCore
+import KafkaText
 
 /// One endpoint of the API: its method, path and operation, the shape of its request, and an
 /// example response. Routes drive both request parsing and the OpenAPI document.
@@ -19,13 +19,13 @@ public struct Route: Sendable {
     /// The expected request body.
     public struct Body: Sendable {
         let shape: Shape
-        let example: ConnectValue
+        let example: JSONValue
         var contentTypes = ["application/json"]
         var isRequired = true
         /// Whether a dedicated reader parses the body as it arrives.
         public var isStreamed = false
 
-        init(_ shape: Shape, _ example: ConnectValue) {
+        init(_ shape: Shape, _ example: JSONValue) {
             self.shape = shape
             self.example = example
         }
@@ -35,10 +35,10 @@ public struct Route: Sendable {
     struct Reply: Sendable {
         let status: Int
         /// Nil for no body.
-        let example: ConnectValue?
+        let example: JSONValue?
         var contentType: String
 
-        init(_ status: Int, _ example: ConnectValue?, _ contentType: String = "application/json") {
+        init(_ status: Int, _ example: JSONValue?, _ contentType: String = "application/json") {
             self.status = status
             self.example = example
             self.contentType = contentType
@@ -91,7 +91,7 @@ public struct Route: Sendable {
 
     private static let page = Route(
         "GET", "/openapi.json", .page, "Describe all routes",
-        Reply(200, .map(["openapi": "3.0.3"])))
+        Reply(200, .object(["openapi": "3.0.3"])))
 
     // MARK: Matching
 

@@ -1,4 +1,4 @@
-import ConnectCore
+package import KafkaText
 
 /// The expected type of a parameter or part of a body. It drives both request validation and the
 /// OpenAPI document.
@@ -47,10 +47,10 @@ extension Shape {
     ///
     /// - Parameter place: its path, such as `configs[0].name`; empty for the whole body.
     /// - Throws: 422 if something is missing; 400 for a wrong type.
-    func check(_ value: ConnectValue, at place: String) throws(RESTError) {
+    func check(_ value: JSONValue, at place: String) throws(RESTError) {
         switch self {
         case .anything: return
-        case .nullable(let shape): if !value.isNull { try shape.check(value, at: place) }
+        case .nullable(let shape): if value != .null { try shape.check(value, at: place) }
         case .text: if value.scalarText == nil { throw mismatch(value, place) }
         case .choice(let words):
             guard let text = value.string, words.contains(text.uppercased()) || words.contains(text)
@@ -66,30 +66,30 @@ extension Shape {
                 try shape.check(element, at: "\(place)[\(index)]")
             }
         case .dictionary(let shape):
-            guard let map = value.map else { throw mismatch(value, place) }
-            for entry in map.entries {
-                try shape.check(entry.value, at: Self.join(place, entry.key.string ?? ""))
+            guard let object = value.object else { throw mismatch(value, place) }
+            for entry in object.members {
+                try shape.check(entry.value, at: Self.join(place, entry.name))
             }
         case .object(let members): try check(value, members, at: place)
         }
     }
 
     private func check(
-        _ value: ConnectValue, _ members: [Member], at place: String
+        _ value: JSONValue, _ members: [Member], at place: String
     ) throws(RESTError) {
-        guard let map = value.map else { throw mismatch(value, place) }
-        for entry in map.entries {
-            let name = entry.key.string ?? ""
+        guard let object = value.object else { throw mismatch(value, place) }
+        for entry in object.members {
+            let name = entry.name
             guard let member = members.first(where: { $0.name == name }) else {
                 let known = members.map(\.name).joined(separator: ", ")
                 throw RESTError(
                     422, "Unrecognized field \(Self.join(place, name)): there are \(known)")
             }
             // For an optional member, null is equivalent to absent.
-            if entry.value.isNull, !member.isRequired { continue }
+            if entry.value == .null, !member.isRequired { continue }
             try member.shape.check(entry.value, at: Self.join(place, name))
         }
-        for member in members where member.isRequired && map[member.name] == nil {
+        for member in members where member.isRequired && object[member.name] == nil {
             throw RESTError(
                 422, "\(Self.join(place, member.name)) is missing: give \(member.shape)")
         }
@@ -107,7 +107,7 @@ extension Shape {
         return place.isEmpty ? name : "\(place).\(name)"
     }
 
-    private func mismatch(_ value: ConnectValue, _ place: String) -> RESTError {
+    private func mismatch(_ value: JSONValue, _ place: String) -> RESTError {
         let what = place.isEmpty ? "The body" : place
         return RESTError(400, "\(what) has to be \(self), not \(value.excerpt)")
     }
@@ -132,31 +132,34 @@ extension Shape: CustomStringConvertible {
     }
 }
 
-extension ConnectValue {
+extension JSONValue {
+    /// Parses a request body. A body that is empty or only whitespace yields null.
+    package init(parsingBody bytes: [UInt8]) throws(DataError) {
+        let isBlank = bytes.allSatisfy { " \t\r\n".utf8.contains($0) }
+        self = isBlank ? .null : try JSONValue(parsing: bytes)
+    }
+
     /// The value of a string, or the string form of a number or Boolean.
     var scalarText: String? {
         switch self {
         case .string(let text): text
         case .boolean(let value): value ? "true" : "false"
-        case .int64, .float64, .decimal: excerpt
+        // Java writes a parsed number, so `1.50` and `15e-1` both become `1.5`.
+        case .number(let text) where text.contains(where: ".eE".contains): double.map(javaText)
+        case .number(let text): int64.map { "\($0)" } ?? text
         default: nil
         }
     }
 
-    var wholeNumber: Int64? { integer ?? string.flatMap { Int64($0) } }
+    var wholeNumber: Int64? { int64 ?? string.flatMap { Int64($0) } }
 
     var truth: Bool? {
-        switch self {
-        case .boolean(let value): value
-        case .string("true"): true
-        case .string("false"): false
-        default: nil
-        }
+        boolean ?? string.flatMap { Bool($0) }
     }
 
     /// The start of the value's JSON, for error messages.
     var excerpt: String {
-        let text = String(decoding: PlainJSON.bytes(self), as: UTF8.self)
+        let text = String(decoding: bytes, as: UTF8.self)
         return text.count > 60 ? "\(text.prefix(60))…" : text
     }
 }
@@ -165,47 +168,47 @@ extension ConnectValue {
 
 extension Shape {
     /// The equivalent OpenAPI 3.0 schema.
-    var schema: ConnectValue {
+    var schema: JSONValue {
         switch self {
-        case .text: return .map(["type": "string"])
+        case .text: return .object(["type": "string"])
         case .choice(let words):
-            return .map(["type": "string", "enum": .array(words.map { .string($0) })])
+            return .object(["type": "string", "enum": .strings(words)])
         case .integer(let range):
-            var schema: ConnectMap = [
+            var schema: JSONObject = [
                 "type": "integer",
                 "format": .string(range.upperBound > Int32.max ? "int64" : "int32"),
-                "minimum": .int64(range.lowerBound),
+                "minimum": .integer(range.lowerBound),
             ]
-            if range.upperBound < .max { schema["maximum"] = .int64(range.upperBound) }
-            return .map(schema)
-        case .flag: return .map(["type": "boolean"])
-        case .anything: return .map([:])
+            if range.upperBound < .max { schema["maximum"] = .integer(range.upperBound) }
+            return .object(schema)
+        case .flag: return .object(["type": "boolean"])
+        case .anything: return .object([:])
         case .nullable(let shape):
-            guard var schema = shape.schema.map else { return .map([:]) }
+            guard var schema = shape.schema.object else { return .object([:]) }
             schema["nullable"] = .boolean(true)
-            return .map(schema)
-        case .list(let shape): return .map(["type": "array", "items": shape.schema])
+            return .object(schema)
+        case .list(let shape): return .object(["type": "array", "items": shape.schema])
         case .dictionary(let shape):
-            return .map(["type": "object", "additionalProperties": shape.schema])
+            return .object(["type": "object", "additionalProperties": shape.schema])
         case .object(let members): return Self.schema(members)
         }
     }
 
-    private static func schema(_ members: [Member]) -> ConnectValue {
-        var properties = ConnectMap()
+    private static func schema(_ members: [Member]) -> JSONValue {
+        var properties = JSONObject()
         for member in members {
-            guard var schema = member.shape.schema.map else { continue }
+            guard var schema = member.shape.schema.object else { continue }
             if !member.help.isEmpty { schema["description"] = .string(member.help) }
-            properties[member.name] = .map(schema)
+            properties[member.name] = .object(schema)
         }
-        var schema: ConnectMap = [
+        var schema: JSONObject = [
             "type": "object", "additionalProperties": .boolean(false),
-            "properties": .map(properties),
+            "properties": .object(properties),
         ]
         let required = members.filter(\.isRequired)
         if !required.isEmpty {
             schema["required"] = .array(required.map { .string($0.name) })
         }
-        return .map(schema)
+        return .object(schema)
     }
 }

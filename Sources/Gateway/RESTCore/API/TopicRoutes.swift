@@ -1,4 +1,4 @@
-import ConnectCore
+import KafkaText
 
 /// The v3 routes for topics, partitions and groups.
 extension Route {
@@ -29,9 +29,9 @@ extension Route {
             "POST", root, .topic(.create), "Create a topic",
             body: Body(
                 newTopic,
-                .map([
-                    "topic_name": "birds", "partitions_count": .number(3),
-                    "configs": .array([.map(["name": "cleanup.policy", "value": "compact"])]),
+                .object([
+                    "topic_name": "birds", "partitions_count": .integer(3),
+                    "configs": .array([.object(["name": "cleanup.policy", "value": "compact"])]),
                 ])), Reply(201, Example.topic)),
         Route(
             "GET", "\(root)/{topic_name}", .topic(.describe), "Describe a topic",
@@ -43,7 +43,7 @@ extension Route {
                     .init(
                         "partitions_count", .integer(1...Int64(Int32.max)), isRequired: true,
                         "How many there are to be in all")
-                ]), .map(["partitions_count": .number(6)])), Reply(200, Example.topic)),
+                ]), .object(["partitions_count": .integer(6)])), Reply(200, Example.topic)),
         Route(
             "DELETE", "\(root)/{topic_name}", .topic(.delete), "Delete a topic with its records",
             .none),

@@ -1,5 +1,4 @@
 import KafkaText
-import ConnectCore
 
 /// Writes consumed records as a JSON array.
 public struct ConsumedRecords: Sendable {

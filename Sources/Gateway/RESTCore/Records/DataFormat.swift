@@ -1,4 +1,3 @@
-import ConnectCore
 import KafkaText
 
 /// The encoding of a key or value in a body: `type` in v3.
@@ -29,7 +28,7 @@ public enum DataFormat: String, Sendable, CaseIterable {
             let text = try reader.string()
             if self == .string { return Array(text.utf8) }
             guard let bytes = Base64.decode(text) else {
-                let found = ConnectValue.string(text).excerpt
+                let found = JSONValue.string(text).excerpt
                 throw DataError("data=\(found) is not a valid base64 string")
             }
             return bytes

@@ -1,6 +1,5 @@
-public import ClientCore
-import ConnectCore
 import KafkaText
+public import ClientCore
 
 /// The parsed body of a v2 produce request: `{"records":[{"key":…,"value":…,"partition":…}]}`.
 public struct ProduceBody: Sendable {
@@ -61,7 +60,7 @@ public struct ProduceBody: Sendable {
             case "value": record.value = try format.read(&reader, "\(place).value")
             case "key": record.key = try format.read(&reader, "\(place).key")
             case "partition" where empty.partition == nil:
-                record.partition = try reader.partition("\(place).partition")
+                record.partition = try reader.id("\(place).partition")
             default:
                 throw RESTError(
                     422, "Unrecognized field \(place).\(name): give key, value, partition")
@@ -123,9 +122,9 @@ extension JSONReader {
     /// is returned too, so that the caller can quote it in its error message.
     ///
     /// - Throws: `DataError` for a larger array or object, which is never built in memory.
-    mutating func scalar() throws(DataError) -> ConnectValue {
+    mutating func scalar() throws(DataError) -> JSONValue {
         let first = peek()
-        guard first == .bracket || first == .brace else { return try value() }
+        guard first == .bracket || first == .brace else { return try anyValue() }
         let start = position
         try skip()
         let size = position - start
@@ -134,20 +133,41 @@ extension JSONReader {
             let kind = first == .bracket ? "an array" : "an object"
             throw failure("expected a string or a number, found \(kind) of \(size) bytes")
         }
-        return try value()
+        return try anyValue()
     }
 
     /// Reads a small value and validates it against `shape`.
-    mutating func plain(_ shape: Shape, _ place: String) throws(RESTError) -> ConnectValue {
-        let found: ConnectValue
+    mutating func plain(_ shape: Shape, _ place: String) throws(RESTError) -> JSONValue {
+        let found: JSONValue
         do throws(DataError) { found = try scalar() } catch { throw Self.noJSON(error) }
         try shape.check(found, at: place)
         return found
     }
 
-    /// Reads a partition number. Returns nil for null.
-    mutating func partition(_ place: String) throws(RESTError) -> Int32? {
-        try plain(.nullable(.id), place).wholeNumber.flatMap { Int32(exactly: $0) }
+    /// Reads an integer literal in `range`, without building a value. For anything else, it returns
+    /// nil and consumes nothing.
+    mutating func integer(in range: ClosedRange<Int64>) -> Int64? {
+        guard peek() &- UInt8(ascii: "0") < 10 else { return nil }
+        let start = position
+        // The caller reads a malformed number again and reports the error.
+        if let value = try? number().small, range.contains(value) { return value }
+        position = start
+        return nil
+    }
+
+    /// Reads a partition number, schema ID or schema version. Returns nil for null.
+    mutating func id(_ place: String) throws(RESTError) -> Int32? {
+        if null() { return nil }
+        if let number = integer(in: 0...Int64(Int32.max)) { return Int32(number) }
+        return try plain(.nullable(.id), place).wholeNumber.flatMap { Int32(exactly: $0) }
+    }
+
+    /// Reads a string, or a number or Boolean as a string. Returns nil for null if `isNullable`.
+    mutating func text(_ place: String, isNullable: Bool = false) throws(RESTError) -> String? {
+        guard peek() == .quote else {
+            return try plain(isNullable ? .nullable(.text) : .text, place).scalarText
+        }
+        do throws(DataError) { return try string() } catch { throw Self.noJSON(error) }
     }
 
     private static func noJSON(_ error: DataError) -> RESTError {

@@ -1,6 +1,5 @@
-public import ClientCore
-import ConnectCore
 import KafkaText
+public import ClientCore
 import KafkaRecords
 import KafkaSecurity
 
@@ -72,7 +71,7 @@ public struct RecordDocument: Sendable, Equatable {
         var id = ""
         try reader.members { reader, name throws(RESTError) in
             if name == "id" {
-                id = try reader.plain(.text, "\(place).id").scalarText ?? ""
+                id = try reader.text("\(place).id") ?? ""
             } else {
                 try reader.ignore()
             }
@@ -99,7 +98,7 @@ public struct RecordDocument: Sendable, Equatable {
         try reader.members { reader, name throws(RESTError) in
             let place = Shape.join(place, name)
             switch name {
-            case "partition_id": record.partition = try reader.partition(place)
+            case "partition_id": record.partition = try reader.id(place)
             case "key":
                 (formats.key, schemas.key, record.key) = try Self.data(&reader, place)
             case "value":
@@ -164,9 +163,17 @@ public struct RecordDocument: Sendable, Equatable {
     private static func format(
         _ reader: inout JSONReader, _ place: String
     ) throws(RESTError) -> DataFormat? {
+        let start = reader.position
+        if reader.peek() == .quote, let word = try reader.text(place),
+            let format = DataFormat(rawValue: word.uppercased())
+        {
+            return format
+        }
+        // Read the value again, to accept null or describe the mismatch.
+        reader.position = start
         let words = DataFormat.allCases.map(\.rawValue)
-        let word = try reader.plain(.nullable(.choice(words)), place)
-        return word.string.flatMap { DataFormat(rawValue: $0.uppercased()) }
+        _ = try reader.plain(.nullable(.choice(words)), place)
+        return nil
     }
 
     private static func headers(
@@ -181,7 +188,7 @@ public struct RecordDocument: Sendable, Equatable {
             try reader.members { reader, name throws(RESTError) in
                 switch name {
                 case "name":
-                    header.key = try reader.plain(.text, "\(place).name").scalarText ?? ""
+                    header.key = try reader.text("\(place).name") ?? ""
                     isNamed = true
                 case "value": header.value = try DataFormat.binary.read(&reader, "\(place).value")
                 default:
@@ -197,12 +204,12 @@ public struct RecordDocument: Sendable, Equatable {
     private static func timestamp(
         _ reader: inout JSONReader, _ place: String
     ) throws(RESTError) -> Int64? {
-        let value = try reader.plain(.nullable(.text), place)
-        if value.isNull { return nil }
-        if let number = value.wholeNumber, number >= 0 { return number }
-        guard let text = value.string, let time = InstantText.milliseconds(text) else {
-            throw RESTError(
-                400, "\(place) has to be like 2021-02-05T19:14:42Z, not \(value.excerpt)")
+        if let number = reader.integer(in: 0...Int64.max) { return number }
+        guard let text = try reader.text(place, isNullable: true) else { return nil }
+        if let number = Int64(text), number >= 0 { return number }
+        guard let time = ISOInstant(text, .utc)?.milliseconds else {
+            let found = JSONValue.string(text).excerpt
+            throw RESTError(400, "\(place) has to be like 2021-02-05T19:14:42Z, not \(found)")
         }
         return time
     }

@@ -1,5 +1,4 @@
 import KafkaText
-import ConnectCore
 
 /// The position at which following a topic starts.
 public enum FollowStart: Sendable, Equatable {
@@ -31,13 +30,13 @@ public enum FollowStart: Sendable, Equatable {
                         400, "from=\(text) is an offset of one partition: add partition=NUMBER")
                 }
                 self = .offset(offset)
-            } else if let time = InstantText.milliseconds(text) {
+            } else if let time = ISOInstant(text, .utc)?.milliseconds {
                 self = .time(time)
             } else {
                 throw RESTError(
                     400,
                     "from has to be earliest, latest, an offset, or a time like "
-                        + "2021-02-05T19:14:42Z, not \(ConnectValue.string(text).excerpt)")
+                        + "2021-02-05T19:14:42Z, not \(JSONValue.string(text).excerpt)")
             }
         }
     }
@@ -81,7 +80,7 @@ public struct RecordEvent: Sendable {
         bytes.append(number: offset)
         if timestamp >= 0 {
             bytes += ",\"timestamp\":\"".utf8
-            InstantText.append(timestamp, to: &bytes)
+            ISOInstant(milliseconds: timestamp).append(to: &bytes)
             bytes.append(UInt8(ascii: "\""))
         }
         Self.append("key", key, to: &bytes)
@@ -116,7 +115,7 @@ public struct RecordEvent: Sendable {
     /// Appends the error event that ends the stream.
     public static func append(_ error: RESTError, to bytes: inout [UInt8]) {
         bytes += "event: error\ndata: ".utf8
-        bytes += PlainJSON.bytes(error.body)
+        bytes += error.body.bytes
         bytes += "\n\n".utf8
     }
 }

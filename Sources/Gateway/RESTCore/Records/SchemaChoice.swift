@@ -1,4 +1,3 @@
-import ConnectCore
 import KafkaText
 
 /// The schema that a request specifies for keys or values: by its text, its ID, or its subject and
@@ -17,11 +16,10 @@ public struct SchemaChoice: Sendable, Equatable {
     ) throws(RESTError) {
         var new = choice ?? SchemaChoice()
         if name.hasSuffix("_id") || name == "schema_version" {
-            let number = try reader.plain(.nullable(.id), name).wholeNumber
-            guard let number = number.flatMap({ Int32(exactly: $0) }) else { return }
+            guard let number = try reader.id(name) else { return }
             if name == "schema_version" { new.version = number } else { new.id = number }
         } else {
-            guard let text = try reader.plain(.nullable(.text), name).scalarText else { return }
+            guard let text = try reader.text(name, isNullable: true) else { return }
             switch name {
             case "subject": new.subject = text
             case "subject_name_strategy":

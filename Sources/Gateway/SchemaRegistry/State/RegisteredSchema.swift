@@ -65,11 +65,7 @@ struct SchemaContent: Sendable, Hashable {
             hash.update(data: [1])
             for key in keys { value[key].map { Self.add($0, to: &hash) } }
         }
-        let digits = hash.finalize().map { byte in
-            (byte < 16 ? "0" : "") + String(byte, radix: 16)
-        }
-        return [0..<4, 4..<6, 6..<8, 8..<10, 10..<16].map { digits[$0].joined() }
-            .joined(separator: "-")
+        return Hex.uuid(Array(hash.finalize()))
     }
 
     private static let ofRules = [

@@ -1,3 +1,4 @@
+import KafkaText
 import BrokerCore
 import CProcessCalls
 import HTTPServer
@@ -35,10 +36,11 @@ struct GatewayAddOn: AddOn {
     init?(_ config: BrokerConfig, isDefault: Bool) throws(Failure) {
         let key = "martlet.gateway.listener"
         let text = config.text(key)
-        var address = HTTPAddress.standard
+        var address = HTTPListenerAddress.gatewayDefault
         if let text {
             guard !text.isEmpty else { return nil }
-            do throws(RESTError) { address = try HTTPAddress(text) } catch {
+            do throws(RESTError) { address = try HTTPListenerAddress(gatewayListener: text) } catch
+            {
                 throw Failure("Invalid value \(text) for configuration \(key): \(error.message).")
             }
         } else if !isDefault {
@@ -49,8 +51,8 @@ struct GatewayAddOn: AddOn {
         allowedOrigins = config.listIfSet("martlet.gateway.allowed.origins") ?? []
     }
 
-    private var address: HTTPAddress {
-        HTTPAddress(host: host, port: port, isEncrypted: isEncrypted)
+    private var address: HTTPListenerAddress {
+        HTTPListenerAddress(host: host, port: port, isEncrypted: isEncrypted)
     }
 
     /// Checks the settings, binds the port and starts supervising. If any of that fails, it logs

@@ -43,8 +43,9 @@ enum GatewayTool: Tool {
         properties = properties ?? [:]
         properties?["bootstrap.servers"] = servers
         let listener = try options.required("--listener")
-        let address: HTTPAddress
-        do throws(RESTError) { address = try HTTPAddress(listener) } catch {
+        let address: HTTPListenerAddress
+        do throws(RESTError) { address = try HTTPListenerAddress(gatewayListener: listener) } catch
+        {
             throw Failure("--listener \(listener): \(error.message).")
         }
         var settings = GatewaySettings(address, properties: properties ?? [:])

@@ -1,17 +1,17 @@
-public import ConnectCore
+public import KafkaText
 
 /// The v3 resources for topics, partitions and replicas.
 extension Resources {
     /// Returns the resource for a topic.
     public func topic(
         _ name: String, isInternal: Bool, replicationFactor: Int, partitionsCount: Int
-    ) -> ConnectValue {
+    ) -> JSONValue {
         item(
             "KafkaTopic", ["topics", name], ["topic=\(name)"],
             [
                 "topic_name": .string(name), "is_internal": .boolean(isInternal),
-                "replication_factor": .number(replicationFactor),
-                "partitions_count": .number(partitionsCount),
+                "replication_factor": .integer(replicationFactor),
+                "partitions_count": .integer(partitionsCount),
                 "partitions": related("topics", name, "partitions"),
                 "configs": related("topics", name, "configs"),
                 "partition_reassignments": related(
@@ -22,12 +22,12 @@ extension Resources {
     /// Returns the resource for a partition.
     ///
     /// - Parameter leader: nil if it has no leader.
-    public func partition(_ number: Int32, of topic: String, leader: Int32?) -> ConnectValue {
+    public func partition(_ number: Int32, of topic: String, leader: Int32?) -> JSONValue {
         let path = ["topics", topic, "partitions", "\(number)"]
         return item(
             "KafkaPartition", path, ["topic=\(topic)", "partition=\(number)"],
             [
-                "topic_name": .string(topic), "partition_id": .number(number),
+                "topic_name": .string(topic), "partition_id": .integer(number),
                 "leader": leader.map {
                     related("topics", topic, "partitions", "\(number)", "replicas", "\($0)")
                 } ?? .null,
@@ -39,26 +39,26 @@ extension Resources {
     /// Returns the resource for a partition's start and end offsets.
     public func offsets(
         of number: Int32, _ topic: String, beginning: Int64, end: Int64
-    ) -> ConnectValue {
+    ) -> JSONValue {
         item(
             "KafkaPartitionOffset", ["topics", topic, "partitions", "\(number)", "offset"],
             ["topic=\(topic)", "partition=\(number)", "offset"],
             [
-                "topic_name": .string(topic), "partition_id": .number(number),
-                "beginning_offset": .number(beginning), "end_offset": .number(end),
+                "topic_name": .string(topic), "partition_id": .integer(number),
+                "beginning_offset": .integer(beginning), "end_offset": .integer(end),
             ])
     }
 
     /// Returns the resource for a replica.
     public func replica(
         of number: Int32, _ topic: String, broker: Int32, isLeader: Bool, isInSync: Bool
-    ) -> ConnectValue {
+    ) -> JSONValue {
         item(
             "KafkaReplica", ["topics", topic, "partitions", "\(number)", "replicas", "\(broker)"],
             ["topic=\(topic)", "partition=\(number)", "replica=\(broker)"],
             [
-                "topic_name": .string(topic), "partition_id": .number(number),
-                "broker_id": .number(broker), "is_leader": .boolean(isLeader),
+                "topic_name": .string(topic), "partition_id": .integer(number),
+                "broker_id": .integer(broker), "is_leader": .boolean(isLeader),
                 "is_in_sync": .boolean(isInSync), "broker": related("brokers", "\(broker)"),
             ])
     }
@@ -66,14 +66,14 @@ extension Resources {
     /// Returns the resource for a reassignment in progress.
     public func reassignment(
         of number: Int32, _ topic: String, adding: [Int32], removing: [Int32]
-    ) -> ConnectValue {
+    ) -> JSONValue {
         item(
             "KafkaReassignment", ["topics", topic, "partitions", "\(number)", "reassignment"],
             ["topic=\(topic)", "partition=\(number)", "reassignment"],
             [
-                "topic_name": .string(topic), "partition_id": .number(number),
-                "adding_replicas": .array(adding.map { .number($0) }),
-                "removing_replicas": .array(removing.map { .number($0) }),
+                "topic_name": .string(topic), "partition_id": .integer(number),
+                "adding_replicas": .array(adding.map { .integer($0) }),
+                "removing_replicas": .array(removing.map { .integer($0) }),
                 "replicas": related("topics", topic, "partitions", "\(number)", "replicas"),
             ])
     }

@@ -1,5 +1,5 @@
+import KafkaText
 import ClientCore
-import ConnectCore
 import Foundation
 import KafkaWire
 import RESTCore
@@ -86,7 +86,7 @@ extension RESTService {
         }
         let path = ["consumers", group, "instances", name].map(\.percentEncoded)
         return Answer(
-            .map([
+            .object([
                 "instance_id": .string(name),
                 "base_uri": .string("\(call.base)/\(path.joined(separator: "/"))"),
             ]))
@@ -113,12 +113,12 @@ extension RESTService {
                 try await instance.subscribe(to: topics)
             }
         case .subscription:
-            return Answer(.map(["topics": .array(await instance.topics.map { .string($0) })]))
+            return Answer(.object(["topics": .array(await instance.topics.map { .string($0) })]))
         case .unsubscribe: await instance.unsubscribe()
         case .assign: try await instance.assign(body.partitions("partitions"))
         default:
             let partitions = await instance.assignment.sorted()
-            return Answer(.map(["partitions": .array(partitions.map { .map($0.fields) })]))
+            return Answer(.object(["partitions": .array(partitions.map { .object($0.fields) })]))
         }
         return .done
     }
@@ -139,7 +139,7 @@ extension RESTService {
         var times: [TopicPartition: Int64] = [:]
         for entry in body.objects("timestamps") {
             let text = entry.text("timestamp") ?? ""
-            guard let time = InstantText.milliseconds(text) ?? Int64(text) else {
+            guard let time = ISOInstant(text, .utc)?.milliseconds ?? Int64(text) else {
                 throw RESTError(400, "timestamp has to be like 2021-02-05T19:14:42Z, not \(text)")
             }
             times[entry.partition] = time
@@ -159,13 +159,13 @@ extension RESTService {
             let asked = body.has("partitions") ? body.partitions("partitions") : nil
             let offsets = try await instance.committed(asked).sorted { $0.key < $1.key }
             return Answer(
-                .map([
+                .object([
                     "offsets": .array(
                         offsets.map { id, offset in
                             var fields = id.fields
-                            fields["offset"] = .int64(offset.offset.rawValue)
+                            fields["offset"] = .integer(offset.offset.rawValue)
                             fields["metadata"] = .string(offset.metadata)
-                            return .map(fields)
+                            return .object(fields)
                         })
                 ]))
         }
@@ -217,7 +217,7 @@ extension Fields {
 }
 
 extension TopicPartition {
-    fileprivate var fields: ConnectMap {
-        ["topic": .string(topic), "partition": .int64(Int64(partition))]
+    fileprivate var fields: JSONObject {
+        ["topic": .string(topic), "partition": .integer(partition)]
     }
 }

@@ -1,4 +1,4 @@
-public import ConnectCore
+public import KafkaText
 public import KafkaSecurity
 
 /// An ACL, or an ACL filter in which nil matches anything.
@@ -50,7 +50,7 @@ public struct ACLFields: Sendable, Equatable {
 
 extension Resources {
     /// Returns the resource for an ACL.
-    public func acl(_ rule: ACLFields) -> ConnectValue {
+    public func acl(_ rule: ACLFields) -> JSONValue {
         let fields: [(String, String)] = [
             ("resource_type", rule.resource?.name ?? "UNKNOWN"),
             ("resource_name", rule.name ?? ""), ("pattern_type", rule.pattern?.name ?? "UNKNOWN"),
@@ -60,12 +60,12 @@ extension Resources {
         ]
         let query = fields.map { "\($0.0)=\($0.1.percentEncoded)" }.joined(separator: "&")
         let link = "\(link(["acls"]))?\(query)"
-        var acl: ConnectMap = [
-            "kind": "KafkaAcl", "metadata": .map(["self": .string(link)]),
+        var acl: JSONObject = [
+            "kind": "KafkaAcl", "metadata": .object(["self": .string(link)]),
             "cluster_id": .string(cluster),
         ]
         for (name, value) in fields { acl[name] = .string(value) }
-        return .map(acl)
+        return .object(acl)
     }
 }
 

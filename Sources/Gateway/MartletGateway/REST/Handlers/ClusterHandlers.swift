@@ -1,5 +1,5 @@
+import KafkaText
 import ClientCore
-import ConnectCore
 import KafkaSecurity
 import KafkaWire
 import MartletClient
@@ -21,7 +21,7 @@ extension RESTService {
         case .broker: return Answer(try cluster.node(call).reply(resources))
         case .replicasOfBroker:
             let broker = try cluster.node(call).id
-            var replicas: [ConnectValue] = []
+            var replicas: [JSONValue] = []
             for topic in try await topics(admin) {
                 for partition in topic.partitions where partition.replicas.contains(broker) {
                     replicas.append(partition.reply(resources, topic.name, broker))
@@ -59,11 +59,11 @@ extension RESTService {
                     "\(missing.joined(separator: ", ")) cannot be unspecified, so that no rule is "
                         + "deleted by mistake")
             }
-            var deleted: [ConnectValue] = []
+            var deleted: [JSONValue] = []
             for result in try await admin.deleteACLs([AccessRule(filter: filter)]) {
                 deleted += try result.get().map { resources.acl($0.fields) }
             }
-            return Answer(.map(["data": .array(deleted)]))
+            return Answer(.object(["data": .array(deleted)]))
         }
         return Answer(status: 201)
     }
@@ -90,7 +90,7 @@ extension ClusterDescription {
 }
 
 extension ClusterDescription.Node {
-    fileprivate func reply(_ resources: Resources) -> ConnectValue {
+    fileprivate func reply(_ resources: Resources) -> JSONValue {
         resources.broker(id.rawValue, host: address.host, port: address.port, rack: rack)
     }
 }

@@ -1,4 +1,4 @@
-public import ConnectCore
+public import KafkaText
 
 /// The kind of resource that a config belongs to.
 public enum ConfigScope: Sendable, Hashable {
@@ -57,9 +57,8 @@ extension Resources {
     /// Returns the resource for a config.
     ///
     /// - Parameter owner: the topic name or broker ID; nil for the cluster-wide defaults.
-    public func config(_ item: ConfigItem, _ scope: ConfigScope, of owner: String?) -> ConnectValue
-    {
-        var fields = ConnectMap()
+    public func config(_ item: ConfigItem, _ scope: ConfigScope, of owner: String?) -> JSONValue {
+        var fields = JSONObject()
         let owner = owner ?? ""
         var names = ["config=\(item.name)"]
         switch scope {
@@ -68,21 +67,21 @@ extension Resources {
             fields["config_type"] = "BROKER"
         case .broker:
             names.insert("broker=\(owner)", at: 0)
-            fields["broker_id"] = .number(Int64(owner) ?? 0)
+            fields["broker_id"] = .integer(Int64(owner) ?? 0)
         case .topic:
             names.insert("topic=\(owner)", at: 0)
             fields["topic_name"] = .string(owner)
         }
         fields["name"] = .string(item.name)
-        fields["value"] = .text(item.value)
+        fields["value"] = .stringOrNull(item.value)
         fields["is_default"] = .boolean(item.source == "DEFAULT_CONFIG")
         fields["is_read_only"] = .boolean(item.isReadOnly)
         fields["is_sensitive"] = .boolean(item.isSensitive)
         fields["source"] = .string(item.source)
         fields["synonyms"] = .array(
             item.synonyms.map {
-                .map([
-                    "name": .string($0.name), "value": .text($0.value),
+                .object([
+                    "name": .string($0.name), "value": .stringOrNull($0.value),
                     "source": .string($0.source),
                 ])
             })
@@ -92,8 +91,8 @@ extension Resources {
 
     /// Returns the list of one owner's configs, or of all owners' if `owner` is nil.
     public func configs(
-        _ items: [ConnectValue], _ scope: ConfigScope, of owner: String?
-    ) -> ConnectValue { list(Self.kind(of: scope), Self.path(of: scope, owner ?? "-"), items) }
+        _ items: [JSONValue], _ scope: ConfigScope, of owner: String?
+    ) -> JSONValue { list(Self.kind(of: scope), Self.path(of: scope, owner ?? "-"), items) }
 
     private static func kind(of scope: ConfigScope) -> String {
         switch scope {

@@ -1,5 +1,5 @@
+import KafkaText
 public import ClientCore
-import ConnectCore
 
 /// Encodes the responses to produce requests.
 public enum ProduceReply {
@@ -57,7 +57,7 @@ public enum ProduceReply {
             bytes.append(number: offset.rawValue)
         }
         bytes += ",\"timestamp\":\"".utf8
-        InstantText.append(place.timestamp, to: &bytes)
+        ISOInstant(milliseconds: place.timestamp).append(to: &bytes)
         bytes.append(UInt8(ascii: "\""))
         append("key", document.keyFormat, document.keySchema, document.record.key, to: &bytes)
         append(

@@ -1,4 +1,4 @@
-public import ConnectCore
+public import KafkaText
 
 /// Builds v3 resources. Each has a kind, a self link and a resource name within the cluster.
 public struct Resources: Sendable {
@@ -17,50 +17,51 @@ public struct Resources: Sendable {
         return "\(base)/\(path.map(\.percentEncoded).joined(separator: "/"))"
     }
 
-    func related(_ parts: String...) -> ConnectValue { .map(["related": .string(link(parts))]) }
+    func related(_ parts: String...) -> JSONValue { .object(["related": .string(link(parts))]) }
 
     /// - Parameters:
     ///   - path: the resource's path within the cluster.
     ///   - name: the segments of `resource_name`, such as `topic=birds`.
     func item(
-        _ kind: String, _ path: [String], _ name: [String], _ fields: ConnectMap
-    ) -> ConnectValue {
+        _ kind: String, _ path: [String], _ name: [String], _ fields: JSONObject
+    ) -> JSONValue {
         let name = (["kafka=\(cluster)"] + name).joined(separator: "/")
         return item(kind, link: link(path), name, fields)
     }
 
-    func item(_ kind: String, link: String, _ name: String, _ fields: ConnectMap) -> ConnectValue {
-        let metadata: ConnectMap = [
+    func item(_ kind: String, link: String, _ name: String, _ fields: JSONObject) -> JSONValue {
+        let metadata: JSONObject = [
             "self": .string(link), "resource_name": .string("crn:///\(name)"),
         ]
-        let head: [ConnectMap.Entry] = [
-            .init("kind", .string(kind)), .init("metadata", .map(metadata)),
-            .init("cluster_id", .string(cluster)),
+        var item: JSONObject = [
+            "kind": .string(kind), "metadata": .object(metadata), "cluster_id": .string(cluster),
         ]
-        return .map(ConnectMap(uniqueEntries: head + fields.entries))
+        for field in fields.members { item[field.name] = field.value }
+        return .object(item)
     }
 
     /// Returns a list of resources.
     ///
     /// - Parameter kind: the kind of its elements.
-    public func list(_ kind: String, _ path: [String], _ items: [ConnectValue]) -> ConnectValue {
-        .map([
+    public func list(_ kind: String, _ path: [String], _ items: [JSONValue]) -> JSONValue {
+        .object([
             "kind": .string("\(kind)List"),
-            "metadata": .map(["self": .string(link(path)), "next": .null]), "data": .array(items),
+            "metadata": .object(["self": .string(link(path)), "next": .null]),
+            "data": .array(items),
         ])
     }
 
     /// Returns the cluster list, which contains only the gateway's cluster.
-    public func clusters(controller: Int32?) -> ConnectValue {
-        .map([
+    public func clusters(controller: Int32?) -> JSONValue {
+        .object([
             "kind": "KafkaClusterList",
-            "metadata": .map(["self": .string("\(base)/v3/clusters"), "next": .null]),
+            "metadata": .object(["self": .string("\(base)/v3/clusters"), "next": .null]),
             "data": .array([one(controller: controller)]),
         ])
     }
 
     /// Returns the resource for the cluster.
-    public func one(controller: Int32?) -> ConnectValue {
+    public func one(controller: Int32?) -> JSONValue {
         item(
             "KafkaCluster", [], [],
             [
@@ -74,46 +75,20 @@ public struct Resources: Sendable {
     }
 
     /// Returns the resource for a broker.
-    public func broker(_ id: Int32, host: String, port: UInt16, rack: String?) -> ConnectValue {
+    public func broker(_ id: Int32, host: String, port: UInt16, rack: String?) -> JSONValue {
         let path = ["brokers", "\(id)"]
         return item(
             "KafkaBroker", path, ["broker=\(id)"],
             [
-                "broker_id": .number(id), "host": .string(host), "port": .number(port),
-                "rack": .text(rack), "configs": related("brokers", "\(id)", "configs"),
+                "broker_id": .integer(id), "host": .string(host), "port": .integer(port),
+                "rack": .stringOrNull(rack), "configs": related("brokers", "\(id)", "configs"),
                 "partition_replicas": related("brokers", "\(id)", "partition-replicas"),
             ])
     }
 }
 
-extension ConnectValue {
-    static func number(_ value: some BinaryInteger) -> ConnectValue { .int64(Int64(value)) }
-    /// Returns a string, or null for nil.
-    static func text(_ value: String?) -> ConnectValue { value.map { .string($0) } ?? .null }
-}
-
 extension String {
     /// The string as a URL path segment. Everything except the colon and RFC 3986's unreserved
     /// characters is percent-encoded.
-    public var percentEncoded: String {
-        let isPlain = { (byte: UInt8) -> Bool in
-            switch byte {
-            case UInt8(ascii: "a")...UInt8(ascii: "z"), UInt8(ascii: "A")...UInt8(ascii: "Z"),
-                UInt8(ascii: "0")...UInt8(ascii: "9"):
-                true
-            default: "-._~:".utf8.contains(byte)
-            }
-        }
-        guard !utf8.allSatisfy(isPlain) else { return self }
-        var text = ""
-        for byte in utf8 {
-            if isPlain(byte) {
-                text.unicodeScalars.append(Unicode.Scalar(byte))
-            } else {
-                let digits = String(byte, radix: 16, uppercase: true)
-                text += byte < 16 ? "%0\(digits)" : "%\(digits)"
-            }
-        }
-        return text
-    }
+    public var percentEncoded: String { PercentEncoding.encode(self, keeping: ":") }
 }

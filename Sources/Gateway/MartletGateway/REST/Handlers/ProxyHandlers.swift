@@ -1,5 +1,5 @@
+import KafkaText
 import ClientCore
-import ConnectCore
 import KafkaWire
 import MartletClient
 import RESTCore
@@ -10,10 +10,10 @@ extension RESTService {
         let admin = try call.admin()
         let name = call.request.name("topic")
         switch operation {
-        case .root: return Answer(.map([:]))
+        case .root: return Answer(.object([:]))
         case .brokers:
             let brokers = try await admin.describeCluster().nodes
-            return Answer(.map(["brokers": .array(brokers.map { .int64(Int64($0.id.rawValue)) })]))
+            return Answer(.object(["brokers": .array(brokers.map { .integer($0.id.rawValue) })]))
         case .topics:
             let topics = try await admin.listTopics(includingInternal: true)
             return Answer(.array(topics.map { .string($0.name) }))
@@ -22,12 +22,12 @@ extension RESTService {
             let owner = ConfigResource.topic(name)
             let configs = try await admin.describeConfigs([owner])[owner]?.get() ?? []
             return Answer(
-                .map([
+                .object([
                     "name": .string(name),
-                    "configs": .map(
-                        ConnectMap(
-                            uniqueEntries: configs.sorted { $0.name < $1.name }.map {
-                                .init(.string($0.name), $0.value.map { .string($0) } ?? .null)
+                    "configs": .object(
+                        JSONObject(
+                            configs.sorted { $0.name < $1.name }.map {
+                                ($0.name, .stringOrNull($0.value))
                             })), "partitions": .array(topic.partitions.map(\.proxyReply)),
                 ]))
         case .partitions:
@@ -37,7 +37,8 @@ extension RESTService {
         case .offsets:
             let partition = try await known(name, call.request.id("partition"), admin).partition
             let (first, end) = try await ends(of: name, partition, admin)
-            return Answer(.map(["beginning_offset": .int64(first), "end_offset": .int64(end)]))
+            return Answer(
+                .object(["beginning_offset": .integer(first), "end_offset": .integer(end)]))
         }
     }
 
@@ -69,13 +70,13 @@ extension ClientError {
 }
 
 extension TopicDescription.Partition {
-    fileprivate var proxyReply: ConnectValue {
-        .map([
-            "partition": .int64(Int64(partition)), "leader": .int64(Int64(leader?.rawValue ?? -1)),
+    fileprivate var proxyReply: JSONValue {
+        .object([
+            "partition": .integer(partition), "leader": .integer(leader?.rawValue ?? -1),
             "replicas": .array(
                 replicas.map { broker in
-                    .map([
-                        "broker": .int64(Int64(broker.rawValue)),
+                    .object([
+                        "broker": .integer(broker.rawValue),
                         "leader": .boolean(broker == leader),
                         "in_sync": .boolean(inSyncReplicas.contains(broker)),
                     ])

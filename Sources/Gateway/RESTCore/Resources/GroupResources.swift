@@ -1,4 +1,4 @@
-public import ConnectCore
+public import KafkaText
 import KafkaWire
 
 /// A member of a consumer group.
@@ -48,7 +48,7 @@ extension Resources {
     public func group(
         _ id: String, isSimple: Bool, assignor: String, state: String, type: String, isMixed: Bool,
         coordinator: Int32
-    ) -> ConnectValue {
+    ) -> JSONValue {
         item(
             "KafkaConsumerGroup", ["consumer-groups", id], ["consumer-group=\(id)"],
             [
@@ -74,13 +74,14 @@ extension Resources {
     }
 
     /// Returns the resource for a member.
-    public func consumer(_ member: ConsumerMember, in group: String) -> ConnectValue {
+    public func consumer(_ member: ConsumerMember, in group: String) -> JSONValue {
         item(
             "KafkaConsumer", ["consumer-groups", group, "consumers", member.id],
             ["consumer-group=\(group)", "consumer=\(member.id)"],
             [
                 "consumer_group_id": .string(group), "consumer_id": .string(member.id),
-                "instance_id": .text(member.instanceID), "client_id": .string(member.clientID),
+                "instance_id": .stringOrNull(member.instanceID),
+                "client_id": .string(member.clientID),
                 "assignments": related(
                     "consumer-groups", group, "consumers", member.id, "assignments"),
             ])
@@ -89,7 +90,7 @@ extension Resources {
     /// Returns the resource for a partition that is assigned to a member.
     public func assignment(
         _ topic: String, _ partition: Int32, to member: String, in group: String
-    ) -> ConnectValue {
+    ) -> JSONValue {
         let place = [topic, "partitions", "\(partition)"]
         return item(
             "KafkaConsumerAssignment",
@@ -100,7 +101,7 @@ extension Resources {
             ],
             [
                 "consumer_group_id": .string(group), "consumer_id": .string(member),
-                "topic_name": .string(topic), "partition_id": .number(partition),
+                "topic_name": .string(topic), "partition_id": .integer(partition),
                 "partition": related("topics", topic, "partitions", "\(partition)"),
                 "lag": related(
                     "consumer-groups", group, "lags", topic, "partitions", "\(partition)"),
@@ -108,25 +109,25 @@ extension Resources {
     }
 
     /// Returns the resource for the lag in one partition.
-    public func lag(_ lag: GroupLag, in group: String) -> ConnectValue {
+    public func lag(_ lag: GroupLag, in group: String) -> JSONValue {
         item(
             "KafkaConsumerLag",
             ["consumer-groups", group, "lags", lag.topic, "partitions", "\(lag.partition)"],
             ["consumer-group=\(group)", "lag=\(lag.topic)/partition=\(lag.partition)"],
             [
                 "consumer_group_id": .string(group), "topic_name": .string(lag.topic),
-                "partition_id": .number(lag.partition),
+                "partition_id": .integer(lag.partition),
                 "consumer_id": .string(lag.member?.id ?? ""),
-                "instance_id": .text(lag.member?.instanceID),
+                "instance_id": .stringOrNull(lag.member?.instanceID),
                 "client_id": .string(lag.member?.clientID ?? ""),
-                "current_offset": .number(lag.currentOffset),
-                "log_end_offset": .number(lag.endOffset),
-                "lag": .number(lag.lag),
+                "current_offset": .integer(lag.currentOffset),
+                "log_end_offset": .integer(lag.endOffset),
+                "lag": .integer(lag.lag),
             ])
     }
 
     /// Returns a group's maximum and total lag, or nil if it has no offsets.
-    public func lagSummary(_ lags: [GroupLag], of group: String) -> ConnectValue? {
+    public func lagSummary(_ lags: [GroupLag], of group: String) -> JSONValue? {
         guard let most = lags.max(by: { $0.lag < $1.lag }) else { return nil }
         return item(
             "KafkaConsumerGroupLagSummary", ["consumer-groups", group, "lag-summary"],
@@ -134,11 +135,11 @@ extension Resources {
             [
                 "consumer_group_id": .string(group),
                 "max_lag_consumer_id": .string(most.member?.id ?? ""),
-                "max_lag_instance_id": .text(most.member?.instanceID),
+                "max_lag_instance_id": .stringOrNull(most.member?.instanceID),
                 "max_lag_client_id": .string(most.member?.clientID ?? ""),
                 "max_lag_topic_name": .string(most.topic),
-                "max_lag_partition_id": .number(most.partition), "max_lag": .number(most.lag),
-                "total_lag": .int64(lags.reduce(0) { $0.saturatingSum($1.lag) }),
+                "max_lag_partition_id": .integer(most.partition), "max_lag": .integer(most.lag),
+                "total_lag": .integer(lags.reduce(Int64(0)) { $0.saturatingSum($1.lag) }),
                 "max_lag_consumer": most.member.map {
                     related("consumer-groups", group, "consumers", $0.id)
                 } ?? .null,

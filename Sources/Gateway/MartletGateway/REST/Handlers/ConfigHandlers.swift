@@ -1,5 +1,5 @@
+import KafkaText
 import ClientCore
-import ConnectCore
 import KafkaWire
 import MartletClient
 import RESTCore
@@ -60,7 +60,7 @@ extension RESTService {
             ? try await topics(admin).map { .topic($0.name) }
             : try await admin.describeCluster().nodes.map { .broker($0.id) }
         let found = try await admin.describeConfigs(owners, includingSynonyms: true)
-        var items: [ConnectValue] = []
+        var items: [JSONValue] = []
         for owner in owners.sorted() {
             for entry in try found[owner]?.get() ?? [] {
                 items.append(resources.config(entry.item, scope, of: owner.name))

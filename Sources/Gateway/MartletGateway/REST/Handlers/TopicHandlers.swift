@@ -1,5 +1,5 @@
+import KafkaText
 import ClientCore
-import ConnectCore
 import KafkaWire
 import MartletClient
 import RESTCore
@@ -68,7 +68,7 @@ extension RESTService {
                     400,
                     "replicas_assignments.\(partition): a partition's number has to stand there")
             }
-            topic.assignments[number] = (brokers.array ?? []).compactMap { $0.integer }.map {
+            topic.assignments[number] = (brokers.array ?? []).compactMap { $0.int64 }.map {
                 BrokerID(Int32(truncatingIfNeeded: $0))
             }
         }
@@ -144,7 +144,7 @@ extension RESTService {
             }
         }
         let moves = try await admin.listPartitionReassignments(partitions)
-        func reply(_ id: TopicPartition, _ move: OngoingReassignment) -> ConnectValue {
+        func reply(_ id: TopicPartition, _ move: OngoingReassignment) -> JSONValue {
             resources.reassignment(
                 of: id.partition, id.topic, adding: move.adding.map(\.rawValue),
                 removing: move.removing.map(\.rawValue))
@@ -167,7 +167,7 @@ extension RESTService {
 }
 
 extension TopicDescription {
-    fileprivate func reply(_ resources: Resources, partitions count: Int? = nil) -> ConnectValue {
+    fileprivate func reply(_ resources: Resources, partitions count: Int? = nil) -> JSONValue {
         resources.topic(
             name, isInternal: isInternal, replicationFactor: partitions.first?.replicas.count ?? 0,
             partitionsCount: count ?? partitions.count)
@@ -184,7 +184,7 @@ extension TopicDescription {
 }
 
 extension TopicDescription.Partition {
-    func reply(_ resources: Resources, _ topic: String, _ broker: BrokerID) -> ConnectValue {
+    func reply(_ resources: Resources, _ topic: String, _ broker: BrokerID) -> JSONValue {
         resources.replica(
             of: partition, topic, broker: broker.rawValue, isLeader: broker == leader,
             isInSync: inSyncReplicas.contains(broker))

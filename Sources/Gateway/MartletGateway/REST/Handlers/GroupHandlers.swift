@@ -1,6 +1,5 @@
-import ClientCore
-import ConnectCore
 import KafkaText
+import ClientCore
 import KafkaWire
 import MartletClient
 import RESTCore
@@ -14,7 +13,7 @@ extension RESTService {
             let ids = try await admin.listGroups().filter(\.isOfConsumers).map(\.id)
             let groups = await admin.describeGroups(exactIDs: ids)
             // Omit groups that were deleted meanwhile, or that the user may not describe.
-            let replies = ids.compactMap { id -> ConnectValue? in
+            let replies = ids.compactMap { id -> JSONValue? in
                 guard case .success(let group)? = groups[id] else { return nil }
                 return group.reply(resources)
             }
@@ -47,7 +46,7 @@ extension RESTService {
         _ resources: Resources
     ) throws(RESTError) -> Answer {
         let group = call.request.name("consumer_group_id")
-        func reply(_ id: TopicPartition) -> ConnectValue {
+        func reply(_ id: TopicPartition) -> JSONValue {
             resources.assignment(id.topic, id.partition, to: member.id, in: group)
         }
         guard operation == .assignment else {
@@ -119,7 +118,7 @@ extension GroupListing {
 }
 
 extension GroupDescription {
-    fileprivate func reply(_ resources: Resources) -> ConnectValue {
+    fileprivate func reply(_ resources: Resources) -> JSONValue {
         resources.group(
             id, isSimple: protocolType.isEmpty, assignor: assignor, state: state, type: type,
             isMixed: type == "Consumer" && members.contains { $0.isClassic == true },
