@@ -81,16 +81,17 @@ public struct Simulation {
             while world.scheduler.runNext(upTo: look) {}
         }
         if !scenario.isSettled {
-            world.violation("not settled \(settleSeconds) s after healing: \(scenario.state)")
+            world.violation("the workloads have not finished \(settleSeconds) s after the faults healed: "
+                + "\(scenario.state)")
         } else if let obstacle = world.checker.obstacle {
-            world.violation("the cluster has not recovered \(settleSeconds) s on: \(obstacle)")
+            world.violation("the cluster has not recovered after \(settleSeconds) s: \(obstacle)")
         } else {
             world.checker.compareReplicas()
             scenario.readAll()
             let last = end + settleSeconds * 1_000_000_000
             while !scenario.isChecked, world.scheduler.runNext(upTo: last) {}
             if !scenario.isChecked {
-                world.violation("the final read does not end: \(scenario.unchecked)")
+                world.violation("the final read did not finish: \(scenario.unchecked)")
             }
         }
         if let dump { LogDump.lines(of: dump, in: world).forEach { print?($0) } }

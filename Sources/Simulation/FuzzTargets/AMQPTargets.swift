@@ -20,9 +20,9 @@ private func fuzzFrames(_ bytes: RawSpan) {
         return found
     }
     let whole = encoded(pieces(max(1, bytes.count), bytes))
-    require(whole == encoded(pieces(3, bytes)), "frames depend on how they were cut")
+    require(whole == encoded(pieces(3, bytes)), "the decoded frames depend on how the input was split")
     for frame in whole where frame.count <= AMQPParser.frameLimit {
-        require(encoded(pieces(frame.count, frame)) == [frame], "a frame changes when written")
+        require(encoded(pieces(frame.count, frame)) == [frame], "a frame changed in a round trip")
     }
 }
 
@@ -36,5 +36,5 @@ private func encoded(_ pieces: [AMQPParser.Piece]) -> [[UInt8]] {
 /// Checks that a message survives a round trip.
 private func fuzzMessage(_ bytes: RawSpan) {
     guard let written = try? AMQPMessage(bytes.toArray()).encoded else { return }
-    require((try? AMQPMessage(written))?.encoded == written, "a message changes when written")
+    require((try? AMQPMessage(written))?.encoded == written, "a message changed in a round trip")
 }

@@ -36,7 +36,7 @@ private func fuzzProducer(_ bytes: RawSpan) {
     }
     producer.shutDown(now: broker.now)
     _ = producer.takeOutputs()
-    require(producer.bufferedBytes == 0, "records of a closed producer did not end")
+    require(producer.bufferedBytes == 0, "some records of a closed producer never completed")
 }
 
 private func fuzzConsumer(_ bytes: RawSpan) {
@@ -69,7 +69,7 @@ private func fuzzConsumer(_ bytes: RawSpan) {
     }
     consumer.shutDown(now: broker.now)
     readAll(&consumer, settings)
-    require(consumer.bufferedBytes == 0, "bytes of a closed consumer are still counted")
+    require(consumer.bufferedBytes == 0, "a closed consumer still counts buffered bytes")
 }
 
 private func readAll(_ consumer: inout ConsumerCore, _ settings: ConsumerSettings) {
@@ -78,7 +78,7 @@ private func readAll(_ consumer: inout ConsumerCore, _ settings: ConsumerSetting
         var reader = ChunkReader(chunk, settings)
         var position = Offset(-1)
         while let batch = (try? reader.next()) ?? nil {
-            require(batch.nextOffset >= position, "a reader goes back")
+            require(batch.nextOffset >= position, "a consumer's offset decreased")
             position = batch.nextOffset
             consumer.consumed(
                 batch.partition, generation: batch.generation, to: batch.nextOffset,
@@ -123,7 +123,7 @@ private struct HostileBroker {
             return .credentials(id, .success(.plain(username: "u", password: "p")))
         case .send(let id, let frame):
             guard let answer = answer(frame.bytes, &input) else {
-                return .closed(id, reason: "hung up")
+                return .closed(id, reason: "closed by the peer")
             }
             return .received(id, answer)
         }
@@ -151,7 +151,7 @@ private struct HostileBroker {
             }
             return writer.toArray()
         } catch {
-            require(false, "a request of ours cannot be read: \(error)")
+            require(false, "cannot decode a request that the client sent: \(error)")
             return nil
         }
     }

@@ -13,7 +13,7 @@ private func fuzzDecompress(_ bytes: RawSpan, _ type: CompressionType) {
     let stored = bytes.extracting(2..<bytes.byteCount)
     do throws(CompressionError) {
         let output = try Compression.decompress(stored, from: type, limit: limit)
-        require(output.count <= limit, "\(output.count) bytes came out past the cap of \(limit)")
+        require(output.count <= limit, "decompression produced \(output.count) bytes, above the limit of \(limit)")
         output.withSpan { expectRoundTrip($0, type, level: nil) }
     } catch {
         if case .failed(let reason) = error { require(false, reason) }
@@ -38,14 +38,14 @@ private func expectRoundTrip(_ bytes: RawSpan, _ type: CompressionType, level: I
     }
     packed.withSpan { packed in
         let again = try? Compression.decompress(packed, from: type, limit: count)
-        require(again != nil, "\(type.name) does not read what it wrote")
+        require(again != nil, "\(type.name) cannot decompress its own output")
     }
     let original = bytes.toArray()
     packed.withSpan { packed in
         let again = try? Compression.decompress(packed, from: type, limit: count)
-        require(again == original, "\(type.name) changes what it compresses")
+        require(again == original, "\(type.name) changed the data in a round trip")
         guard count > 0 else { return }
         let cut = try? Compression.decompress(packed, from: type, limit: count - 1)
-        require(cut == nil, "\(type.name) gives \(count) bytes past a cap of one less")
+        require(cut == nil, "\(type.name) decompressed \(count) bytes although the limit was one byte less")
     }
 }

@@ -26,12 +26,12 @@ private func fuzzRecord<Item: CoordinatorRecord>(_ bytes: RawSpan, _: Item.Type)
     let value = input.isAtEnd ? nil : input.rest()
     guard let record = decode(Item.self, key, value), let written = encode(record) else { return }
     guard let again = decode(Item.self, written.key, written.value) else {
-        return require(false, "\(record) does not read what it wrote")
+        return require(false, "\(record) cannot be decoded after encoding")
     }
     guard let rewritten = encode(again) else { return }
     require(
         rewritten.key == written.key && rewritten.value == written.value,
-        "\(record) changes when it is read")
+        "\(record) changed in a round trip")
 }
 
 private func decode<Item: CoordinatorRecord>(
@@ -68,7 +68,7 @@ private func fuzzReplay<Machine: CoordinatorMachine>(_ bytes: RawSpan, _ machine
                 require(false, "a batch that was written cannot be replayed: \(error)")
             }
         }
-        require(next > start, "replay does not get on")
+        require(next > start, "replay makes no progress")
     }
     var monotonic: Int64 = 0
     machine.loaded(Moment(wallMs: 1_700_000_000_000, monotonicMs: monotonic))
@@ -111,7 +111,7 @@ private func fuzzConsumerProtocol(_ bytes: RawSpan) {
         let written = ClassicProtocolCoding.written(assignment, for: blob)
         require(
             ClassicProtocolCoding.assignment(written)?.assignedPartitions
-                == assignment.assignedPartitions, "an assignment changes")
+                == assignment.assignedPartitions, "an assignment changed in a round trip")
     }
 }
 
@@ -121,9 +121,9 @@ private func checkSubscription(_ blob: [UInt8]) {
     guard let written = try? read.encoded(for: .cooperativeSticky) else { return }
     let again = try? MemberSubscription(
         memberID: "m", instanceID: nil, written, for: .sticky)
-    require(again?.topics == read.topics, "a subscription changes: \(read)")
+    require(again?.topics == read.topics, "a subscription changed in a round trip: \(read)")
     require(
-        again?.owned.sorted() == read.owned.sorted(), "owned partitions change: \(read)")
+        again?.owned.sorted() == read.owned.sorted(), "the owned partitions changed in a round trip: \(read)")
 }
 
 private func checkAssignment(_ blob: [UInt8]) {
@@ -131,7 +131,7 @@ private func checkAssignment(_ blob: [UInt8]) {
         let written = try? MemberAssignment.encoded(read)
     else { return }
     let again = try? MemberAssignment.decoded(written)
-    require(again?.sorted() == read.sorted(), "an assignment changes: \(read)")
+    require(again?.sorted() == read.sorted(), "an assignment changed in a round trip: \(read)")
 }
 
 /// The input is a pattern and names to match, one per line. Matching a name twice must give the
@@ -143,6 +143,6 @@ private func fuzzPattern(_ bytes: RawSpan) {
     var matcher = pattern.matcher()
     for name in lines.dropFirst().prefix(8) {
         let first = matcher.matches(String(name))
-        require(matcher.matches(String(name)) == first, "\(text) wavers about \(name)")
+        require(matcher.matches(String(name)) == first, "pattern \(text) gives inconsistent results for \(name)")
     }
 }

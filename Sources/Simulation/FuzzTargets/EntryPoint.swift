@@ -18,7 +18,7 @@ private let chosen: FuzzTarget = {
     let name = CommandLine.arguments.first { $0.hasPrefix(flag) }?.dropFirst(flag.count)
     guard let name, let target = FuzzTarget.named(String(name)) else {
         let names = FuzzTarget.all.map(\.name).joined(separator: ", ")
-        fatalError("name the target, \(flag)NAME, one of: \(names)")
+        fatalError("specify the fuzz target with \(flag)NAME, one of: \(names)")
     }
     return target
 }()

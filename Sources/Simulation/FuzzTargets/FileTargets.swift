@@ -22,7 +22,7 @@ func disk(_ files: [String: [UInt8]]) -> MemoryFileSystem {
             try unsafe disk.open("/d/\(name)", .create).write(bytes.span.bytes, at: 0)
         }
     } catch {
-        fatalError("a disk in memory fails: \(error)")
+        fatalError("the in-memory file system failed: \(error)")
     }
     return disk
 }
@@ -33,32 +33,32 @@ private func fuzzOffsetCheckpoint(_ bytes: RawSpan) {
     let file = OffsetCheckpoint(kind, in: "/d", fileSystem: disk)
     guard let offsets = try? file.read() else { return }
     require((try? file.write(offsets)) != nil, "a checkpoint cannot be written")
-    require((try? file.read()) == offsets, "a checkpoint changes: \(offsets)")
+    require((try? file.read()) == offsets, "a checkpoint changed in a round trip: \(offsets)")
 }
 
 private func fuzzMetaProperties(_ bytes: RawSpan) {
     guard let found = try? MetaProperties(parsing: bytes.toArray(), path: "file") else { return }
     let again = try? MetaProperties(parsing: found.encoded(), path: "file")
-    require(again == found, "meta.properties changes: \(found)")
+    require(again == found, "meta.properties changed in a round trip: \(found)")
 }
 
 private func fuzzPartitionMetadata(_ bytes: RawSpan) {
     let disk = disk([PartitionMetadataFile.fileName: bytes.toArray()])
     guard let id = try? PartitionMetadataFile.read("/d", disk) else { return }
-    require(id != .zero, "a partition of no topic")
+    require(id != .zero, "partition.metadata was accepted without a topic id")
 }
 
 private func fuzzEpochCheckpoint(_ bytes: RawSpan) {
     guard let cache = try? LeaderEpochCache(parsing: bytes.toArray(), path: "file") else { return }
     let again = try? LeaderEpochCache(parsing: Array(cache.text.utf8), path: "file")
-    require(again == cache, "epochs change: \(cache.text)")
+    require(again == cache, "the leader epoch checkpoint changed in a round trip: \(cache.text)")
     let entries = cache.entries
     require(
         zip(entries, entries.dropFirst()).allSatisfy {
             $0.epoch < $1.epoch && $0.startOffset < $1.startOffset
-        }, "epochs do not grow: \(cache.text)")
+        }, "leader epochs are not increasing: \(cache.text)")
     for entry in entries.prefix(8) {
-        require(cache.epoch(of: entry.startOffset) == entry.epoch, "an epoch begins elsewhere")
+        require(cache.epoch(of: entry.startOffset) == entry.epoch, "the start offset of a leader epoch changed")
     }
 }
 
@@ -71,16 +71,16 @@ private func fuzzProducerSnapshot(_ bytes: RawSpan) {
     guard let states = try? ProducerSnapshot.decode(file) else { return }
     let written = ProducerSnapshot.encode(states)
     let again = try? ProducerSnapshot.decode(written)
-    require(again != nil, "a snapshot does not read what it wrote: \(states)")
-    require(again.map(ProducerSnapshot.encode) == written, "a snapshot changes: \(states)")
+    require(again != nil, "a producer snapshot cannot be decoded after encoding: \(states)")
+    require(again.map(ProducerSnapshot.encode) == written, "a producer snapshot changed in a round trip: \(states)")
 }
 
 private func fuzzCleanShutdown(_ bytes: RawSpan) {
     let disk = disk([CleanShutdownFile.fileName: bytes.toArray()])
     let file = CleanShutdownFile(in: "/d", fileSystem: disk)
     guard let content = try? file.read(), let epoch = content.brokerEpoch else { return }
-    require((try? file.write(brokerEpoch: epoch)) != nil, "the marker cannot be written")
-    require((try? file.read()) == content, "the marker changes: \(epoch)")
+    require((try? file.write(brokerEpoch: epoch)) != nil, "the clean shutdown marker cannot be written")
+    require((try? file.read()) == content, "the clean shutdown marker changed in a round trip: \(epoch)")
 }
 
 /// The input is segment file names and partition directory names, one per line.
@@ -88,14 +88,14 @@ private func fuzzDirectoryNames(_ bytes: RawSpan) {
     for line in bytes.toArray().split(separator: 10) {
         let name = String(decoding: line, as: UTF8.self)
         if let segment = SegmentFileName(name) {
-            require(SegmentFileName(segment.text) == segment, "\(name) changes")
+            require(SegmentFileName(segment.text) == segment, "directory name \(name) changed in a round trip")
         }
         if let directory = PartitionDirectoryName(parsing: name) {
-            require(directory.name == name, "\(name) becomes \(directory.name)")
+            require(directory.name == name, "directory name \(name) became \(directory.name) in a round trip")
             guard directory.role == .current else { continue }
             require(
                 PartitionDirectoryName(directory.topicPartition).topicPartition
-                    == directory.topicPartition, "\(name) is of another partition")
+                    == directory.topicPartition, "directory name \(name) maps to a different partition")
         }
     }
 }

@@ -14,7 +14,7 @@ private func fuzzFollower(_ bytes: RawSpan) {
     var input = FuzzInput(bytes)
     let disk = disk([:])
     guard let log = try? open(disk) else {
-        return require(false, "an empty directory does not open")
+        return require(false, "cannot open a log in an empty directory")
     }
     let epoch = LeaderEpoch(7)
     let replica = PartitionReplica(
@@ -29,7 +29,7 @@ private func fuzzFollower(_ bytes: RawSpan) {
         case 3:
             _ = try? replica.learn(
                 highWatermark: Offset(input.number()), logStartOffset: Offset(input.number()))
-            require(replica.highWatermark >= before, "the high watermark went back")
+            require(replica.highWatermark >= before, "the high watermark decreased")
         case 4:
             let diverging = LeaderEpoch(Int32(truncatingIfNeeded: input.number()))
             cut(
@@ -47,12 +47,12 @@ private func fuzzFollower(_ bytes: RawSpan) {
     let (start, end) = (replica.log.logStartOffset, replica.log.logEndOffset)
     guard (try? replica.log.close(clean: true)) != nil else { return }
     guard let again = try? open(disk, from: start) else {
-        return require(false, "a follower's log does not open after a crash")
+        return require(false, "cannot open a follower's log after a crash")
     }
     // A log that was truncated inside an offset gap ends before the gap after recovery.
     require(
         isCut ? again.logEndOffset <= end : again.logEndOffset == end,
-        "recovery ends at \(again.logEndOffset), not \(end)")
+        "the recovered log ends at \(again.logEndOffset), expected \(end)")
 }
 
 private func open(
@@ -87,17 +87,17 @@ private func cut(_ replica: PartitionReplica, at end: Offset) {
     guard (try? replica.truncate(to: end)) != nil else { return }
     // Truncating inside a batch removes the whole batch, so the log ends before the requested
     // offset.
-    require(onDisk <= replica.log.logEndOffset, "what is cut off counts as being on disk")
+    require(onDisk <= replica.log.logEndOffset, "truncated records are still counted as flushed")
 }
 
 private func check(_ replica: PartitionReplica) {
     let log = replica.log
-    require(log.logStartOffset <= log.logEndOffset, "the log ends before it starts")
-    require(log.flushedOffset <= log.logEndOffset, "more is flushed than there is")
+    require(log.logStartOffset <= log.logEndOffset, "the log end offset is below the log start offset")
+    require(log.flushedOffset <= log.logEndOffset, "the flushed offset is beyond the log end offset")
     require(
         log.logStartOffset...log.logEndOffset ~= replica.highWatermark,
         "the high watermark is outside of the log")
     require(
         replica.visibleEnd(readCommitted: true) <= replica.highWatermark,
-        "what is not committed can be read")
+        "uncommitted records are readable")
 }

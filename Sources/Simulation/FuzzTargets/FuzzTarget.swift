@@ -34,7 +34,7 @@ public struct FuzzTarget: Sendable {
 
 /// Stops the run unless the property holds.
 func require(_ holds: Bool, _ property: @autoclosure () -> String) {
-    if !holds { fatalError("broken: \(property())") }
+    if !holds { fatalError("property violated: \(property())") }
 }
 
 extension RawSpan {

@@ -60,11 +60,11 @@ private func fuzzLog(_ bytes: RawSpan) {
     opening.cleanShutdown = true
     opening.logStartOffset = start
     guard let again = try? opening.open(disk) else {
-        return require(false, "a log that was closed cleanly does not open")
+        return require(false, "cannot open a log that was closed cleanly")
     }
-    require(again.logEndOffset == end, "the log ended at \(end), now at \(again.logEndOffset)")
+    require(again.logEndOffset == end, "the log end offset changed from \(end) to \(again.logEndOffset) on reopening")
     require(
-        again.logStartOffset == start, "the log began at \(start), now at \(again.logStartOffset)")
+        again.logStartOffset == start, "the log start offset changed from \(start) to \(again.logStartOffset) on reopening")
     read(again, isChecked: opening.checksEverything)
 }
 
@@ -92,8 +92,8 @@ private func repair(_ content: inout [UInt8], _ kind: UInt8) {
 
 /// Reads the whole log and checks that its offsets increase.
 private func read(_ log: PartitionLog, isChecked: Bool) {
-    require(log.logStartOffset <= log.logEndOffset, "the log ends before it starts")
-    require(log.flushedOffset <= log.logEndOffset, "more is flushed than there is")
+    require(log.logStartOffset <= log.logEndOffset, "the log end offset is below the log start offset")
+    require(log.flushedOffset <= log.logEndOffset, "the flushed offset is beyond the log end offset")
     var next = log.logStartOffset
     while next < log.logEndOffset {
         guard
@@ -101,13 +101,13 @@ private func read(_ log: PartitionLog, isChecked: Bool) {
                 from: next, maxBytes: 512, upTo: log.logEndOffset, atLeastOneBatch: true),
             let slice = found.slice, let bytes = try? slice.bytes()
         else { break }
-        require(found.nextOffset > next, "reading at \(next) does not get on")
+        require(found.nextOffset > next, "reading at offset \(next) makes no progress")
         if isChecked { bytes.withSpan { checkBatches($0, upTo: found.nextOffset) } }
         next = found.nextOffset
     }
     let end = log.logEndOffset
     let stable = log.lastStableOffset(highWatermark: end)
-    require(stable <= end, "the last stable offset is past the end")
+    require(stable <= end, "the last stable offset is beyond the log end offset")
     _ = try? log.abortedTransactions(from: log.logStartOffset, upTo: end)
     _ = try? log.offset(forTimestamp: now, upTo: end)
     _ = try? log.offset(forTimestamp: 0, upTo: end)
@@ -122,11 +122,11 @@ private func checkBatches(_ bytes: RawSpan, upTo end: Offset) {
         while let batch = try batches.next() {
             try RecordBatchHeader.verifyCRC(
                 bytes, at: batch.range.lowerBound, header: batch.header)
-            require(batch.header.lastOffset < end, "a batch reaches past the read's end")
+            require(batch.header.lastOffset < end, "a batch extends beyond the upper bound of the read")
         }
-        require(batches.trailingBytes == 0, "a read gave a piece of a batch")
+        require(batches.trailingBytes == 0, "a read returned a partial batch")
     } catch {
-        require(false, "what recovery let pass is damaged: \(error)")
+        require(false, "recovery accepted a corrupt batch: \(error)")
     }
 }
 
@@ -147,7 +147,7 @@ private func use(_ log: PartitionLog) {
         guard
             let info = try? log.append(&bytes, origin: .client, leaderEpoch: epoch, now: now)
         else { continue }
-        require(info.isDuplicate || info.baseOffset == end, "an append went to another place")
+        require(info.isDuplicate || info.baseOffset == end, "a batch was appended at an unexpected offset")
     }
     log.expireProducers(now: now + 1)
     _ = log.activeProducers()
@@ -186,7 +186,7 @@ private func fuzzAppend(_ bytes: RawSpan) {
     opening.recoveryPoint = .zero
     let disk = disk([:])
     guard let log = try? opening.open(disk) else {
-        return require(false, "an empty directory does not open")
+        return require(false, "cannot open a log in an empty directory")
     }
     for _ in 0..<16 where !input.isAtEnd {
         let mode = input.byte()
@@ -209,9 +209,9 @@ private func fuzzAppend(_ bytes: RawSpan) {
     read(log, isChecked: true)
     guard let (start, end) = close(log), end > .zero else { return }
     guard let again = try? opening.open(disk) else {
-        return require(false, "a log does not open after a crash")
+        return require(false, "cannot open a log after a crash")
     }
-    require(again.logEndOffset == end, "recovery ends at \(again.logEndOffset), not \(end)")
-    require(again.logStartOffset == start, "recovery begins at \(again.logStartOffset)")
+    require(again.logEndOffset == end, "the recovered log ends at \(again.logEndOffset), expected \(end)")
+    require(again.logStartOffset == start, "the recovered log starts at the wrong offset, \(again.logStartOffset)")
     read(again, isChecked: true)
 }

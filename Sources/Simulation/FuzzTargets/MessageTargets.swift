@@ -20,7 +20,7 @@ private func fuzzFrame(_ frame: RawSpan) {
         var reader = WireReader(frame)
         let header = try RequestHeader(
             from: &reader, version: key.requestHeaderVersion(for: version))
-        require(header.requestAPIKey == rawKey, "the header has another key than the frame")
+        require(header.requestAPIKey == rawKey, "the decoded header's API key differs from the frame's")
         guard key.validVersions.contains(version) else { return }
         checkMessage(
             key.requestType, frame.extracting(reader.offset..<frame.byteCount), version)
@@ -44,9 +44,9 @@ private func fuzzMetadataRecord(_ bytes: RawSpan) {
     for version in record.validVersions {
         guard let written = try? record.encoded(version: version) else { continue }
         let again = try? MetadataRecord(decoding: written)
-        require(again != nil, "\(record) v\(version) does not read what it wrote")
+        require(again != nil, "\(record) v\(version) cannot be decoded after encoding")
         let rewritten = try? again?.encoded(version: version)
-        require(rewritten == written, "\(record) v\(version) changes when it is read")
+        require(rewritten == written, "\(record) v\(version) changed in a round trip")
     }
 }
 
@@ -75,9 +75,9 @@ private func checkMessage<Message: KafkaMessage>(
         let written = try? message.encoded(version: version)
     else { return }
     let again = try? Message(decoding: written, version: version)
-    require(again != nil, "\(Message.self) v\(version) does not read what it wrote")
+    require(again != nil, "\(Message.self) v\(version) cannot be decoded after encoding")
     guard let rewritten = try? again?.encoded(version: version) else { return }
-    require(rewritten == written, "\(Message.self) v\(version) changes when it is read")
+    require(rewritten == written, "\(Message.self) v\(version) changed in a round trip")
 }
 
 extension RawSpan {

@@ -136,21 +136,21 @@ private struct PeerRun {
     }
 
     private mutating func note(_ bytes: [UInt8], on id: PeerConnectionID) {
-        require(open.contains(id), "bytes go to a connection that is not there")
+        require(open.contains(id), "bytes were sent on a connection that is not open")
         bytes.withSpan { span in
             do throws(WireError) {
                 var reader = WireReader(span)
                 let count = try reader.readInt32()
-                require(Int(count) == bytes.count - 4, "a frame of another length")
+                require(Int(count) == bytes.count - 4, "a frame's size differs from its length prefix")
                 guard let key = APIKey(rawValue: try reader.readInt16()) else {
-                    return require(false, "a request of no API")
+                    return require(false, "a request has an unknown API key")
                 }
                 sent.append(
                     Sent(
                         on: id, apiKey: key, version: try reader.readInt16(),
                         correlationID: try reader.readInt32()))
             } catch {
-                require(false, "a request of ours cannot be read: \(error)")
+                require(false, "cannot decode a request that this node sent: \(error)")
             }
         }
     }

@@ -13,7 +13,7 @@ let quorumMemberTargets = [FuzzTarget("quorum-member", fuzzMember)]
 
 private func fuzzMember(_ bytes: RawSpan) {
     var input = FuzzInput(bytes)
-    guard var run = MemberRun() else { return require(false, "an empty directory does not open") }
+    guard var run = MemberRun() else { return require(false, "cannot open a metadata log in an empty directory") }
     for _ in 0..<48 where !input.isAtEnd {
         run.step(&input)
         guard run.isAlive else { return }
@@ -124,7 +124,7 @@ private struct MemberRun {
             member = try Self.open(disk, now)
             try member.start(now: now)
         } catch {
-            require(false, "a member does not start after a power cut: \(error)")
+            require(false, "a quorum member cannot start after a power cut: \(error)")
         }
         // After a restart, the member relearns the committed offset from a leader.
         highWatermark = member.highWatermark
@@ -202,19 +202,19 @@ private struct MemberRun {
             case .answer(let ticket, let response): noteVote(response, asked[ticket])
             case .committed(let batches):
                 for batch in batches {
-                    require(batch.baseOffset >= committedEnd, "committed twice: \(batch)")
+                    require(batch.baseOffset >= committedEnd, "a batch was committed twice: \(batch)")
                     committedEnd = batch.lastOffset + 1
                 }
             case .installed(let id, _): committedEnd = max(committedEnd, id.endOffset)
             case .leadership, .report, .failed: break
             }
         }
-        require(member.epoch >= epoch, "the epoch goes back from \(epoch) to \(member.epoch)")
+        require(member.epoch >= epoch, "the epoch decreased from \(epoch) to \(member.epoch)")
         epoch = member.epoch
-        require(member.highWatermark >= highWatermark, "the high watermark goes back")
+        require(member.highWatermark >= highWatermark, "the high watermark decreased")
         highWatermark = member.highWatermark
-        require(highWatermark <= member.endOffset, "more is committed than there is")
-        require(committedEnd <= member.endOffset, "more is given out than there is")
+        require(highWatermark <= member.endOffset, "the high watermark is beyond the log end offset")
+        require(committedEnd <= member.endOffset, "records beyond the log end offset were delivered as committed")
     }
 
     /// Checks that the member grants only one vote per epoch, even across restarts.
@@ -226,7 +226,7 @@ private struct MemberRun {
             let asked, !asked.preVote
         else { return }
         let before = votes.updateValue(asked.replicaID, forKey: partition.leaderEpoch)
-        require(before == nil || before == asked.replicaID, "two votes in one epoch")
+        require(before == nil || before == asked.replicaID, "the member voted twice in one epoch")
     }
 }
 

@@ -13,11 +13,11 @@ private func fuzzQuorumState(_ bytes: RawSpan) {
     let text = String(decoding: bytes.toArray(), as: UTF8.self)
     guard let state = QuorumState(text: text) else { return }
     guard let again = QuorumState(text: state.text) else {
-        return require(false, "a quorum state does not read what it wrote: \(state.text)")
+        return require(false, "a quorum state cannot be decoded after encoding: \(state.text)")
     }
-    require(again.text == state.text, "a quorum state changes: \(state.text)")
-    require(again.leaderEpoch == state.leaderEpoch, "an epoch changes: \(state.text)")
-    require(again.votedID == state.votedID, "a vote changes: \(state.text)")
+    require(again.text == state.text, "a quorum state changed in a round trip: \(state.text)")
+    require(again.leaderEpoch == state.leaderEpoch, "the epoch of a quorum state changed in a round trip: \(state.text)")
+    require(again.votedID == state.votedID, "the vote of a quorum state changed in a round trip: \(state.text)")
 }
 
 /// The first byte selects whether checksums are repaired.
@@ -32,7 +32,7 @@ private func fuzzSnapshot(_ bytes: RawSpan) {
     }
     if let written {
         let again = try? SnapshotContents(decoding: written, path: "file")
-        require(again?.records.count == contents.records.count, "a snapshot loses records")
+        require(again?.records.count == contents.records.count, "a snapshot lost records in a round trip")
     }
     apply(contents.records)
 }
@@ -55,7 +55,7 @@ private func apply(_ records: [MetadataRecord]) {
         let before = image
         var delta = MetadataDelta()
         guard (try? image.replay(record, noting: &delta)) == nil else { continue }
-        require(image == before, "a record that was refused changed the image: \(record)")
+        require(image == before, "a rejected record changed the metadata image: \(record)")
     }
     let committed = image.committed
     let snapshot = committed.snapshotRecords()
@@ -63,5 +63,5 @@ private func apply(_ records: [MetadataRecord]) {
     guard (try? again.replay(snapshot)) != nil else {
         return require(false, "the snapshot of an image cannot be replayed: \(snapshot)")
     }
-    require(again.snapshotRecords() == snapshot, "a snapshot changes: \(snapshot)")
+    require(again.snapshotRecords() == snapshot, "a snapshot changed in a round trip: \(snapshot)")
 }

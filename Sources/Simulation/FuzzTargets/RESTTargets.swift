@@ -14,9 +14,9 @@ private func fuzzRecords(_ bytes: RawSpan) {
         var list = ConsumedRecords(.json)
         do {
             try list.add(topic: "t", partition: 0, offset: 0, key: record.key, value: record.value)
-        } catch { require(false, "a record that was taken cannot be given: \(error)") }
+        } catch { require(false, "an accepted record cannot be rendered: \(error)") }
         list.end()
-        require(PlainJSON.value(list.bytes) != nil, "a list of records is no JSON")
+        require(PlainJSON.value(list.bytes) != nil, "the rendered records are not valid JSON")
     }
 }
 
@@ -37,9 +37,9 @@ private func fuzzDocuments(_ bytes: RawSpan) {
         return found
     }
     let whole = documents(max(1, bytes.count))
-    require(whole == documents(3), "documents depend on how they were cut")
+    require(whole == documents(3), "the parsed documents depend on how the input was split")
     for document in whole ?? [] {
         guard let document = try? RecordDocument(document, to: "t") else { continue }
-        require(document.record.topic == "t", "a record is for another topic")
+        require(document.record.topic == "t", "a record is addressed to the wrong topic")
     }
 }

@@ -16,8 +16,8 @@ private func fuzzBatches(_ bytes: RawSpan) {
     do throws(BatchError) {
         while let batch = try batches.next() {
             let position = batch.range.lowerBound
-            require(batch.range.count == batch.header.sizeInBytes, "a batch has another size")
-            require(batch.header.nextOffset > batch.header.lastOffset, "offsets do not grow")
+            require(batch.range.count == batch.header.sizeInBytes, "a batch's size differs from its header")
+            require(batch.header.nextOffset > batch.header.lastOffset, "record offsets are not increasing")
             let isIntact = (try? verify(bytes, position, batch.header)) != nil
             validate(bytes, position, batch.header)
             guard
@@ -49,8 +49,8 @@ private func validate(_ bytes: RawSpan, _ position: Int, _ header: RecordBatchHe
                 bytes, at: position, header: header, now: now)
         else { continue }
         require(
-            summary.recordCount == Int(header.recordCount), "records that were not counted passed")
-        require(summary.uncompressedBytes <= unpackedLimit, "a batch unpacked past its limit")
+            summary.recordCount == Int(header.recordCount), "a batch with a wrong record count passed validation")
+        require(summary.uncompressedBytes <= unpackedLimit, "a batch was decompressed beyond the size limit")
     }
 }
 
@@ -73,7 +73,7 @@ private func check(_ records: [Record], of header: RecordBatchHeader) {
     guard let written = try? builder.finish() else { return }
     written.withSpan { span in
         let again = try? BatchReader.records(span, limit: unpackedLimit)
-        require(again == records, "records changed when they were written: \(records)")
+        require(again == records, "records changed in a round trip: \(records)")
     }
 }
 
@@ -87,7 +87,7 @@ private func patch(_ batch: RawSpan, isIntact: Bool) {
     RecordBatchHeader.setPartitionLeaderEpoch(LeaderEpoch(5), in: &bytes)
     guard let header = try? RecordBatchHeader(bytes.bytes) else { return }
     let isStillIntact = (try? verify(bytes.bytes, 0, header)) != nil
-    require(isStillIntact == isIntact, "a batch's offset counts for its checksum")
+    require(isStillIntact == isIntact, "a batch's checksum depends on its base offset")
     RecordBatchHeader.setMaxTimestamp(now, type: .logAppendTime, in: &bytes)
     guard let patched = try? RecordBatchHeader(bytes.bytes) else { return }
     require(
@@ -122,10 +122,10 @@ private func fuzzBuilder(_ bytes: RawSpan) {
     guard !records.isEmpty, let written = try? builder.finish() else { return }
     written.withSpan { span in
         guard let header = try? RecordBatchHeader(span) else {
-            return require(false, "a batch that was written has no header")
+            return require(false, "a newly built batch has no valid header")
         }
-        require((try? verify(span, 0, header)) != nil, "a batch that was written is damaged")
+        require((try? verify(span, 0, header)) != nil, "a newly built batch is corrupt")
         let again = try? BatchReader.records(span, limit: unpackedLimit)
-        require(again == records, "a batch has other records than were written")
+        require(again == records, "a newly built batch does not contain the records that were added")
     }
 }

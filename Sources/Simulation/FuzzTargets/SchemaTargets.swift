@@ -16,7 +16,7 @@ let schemaTargets = [
             else { return }
             // The input's maps may have duplicate keys, so compare the decoded values instead of
             // the bytes.
-            require((try? codec.decode(bytes)) == value, "Avro data changes when it is read")
+            require((try? codec.decode(bytes)) == value, "Avro data changed in a round trip")
         }
     },
     FuzzTarget("schema-json") { input in fuzzSchemas(.json, input) { _, _ in } },
@@ -39,7 +39,7 @@ let schemaTargets = [
         guard let found = search(text, for: pattern) else { return }
         // An empty lookahead changes no result, but selects the backtracking matcher.
         let backtracked = search(text, for: "(?=)" + pattern)
-        require(backtracked == nil || backtracked == found, "the two matchers disagree")
+        require(backtracked == nil || backtracked == found, "the two pattern matchers disagree")
     },
 ]
 
@@ -102,7 +102,7 @@ private func checkTexts(of schema: ParsedSchema, _ imports: [SchemaImport]) {
     let again = try? ParsedSchema(schema.language, canonical, imports: imports)
     require(
         again?.canonicalText.hasSameBytes(as: canonical) == true,
-        "the text of a schema changes when it is read")
+        "a schema's canonical text changed in a round trip")
     let normalized = schema.normalized.canonicalText
     let twice = try? ParsedSchema(schema.language, normalized, imports: imports).normalized
     // Normalizing merges Protobuf options by one level only, and stored ids depend on that text.
@@ -113,6 +113,6 @@ private func checkTexts(of schema: ParsedSchema, _ imports: [SchemaImport]) {
         "a schema changes when it is normalized twice")
     let level = CompatibilityLevel.backward
     if let found = try? level.differences(of: schema, after: schema, budget: smallBudget()) {
-        require(found.isEmpty, "a schema does not read its own data: \(found)")
+        require(found.isEmpty, "a schema is incompatible with itself: \(found)")
     }
 }

@@ -20,19 +20,19 @@ private func fuzzSasl(_ bytes: RawSpan) {
     ])
     var client = SaslClient(credentials)
     guard let first = try? client.begin() else {
-        return require(false, "good credentials cannot be sent")
+        return require(false, "valid credentials cannot be encoded")
     }
-    require(!first.isEmpty, "a first message says nothing")
+    require(!first.isEmpty, "the client's first SASL message is empty")
     for _ in 0..<4 {
         let challenge = input.piece()
         guard let step = try? client.take(challenge), case .send(let answer) = step else { return }
         let text = String(decoding: answer, as: UTF8.self)
-        require(!text.contains(password), "the password goes over the wire")
+        require(!text.contains(password), "the password was sent in clear text")
         if case .scram = credentials {
-            require(text.hasPrefix("c=biws,r=nonce"), "a proof for another nonce")
+            require(text.hasPrefix("c=biws,r=nonce"), "the client's proof is for a different nonce")
         }
     }
-    require(false, "an authentication has no end")
+    require(false, "the client's SASL exchange does not terminate")
 }
 
 /// The only account on the fuzzed server.
@@ -73,9 +73,9 @@ private func fuzzSaslServer(_ bytes: RawSpan) {
         let knows = mechanism == .plain && text.hasSuffix("\0" + OneUser.password.text)
         return require(
             client.principal.name == OneUser.name && knows,
-            "somebody is let in without the password")
+            "a client was authenticated without the password")
     }
-    require(false, "a login has no end")
+    require(false, "the server's SASL exchange does not terminate")
 }
 
 private func fuzzSecurityProperties(_ bytes: RawSpan) {
@@ -97,7 +97,7 @@ private func fuzzSecurityProperties(_ bytes: RawSpan) {
     var settings = NetworkSettings(bootstrap: [])
     do throws(ClientError) { try settings.apply(properties) } catch {
         guard case .invalidSetting = error else {
-            return require(false, "a setting is refused as \(error)")
+            return require(false, "a setting was rejected with an unexpected error: \(error)")
         }
         return
     }

@@ -13,7 +13,7 @@ private func text(_ bytes: RawSpan) -> String { String(fileBytes: bytes.toArray(
 private func fuzzProperties(_ bytes: RawSpan) {
     guard let entries = try? PropertiesFile.parse(text(bytes)) else { return }
     let again = try? PropertiesFile.parse(PropertiesFile.write(entries))
-    require(again == entries, "a properties file changes: \(entries)")
+    require(again == entries, "a properties file changed in a round trip: \(entries)")
 }
 
 /// Checks that a node's config file is either accepted or rejected with the key and the reason.
@@ -22,10 +22,10 @@ private func fuzzNodeConfig(_ bytes: RawSpan) {
     do throws(ConfigError) {
         let config = try BrokerConfig(file: entries)
         _ = (config.topicDefaults, config.metadataLogDir, config.memoryMax, config.networkThreads)
-        require(!config.logDirs.isEmpty, "a node without a directory")
-        require(config.isBroker || config.isController, "a node without a role")
+        require(!config.logDirs.isEmpty, "a node config was accepted without a log directory")
+        require(config.isBroker || config.isController, "a node config was accepted without a process role")
     } catch {
-        require(!error.description.isEmpty, "a refusal without a reason")
+        require(!error.description.isEmpty, "a config was rejected without a reason")
     }
 }
 
@@ -36,7 +36,7 @@ private func fuzzTopicConfig(_ bytes: RawSpan) {
     do throws(ConfigError) {
         try TopicConfigs.validate(overrides)
     } catch {
-        require(!error.description.isEmpty, "a refusal without a reason")
+        require(!error.description.isEmpty, "a config was rejected without a reason")
     }
 }
 

@@ -53,7 +53,7 @@ public struct HistoryChecker {
 
     private mutating func produce(_ write: HistoryEvent.Write) throws(HistoryFault) {
         guard valueNumbers[write.value] == nil else {
-            throw HistoryFault("the value '\(write.value)' is sent twice")
+            throw HistoryFault("the value '\(write.value)' was sent twice")
         }
         let transaction = try write.transaction.map { name throws(HistoryFault) in
             try self.number(ofTransaction: name)
@@ -91,7 +91,7 @@ public struct HistoryChecker {
 
     private mutating func begin(_ name: String) throws(HistoryFault) {
         guard transactionNumbers[name] == nil else {
-            throw HistoryFault("the transaction '\(name)' begins twice")
+            throw HistoryFault("the transaction '\(name)' began twice")
         }
         transactionNumbers[name] = transactions.count
         transactions.append(TransactionState(name: name, line: line))
@@ -128,7 +128,8 @@ public struct HistoryChecker {
     private func session(_ place: HistoryEvent.Place) throws(HistoryFault) -> Int {
         guard let session = current[place] else {
             throw HistoryFault(
-                "the reader '\(place.reader)' has no seek in \(place.topic)-\(place.partition)")
+                "the reader '\(place.reader)' read \(place.topic)-\(place.partition) without a "
+                    + "preceding seek")
         }
         return session
     }
@@ -143,15 +144,15 @@ public struct HistoryChecker {
             let isRepeated = state.delivered.last == offset
             report.add(
                 isRepeated ? .duplicated : .reordered,
-                "\(place.reader) was given offset \(offset) of \(place.topic)-\(place.partition) "
-                    + "after position \(state.position)", [state.positionLine, line])
+                "\(place.reader) received offset \(offset) of \(place.topic)-\(place.partition), "
+                    + "below its position \(state.position)", [state.positionLine, line])
         } else {
             sessions[session].position = offset + 1
             sessions[session].positionLine = line
             sessions[session].delivered.append(offset)
         }
         guard let number = valueNumbers[value] else {
-            report.add(.phantom, "'\(value)' was read, and nobody had sent it", [line])
+            report.add(.phantom, "'\(value)' was read but never sent", [line])
             return
         }
         if let transaction, state.isCommitted, let source = writes[number].transaction {

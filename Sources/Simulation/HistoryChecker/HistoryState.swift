@@ -41,8 +41,8 @@ struct TransactionState {
     }
     var outcome: String {
         switch end {
-        case .open: "whose end nobody asked for"
-        case .asked(let commits): commits ? "whose commit was not answered" : "to be aborted"
+        case .open: "never ended"
+        case .asked(let commits): commits ? "committed with an unknown outcome" : "to be aborted"
         case .ended(let commits): commits ? "committed" : "aborted"
         }
     }

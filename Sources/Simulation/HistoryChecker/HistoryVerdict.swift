@@ -42,8 +42,9 @@ extension HistoryChecker {
                 guard isDue(number, session), told.insert(number).inserted else { continue }
                 report.add(
                     .lost,
-                    "'\(values[number])' was acknowledged at offset \(offset) of \(id.topic)-"
-                        + "\(id.partition), and \(session.place.reader) came past without it",
+                    "'\(values[number])' was acknowledged at offset \(offset) of "
+                        + "\(id.topic)-\(id.partition), but \(session.place.reader) read past "
+                        + "that offset without receiving it",
                     lines(number) + [session.endLine ?? session.positionLine])
             }
         }
@@ -77,7 +78,7 @@ extension HistoryChecker {
             guard let found = write.found else { continue }
             if write.failedLine != nil {
                 report.add(
-                    .abortedRead, "'\(values[number])' was read, and had been refused",
+                    .abortedRead, "'\(values[number])' was read, although its write was rejected",
                     lines(number) + [found.line])
             } else if write.isVisible, let transaction = write.transaction,
                 !transactions[transaction].mayBeVisible
@@ -102,8 +103,9 @@ extension HistoryChecker {
                 if let before = last[write.process], writes[before].sequence > write.sequence {
                     report.add(
                         .reordered,
-                        "'\(values[value.write])' lies at offset \(offset) of \(id.topic)-"
-                            + "\(id.partition), after '\(values[before])', which was sent later",
+                        "'\(values[value.write])' is at offset \(offset) of "
+                            + "\(id.topic)-\(id.partition), after '\(values[before])', which was "
+                            + "sent later",
                         lines(before) + lines(value.write) + [value.line])
                     continue
                 }
@@ -120,8 +122,8 @@ extension HistoryChecker {
             else { continue }
             report.add(
                 .tornTransaction,
-                "of the transaction '\(transaction.name)', \(transaction.outcome), "
-                    + "'\(values[seen])' is visible and '\(values[missed])' is not",
+                "the transaction '\(transaction.name)', \(transaction.outcome), is not atomic: "
+                    + "'\(values[seen])' is visible but '\(values[missed])' is not",
                 [transaction.line, transaction.endLine, writes[seen].found?.line].compactMap { $0 }
                     + lines(missed) + [missedLine])
         }

@@ -30,6 +30,6 @@ struct OffsetHistory {
     func check(_ offset: Int64) -> (text: String, lines: [Int])? {
         if offset == last.offset || open.contains(where: { $0.offset == offset }) { return nil }
         let lines = last.line > 0 ? [last.line] : []
-        return ("where \(last.offset) was committed last", lines)
+        return ("but \(last.offset) was committed last", lines)
     }
 }

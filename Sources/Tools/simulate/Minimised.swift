@@ -1,7 +1,7 @@
 import ClusterSimulator
 
 /// `simulate --minimise`: reduces a failing simulation to a minimal one, printed as a transcript
-/// that a test replays (Tests/ClusterSimulatorTests/Transcripts).
+/// that a test replays (Tests/Simulation/ClusterSimulatorTests/Transcripts).
 enum Minimised {
     /// Minimises each failing seed. Returns 1 if any seed failed, like a normal run.
     static func run(_ seeds: AnySequence<UInt64>, _ way: Way) -> Int32 {
@@ -9,14 +9,14 @@ enum Minimised {
         for seed in seeds {
             let least = Minimiser.least(way.options(seed)) { Simulation.run($0) }
             guard let least else {
-                say("# seed \(seed) holds")
+                say("# seed \(seed) has no violation")
                 continue
             }
             hasFailed = true
             say("simulate \(least.options.arguments)")
             say("# \(least.options.summary)")
             for violation in least.violations { say("# VIOLATION: \(violation)") }
-            say("# \(least.faults) faults of \(least.dueFaults) that were due")
+            say("# \(least.faults) of \(least.dueFaults) scheduled faults were injected")
             _ = Simulation.run(least.options) { line in
                 if Self.isTold(line) { say("# \(line)") }
             }
@@ -29,7 +29,7 @@ enum Minimised {
     private static func isTold(_ line: String) -> Bool {
         let text = line.drop { $0 != " " }.dropFirst()
         return [
-            "fault", "crash", "node", "halt", "nothing passes", "passes", "healed", "VIOLATION",
+            "fault", "crash", "node", "halt", "network",  "healed", "VIOLATION",
         ]
         .contains { text.hasPrefix($0) } || text.contains(": leader ")
     }

@@ -26,7 +26,7 @@ struct PlantedRun {
             return try names.split(separator: ",").map { name in
                 guard let bug = PlantedBug(rawValue: String(name)) else {
                     let all = PlantedBug.allCases.map(\.rawValue).joined(separator: ", ")
-                    throw Misuse("there is no bug '\(name)'; there are \(all)")
+                    throw Misuse("unknown planted bug '\(name)'; valid names are \(all)")
                 }
                 return bug
             }
@@ -77,13 +77,13 @@ struct PlantedRun {
             }
             let median = tries.sorted()[tries.count / 2]
             say(
-                "\(bug.rawValue): found \(tries.count) times in \(total) seeds, after \(median) "
-                    + "in the median, \(most) at most; \(first)")
+                "\(bug.rawValue): found \(tries.count) times in \(total) seeds; seeds needed: "
+                    + "median \(median), maximum \(most); \(first)")
             return true
         }
     #else
         func run(_ names: String) throws -> Bool {
-            throw Misuse("this build has no bugs planted: make planted")
+            throw Misuse("this build has no planted bugs; use make planted")
         }
     #endif
 }

@@ -19,7 +19,6 @@ import Foundation
 ///     simulate --marks --seeds 1...500  report coverage of rare paths; fail if one is never taken
 ///     simulate --planted unsynced-ack --seeds 1...100 --times 3
 ///                                       run until a planted bug is found 3 times (make planted)
-///                                       until a planted bug is found so often (make planted)
 @main struct Simulate {
     static func main() {
         do {
@@ -73,8 +72,8 @@ import Foundation
         }
         if !outcome.violations.isEmpty {
             say(
-                "  \(options.summary)\n  replay: simulate \(options.arguments) --trace\n"
-                    + "  least:  simulate \(options.arguments) --minimise")
+                "  \(options.summary)\n  replay:   simulate \(options.arguments) --trace\n  "
+                    + "minimise: simulate \(options.arguments) --minimise")
         }
         return outcome
     }
@@ -211,13 +210,14 @@ private struct Arguments {
         seeds = AnySequence((0...).lazy.map { first &+ UInt64($0) })
         var iterator = words.makeIterator()
         func value(_ flag: String) throws -> String {
-            guard let value = iterator.next() else { throw Misuse("\(flag) takes a value") }
+            guard let value = iterator.next() else { throw Misuse("\(flag) requires a value") }
             return value
         }
         func count(_ flag: String, atMost most: Int = .max) throws -> Int {
             guard let count = Int(try value(flag)), 1...most ~= count else {
                 throw Misuse(
-                    "\(flag) takes a number from 1 \(most == .max ? "on" : "to \(most)")")
+                    "\(flag) requires a number "
+                        + "\(most == .max ? "of at least 1" : "from 1 to \(most)")")
             }
             return count
         }
@@ -226,7 +226,7 @@ private struct Arguments {
             switch word {
             case "--seed":
                 guard let seed = UInt64(try value(word)) else {
-                    throw Misuse("--seed takes a number")
+                    throw Misuse("--seed requires a number")
                 }
                 seeds = AnySequence(CollectionOfOne(seed))
                 isBounded = true
@@ -234,7 +234,7 @@ private struct Arguments {
                 let text = try value(word)
                 let ends = text.split(separator: ".").compactMap { UInt64($0) }
                 guard ends.count == 2, ends[0] <= ends[1] else {
-                    throw Misuse("--seeds takes a range like 1...1000, not '\(text)'")
+                    throw Misuse("--seeds requires a range such as 1...1000, got '\(text)'")
                 }
                 seeds = AnySequence(ends[0]...ends[1])
                 isBounded = true
@@ -243,7 +243,7 @@ private struct Arguments {
                 isBounded = true
             case "--marks":
                 guard MarkReport.isCounted else {
-                    throw Misuse("this build counts no marks: make marks")
+                    throw Misuse("this build does not count marks; use make marks")
                 }
                 tellsMarks = true
             case "--planted": planted = try value(word)
@@ -251,12 +251,12 @@ private struct Arguments {
             case "--without":
                 guard let parts = SimulatedPart.list(try value(word)) else {
                     let all = SimulatedPart.allCases.map(\.rawValue).joined(separator: ",")
-                    throw Misuse("--without takes some of \(all)")
+                    throw Misuse("--without requires a comma-separated list of: \(all)")
                 }
                 way.without = parts
             case "--faults":
                 guard let numbers = SimulationOptions.faults(try value(word)) else {
-                    throw Misuse("--faults takes numbers like 3,9 or none")
+                    throw Misuse("--faults requires fault numbers such as 3,9, or none")
                 }
                 way.faults = numbers
             case "--minimise": minimises = true
@@ -272,7 +272,7 @@ private struct Arguments {
             default: throw Misuse("unknown argument '\(word)'")
             }
         }
-        guard isBounded else { throw Misuse("say how long: --minutes, --seeds or --seed") }
+        guard isBounded else { throw Misuse("specify what to run with --minutes, --seeds or --seed") }
     }
 }
 

@@ -17,7 +17,7 @@ import Testing
         let sibling = NodeEvent.log(
             .replicaMoved(
                 TopicPartition(topic: "t", partition: 1), from: "/a", to: "/b"))
-        #expect(sibling.words.text == "t-1 has been moved from /a to /b")
+        #expect(sibling.words.text == "moved t-1 from /a to /b")
         #expect(sibling.words.level == .info)
     }
 
@@ -27,7 +27,7 @@ import Testing
             .logEndSetAside(
                 path: "/d/t-0", end: Offset(7), files: 2, bytes: 300, kept: "/d/t-0/set-aside-7")
         ).words
-        for word in ["/d/t-0 ends at offset 7", "2 of them", "/d/t-0/set-aside-7", "dump-log"] {
+        for word in ["/d/t-0 to offset 7", "2 files", "/d/t-0/set-aside-7", "dump-log"] {
             #expect(event.text.contains(word))
         }
         #expect(event.fields.map(\.value) == ["/d/t-0", "7", "2", "300", "/d/t-0/set-aside-7"])
@@ -38,7 +38,7 @@ import Testing
         let lost = NodeEvent.quorum(.majorityLost(silentMs: 3000)).words
         #expect(lost.level == .warn && lost.text.contains("for 3000 ms"))
         let leads = NodeEvent.quorum(.leads(LeaderEpoch(3), from: Offset(9))).words
-        #expect(leads.text == "metadata quorum: leads epoch 3 from offset 9 on")
+        #expect(leads.text == "metadata quorum: this node became the leader of epoch 3 at offset 9")
         #expect(leads.level == .info && leads.component == .quorum)
     }
 

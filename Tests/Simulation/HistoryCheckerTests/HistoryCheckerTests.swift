@@ -52,7 +52,7 @@ import Testing
         let fault = #expect(throws: HistoryFault.self) {
             try check([.begin(transaction: "x"), .begin(transaction: "x")])
         }
-        #expect(fault?.text == "the transaction 'x' begins twice")
+        #expect(fault?.text == "the transaction 'x' began twice")
     }
 
     @Test func aGoodHistoryHasNoAnomaly() throws {

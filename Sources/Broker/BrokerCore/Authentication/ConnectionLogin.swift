@@ -83,7 +83,7 @@ final class ConnectionLogin {
         _ message: [UInt8], _ accounts: LoginAccounts, _ context: RequestContext
     ) throws(LoginRefusal) -> Progress {
         guard case .running(var server, let isBare) = exchange else {
-            preconditionFailure("nobody has agreed on a mechanism")
+            preconditionFailure("a SASL message was processed before a mechanism was negotiated")
         }
         let step: SaslServer.Step
         do throws(SaslRefusal) { step = try server.take(message, accounts) } catch {
@@ -104,7 +104,7 @@ final class ConnectionLogin {
     /// Processes the result of the credential check.
     func take(_ verdict: LoginVerdict, now: ClockReading) throws(LoginRefusal) -> Progress {
         guard case .checking(var server, let isBare, _) = exchange else {
-            preconditionFailure("nothing was to be looked at")
+            preconditionFailure("a credential check finished, but none was in progress")
         }
         let step: SaslServer.Step
         do throws(SaslRefusal) { step = try server.take(verdict) } catch {
@@ -150,12 +150,12 @@ enum LoginRefusal: Error, CustomStringConvertible {
     var description: String {
         switch self {
         case .unknownMechanism(let name):
-            "the listener does not offer the mechanism \(SaslRefusal.quoted(name))"
+            "SASL mechanism \(SaslRefusal.quoted(name)) is not enabled on this listener"
         case .credentials(let refusal): "\(refusal)"
         case .otherMechanism(let name, let first):
-            "the session of \(first.rawValue) cannot be renewed by \(name)"
+            "cannot re-authenticate with mechanism \(name): the session uses \(first.rawValue)"
         case .otherUser(let user, let first):
-            "the session of \(SaslRefusal.quoted(first)) cannot be renewed by "
+            "a session of user \(SaslRefusal.quoted(first)) cannot re-authenticate as user "
                 + SaslRefusal.quoted(user)
         }
     }

@@ -115,7 +115,7 @@ final class ActiveController {
         } catch .notLeader {
             return .notController
         } catch {
-            report(.controller(.metadataNotWritten(what: "a change", reason: "\(error)")))
+            report(.controller(.metadataNotWritten(what: "a metadata change", reason: "\(error)")))
             guard error.isOfDisk else { return .unknownServerError }
             fault = error
             return .kafkaStorageError
@@ -125,7 +125,8 @@ final class ActiveController {
             do throws(ReplayError) {
                 try decider.image.replay(record, noting: &delta)
             } catch {
-                preconditionFailure("a record that was decided on contradicts the image: \(error)")
+                preconditionFailure("a record that the controller generated cannot be applied to the metadata "
+                    + "image: \(error)")
             }
         }
         changes.append(Change(lastOffset: lastOffset, image: image, delta: delta))

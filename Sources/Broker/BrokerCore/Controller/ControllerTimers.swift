@@ -135,10 +135,10 @@ extension ActiveController {
         let now = clock().monotonicMs
         for (broker, epoch) in timers.takeBroken(now)
         where image.brokers[broker]?.epoch == epoch {
-            fence(broker, "its connection broke and it did not come back")
+            fence(broker, "its connection to the controller was lost and it did not reconnect")
         }
         for broker in sessions.expired(now: now) {
-            fence(broker, "nothing was heard of it for \(sessions.timeoutMs) ms")
+            fence(broker, "no heartbeat was received for \(sessions.timeoutMs) ms")
         }
         if timers.takesRebalance(now) { write(decider.balanceLeaders()) }
         if timers.takesUnclean(now) { write(decider.electUncleanLeaders()) }
@@ -177,7 +177,7 @@ extension ActiveController {
         guard timers.isSuspect(broker, epoch: epoch), image.brokers[broker]?.epoch == epoch else {
             return
         }
-        fence(broker, "its connection broke and its process is gone")
+        fence(broker, "its connection to the controller was lost and its port refuses connections")
     }
 
     /// Handles the loss of the connection over which a broker sent its heartbeats.

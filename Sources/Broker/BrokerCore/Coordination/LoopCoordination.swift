@@ -64,7 +64,8 @@ extension BrokerLoop: CoordinatorServices {
             },
             then: { message, now in
                 guard let answer = message as? AddPartitionsToTxnResponse else {
-                    preconditionFailure("a transaction coordinator answered with another message")
+                    preconditionFailure("the transaction coordinator returned an unexpected response type for "
+                        + "AddPartitionsToTxn")
                 }
                 then(answer.errors(for: addition.partitions), now)
             })

@@ -44,11 +44,11 @@ extension BrokerLoop {
             let rawKey = try peek.readInt16()
             let version = try peek.readInt16()
             guard let api = API.with(key: rawKey), api.isServed(on: client.serves) else {
-                throw WireError.badValue("API key \(rawKey) is not served here")
+                throw WireError.badValue("API key \(rawKey) is not supported on this listener")
             }
             let key = api.key
             guard client.login?.admits(key, at: now.monotonicNs) ?? true else {
-                throw WireError.badValue("\(key.name) from a client that has not logged in")
+                throw WireError.badValue("unexpected \(key.name) request before SASL authentication completed")
             }
             // A newer client may send an unknown version of ApiVersions. Its header still has the
             // same prefix, and the client needs a response with the supported versions (KIP-511).
@@ -56,7 +56,7 @@ extension BrokerLoop {
             let headerVersion = known ? key.requestHeaderVersion(for: version) : 1
             let header = try RequestHeader(from: &reader, version: headerVersion)
             guard known || key == .apiVersions else {
-                throw WireError.badValue("\(key.name) has no version \(version) here")
+                throw WireError.badValue("\(key.name) version \(version) is not supported")
             }
             let held = key == .produce || frame.byteCount <= limits.smallBytes ? 0 : frame.byteCount
             let context = makeContext(client, key, version, header, held, now)

@@ -28,8 +28,7 @@ private struct FindCoordinatorHandler {
             return loop.respond(
                 refusal(
                     request, context, .invalidRequest,
-                    "there are no coordinators of type "
-                        + "\(request.keyType) here"), to: context)
+                    "coordinator key type \(request.keyType) is not supported"), to: context)
         }
         let asked = keys(of: request, context)
         let resource: ACLResource = topic == .groups ? .group : .transactionalID
@@ -46,8 +45,8 @@ private struct FindCoordinatorHandler {
             guard error == .topicAlreadyExists || error == KafkaError.none else {
                 return refusal(
                     request, context, .coordinatorNotAvailable,
-                    "\(topic.name) cannot be created: "
-                        + (created.topics.first?.errorMessage ?? error?.name ?? "no answer"))
+                    "cannot create the internal topic \(topic.name): "
+                        + (created.topics.first?.errorMessage ?? error?.name ?? "no result from the controller"))
             }
             return search.response(
                 ClusterView(

@@ -103,12 +103,13 @@ struct ProduceHandler {
         if context.apiVersion < 7, header.compression == .zstd {
             throw .error(
                 .unsupportedCompressionType,
-                "zstd needs version 7 of Produce, not \(context.apiVersion)")
+                "zstd compression requires Produce version 7 or later, but the request has "
+                    + "version \(context.apiVersion)")
         }
         if header.sizeInBytes < records.byteCount,
             (try? RecordBatchHeader(records, at: header.sizeInBytes)) != nil
         {
-            throw .error(.invalidRecord, "a request has one batch for a partition, not several")
+            throw .error(.invalidRecord, "a Produce request must contain exactly one record batch per partition")
         }
     }
 
@@ -126,8 +127,8 @@ struct ProduceHandler {
             sometimes(.produceLacksReplicas)
             throw .error(
                 .notEnoughReplicas,
-                "\(replica.inSyncCount) replicas of \(cell.topicPartition) are in sync, "
-                    + "\(replica.leastInSync) are asked for")
+                "\(cell.topicPartition) has \(replica.inSyncCount) in-sync replicas, but "
+                    + "min.insync.replicas requires \(replica.leastInSync)")
         }
         // A response that waits for the sync also waits for the write.
         let awaitsSync = acks == -1 && durability == .flushed
@@ -168,7 +169,7 @@ struct ProduceHandler {
         case .error(let error, let message): fail(error, message)
         case .log(.kafka(let error, let message)): fail(error, message)
         case .log(.invalidRecords(let error, let records)):
-            fail(error, "\(records.count) records of the batch are refused", records)
+            fail(error, "\(records.count) records in the batch failed validation", records)
         case .log(.io(let cause)):
             sometimes(.produceMeetsBadDisk)
             loop.emit(.directoryFailed(path: cell.logDirectory, cause))

@@ -111,7 +111,7 @@ struct SaslHandler {
             guard loop.isConnected(context) else { return }
             if let response { loop.respond(response, to: context) }
             loop.close(
-                context.connection, "login from \(context.clientAddress) refused: \(refusal)")
+                context.connection, "authentication of \(context.clientAddress) failed: \(refusal)")
         }
     }
 
@@ -119,14 +119,15 @@ struct SaslHandler {
     /// connections, closes the longest-idle one.
     func awaitLogin(of id: ConnectionID, _ login: ConnectionLogin, now: ClockReading) {
         if let silent = loop.connections.awaitAuthentication(of: id, now: now) {
-            loop.close(silent, "no login, and others wait: martlet.unauthenticated.connections.max")
+            loop.close(silent, "evicted before authenticating, because martlet.unauthenticated.connections.max "
+                + "was reached")
         }
         let limit = login.rules.timeoutMs
         loop.after(limit, now: now) { [weak login] loop, _ in
             guard let login, login.session == nil, let connection = loop.connections[id] else {
                 return
             }
-            loop.close(id, "no login from \(connection.requester.host) within \(limit) ms")
+            loop.close(id, "\(connection.requester.host) did not authenticate within \(limit) ms")
         }
     }
 }

@@ -289,7 +289,7 @@ public final class BrokerLoop {
         do {
             finish(context, with: try response())
         } catch {
-            close(context.connection, "cannot encode \(context.apiKey.name) answer: \(error)")
+            close(context.connection, "cannot encode the \(context.apiKey.name) response: \(error)")
         }
     }
 

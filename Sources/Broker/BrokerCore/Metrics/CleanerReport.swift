@@ -61,18 +61,19 @@ extension NodeMetrics {
         return [
             MetricFamily(
                 name("max-dirty-percent"), .gauge,
-                "Percent of the dirtiest log that compaction has not seen.",
+                "Highest percentage of uncompacted bytes in any compacted log.",
                 100 * (cleaner?.mostDirty ?? 0)),
             MetricFamily(
                 name("time-since-last-run-ms"), .gauge,
-                "Milliseconds since the last round of compaction began; -1 before the first.",
+                "Milliseconds since the log cleaner last started a run; -1 before the first run.",
                 Int(sinceLast)),
             MetricFamily(
                 name("uncleanable-partitions-count"), .gauge,
-                "Logs that compaction has given up; the log of the node says why.", directories,
+                "Partitions that the log cleaner has marked uncleanable; the node's log gives "
+                    + "the reason.", directories,
                 counts),
             MetricFamily(
-                MetricName("martlet_log_cleaner_logs_total"), .counter, "Logs compacted.",
+                MetricName("martlet_log_cleaner_logs_total"), .counter, "Total number of log compactions completed.",
                 cleaner?.cleaned ?? 0),
         ]
     }

@@ -22,31 +22,33 @@ extension NodeMetrics {
         }
         return [
             gauge(
-                "ActiveControllerCount", "1 on the active controller: the sum over all nodes is 1.",
+                "ActiveControllerCount", "1 if this node is the active controller, otherwise 0. The sum over all "
+                    + "nodes should be 1.",
                 controller?.isActive == true ? 1 : 0),
-            gauge("OfflinePartitionsCount", "Partitions of the cluster without a leader.", offline),
+            gauge("OfflinePartitionsCount", "Number of partitions in the cluster that have no leader.", offline),
             gauge(
                 "PreferredReplicaImbalanceCount",
-                "Partitions of the cluster that their preferred replica does not lead.",
+                "Number of partitions in the cluster whose leader is not the preferred replica.",
                 notPreferred),
-            gauge("GlobalTopicCount", "Topics of the cluster.", view.image.topics.count),
-            gauge("GlobalPartitionCount", "Partitions of the cluster.", partitions),
+            gauge("GlobalTopicCount", "Number of topics in the cluster.", view.image.topics.count),
+            gauge("GlobalPartitionCount", "Number of partitions in the cluster.", partitions),
             gauge(
-                "ActiveBrokerCount", "Brokers that are not fenced.",
+                "ActiveBrokerCount", "Number of registered brokers that are not fenced.",
                 brokers.count { !$0.isFenced }),
-            gauge("FencedBrokerCount", "Brokers that are fenced.", brokers.count { $0.isFenced }),
+            gauge("FencedBrokerCount", "Number of fenced brokers.", brokers.count { $0.isFenced }),
             gauge(
-                "LastAppliedRecordOffset", "The last offset of the metadata log that is in use.",
+                "LastAppliedRecordOffset", "Offset of the last metadata record that this node has applied.",
                 Int(view.imageOffset.rawValue)),
             gauge(
                 "LastAppliedRecordLagMs",
-                "Age of the last record in use, in milliseconds; 0 on the active controller.",
+                "Age in milliseconds of the last applied metadata record; 0 on the active "
+                    + "controller.",
                 controller.map { $0.isActive ? 0 : Int(now.wallMs - $0.quorum.lastCommittedMs) }
                     ?? 0
             ),
             .counter(
                 "controller", "ControllerStats", "UncleanLeaderElectionsPerSec",
-                "Leaders elected that may lack committed records.",
+                "Unclean leader elections, in which the new leader may lack committed records.",
                 controller?.counts.uncleanElections ?? 0),
         ]
     }
@@ -62,36 +64,38 @@ extension NodeMetrics {
         state.add([(label("current_state", "current_state"), quorum.state)])
         return [
             MetricFamily(
-                name("current_state"), .gauge, "1 for the state of this member of the quorum.",
+                name("current_state"), .gauge, "1 for this node's current state in the metadata quorum.",
                 state, [1]),
             MetricFamily(
-                name("current_leader"), .gauge, "The quorum's leader; -1 while none is known.",
+                name("current_leader"), .gauge, "Node id of the metadata quorum's leader; -1 if unknown.",
                 Int(quorum.leader)),
             MetricFamily(
-                name("current_vote"), .gauge, "Whom this member voted for; -1 for nobody.",
+                name("current_vote"), .gauge, "Node id for which this node voted in the current epoch; -1 if it has not "
+                    + "voted.",
                 Int(quorum.vote)),
             MetricFamily(
-                name("current_epoch"), .gauge, "The quorum's epoch.", Int(quorum.epoch)),
+                name("current_epoch"), .gauge, "Current epoch of the metadata quorum.", Int(quorum.epoch)),
             MetricFamily(
-                name("high_watermark"), .gauge, "The end of what is committed of the metadata log.",
+                name("high_watermark"), .gauge, "High watermark of the metadata log.",
                 Int(quorum.highWatermark)),
             MetricFamily(
-                name("log_end_offset"), .gauge, "The end of this member's metadata log.",
+                name("log_end_offset"), .gauge, "Log end offset of this node's metadata log.",
                 Int(quorum.logEndOffset)),
             MetricFamily(
                 name("append_records_rate"), .gauge,
-                "Records a second that this member appends as the quorum's leader.",
+                "Metadata records per second that this node appends as the quorum leader.",
                 quorum.state == "leader" ? metadataRate : 0),
             MetricFamily(
                 name("fetch_records_rate"), .gauge,
-                "Records a second that this member fetches from the quorum's leader.",
+                "Metadata records per second that this node fetches from the quorum leader.",
                 quorum.state == "leader" ? 0 : metadataRate),
             MetricFamily(
                 name("commit_latency_avg"), .gauge,
-                "Milliseconds until a majority has what this member appends as the quorum's leader.",
+                "Milliseconds from the quorum leader's append of a metadata record until its "
+                    + "commit.",
                 commitLatency),
             MetricFamily(
-                name("number_of_voters"), .gauge, "Voters of the quorum.", quorum.voterCount),
+                name("number_of_voters"), .gauge, "Number of voters in the metadata quorum.", quorum.voterCount),
         ] + channelFamilies()
     }
     private func channelFamilies() -> [MetricFamily] {
@@ -104,11 +108,11 @@ extension NodeMetrics {
         }
         return [
             counter(
-                "request", "Requests to the quorum's leader for the metadata log.",
+                "request", "Metadata log fetch requests sent to the quorum leader.",
                 quorumTraffic.requests),
-            counter("response", "Their answers.", quorumTraffic.answers),
-            counter("outgoing_byte", "Bytes of these requests.", quorumTraffic.bytesOut),
-            counter("incoming_byte", "Bytes of these answers.", quorumTraffic.bytesIn),
+            counter("response", "Metadata log fetch responses received from the quorum leader.", quorumTraffic.answers),
+            counter("outgoing_byte", "Bytes of metadata log fetch requests sent to the quorum leader.", quorumTraffic.bytesOut),
+            counter("incoming_byte", "Bytes of metadata log fetch responses received from the quorum leader.", quorumTraffic.bytesIn),
         ]
     }
 }

@@ -27,28 +27,30 @@ extension NodeMetrics {
         }
         return [
             MetricFamily(
-                name("current_offset", "offset"), .gauge, "The committed offset.", labels,
+                name("current_offset", "offset"), .gauge, "The group's committed offset for the partition.", labels,
                 positions.map { Int($0.offset) }),
             MetricFamily(
-                name("lag", "lag"), .gauge, "Records behind the committed offset.", labels,
+                name("lag", "lag"), .gauge, "Consumer lag: records between the group's committed offset and the end of "
+                    + "the partition.", labels,
                 positions.map { Int($0.lag) }),
             MetricFamily(
                 name("lag_seconds", "lag_seconds"), .gauge,
-                "Seconds since the first record was written that the group has not read.", labels,
+                "Consumer lag in seconds: the age of the oldest record that the group has not "
+                    + "consumed.", labels,
                 positions.map { Double($0.lagMs) / 1000 }),
             MetricFamily(
-                name("lag_sum", "sum_lag"), .gauge, "Records behind, of all partitions.", names,
+                name("lag_sum", "sum_lag"), .gauge, "The group's lag in records, summed over its partitions.", names,
                 groups.map { $0.positions.reduce(0) { $0 + Int($1.lag) } }),
             MetricFamily(
                 name("max_lag", "max_lag"), .gauge,
-                "Records behind, of the partition with the most.", names,
+                "The group's highest lag in records on any partition.", names,
                 groups.map { Int($0.positions.map(\.lag).max() ?? 0) }),
             MetricFamily(
                 name("max_lag_seconds", "max_lag_seconds"), .gauge,
-                "Seconds behind, of the partition with the most.", names,
+                "The group's highest lag in seconds on any partition.", names,
                 groups.map { Double($0.positions.map(\.lagMs).max() ?? 0) / 1000 }),
             MetricFamily(
-                name("members", "members"), .gauge, "Members of the group.", names,
+                name("members", "members"), .gauge, "Number of members in the group.", names,
                 groups.map(\.memberCount)),
         ] + stateFamilies()
     }
@@ -60,9 +62,9 @@ extension NodeMetrics {
                 .gauge, help, count)
         }
         func count(_ state: String) -> Int { groups.count { $0.state == state } }
-        return [family("", "Groups that this node coordinates.", groups.count)]
+        return [family("", "Number of groups that this node coordinates.", groups.count)]
             + ["Stable", "PreparingRebalance", "CompletingRebalance", "Empty", "Dead"].map {
-                family($0.lowercased(), "Groups in the state \($0).", count($0))
+                family($0.lowercased(), "Number of groups in state \($0).", count($0))
             }
     }
 }

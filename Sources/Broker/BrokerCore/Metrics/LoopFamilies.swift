@@ -20,34 +20,37 @@ extension NodeMetrics {
         return [
             MetricFamily(
                 MetricName("network", "SocketServer", "NetworkProcessorAvgIdlePercent"), .gauge,
-                "Share of the last seconds in which the event loops were idle, 0 to 1.", idle),
+                "Average fraction of the last few seconds in which the event loops were idle, 0 "
+                    + "to 1.", idle),
             MetricFamily(
                 MetricName("network", "Processor", "IdlePercent"), .gauge,
-                "The same of each event loop.", processors, loops.map(\.idleRatio)),
+                "Fraction of the last few seconds in which this event loop was idle, 0 to 1.", processors, loops.map(\.idleRatio)),
             // Requests are handled on the event loops: there are no other handlers.
             MetricFamily(
                 MetricName(
                     strimzi: "kafka_server_kafkarequesthandlerpool_requesthandleravgidle_percent",
                     confluent: "kafka_server_kafkarequesthandlerpool_"
                         + "requesthandleravgidlepercent_oneminuterate"),
-                .gauge, "Share of the last seconds in which request handlers were idle, 0 to 1.",
+                .gauge, "Average fraction of the last few seconds in which request handlers were "
+                    + "idle, 0 to 1.",
                 idle),
             MetricFamily(
                 MetricName("server", "DelayedOperationPurgatory", "PurgatorySize"), .gauge,
-                "Requests that wait for the disk, followers, data or other nodes.", purgatories,
+                "Delayed requests that are waiting for the disk, followers, new records or other "
+                    + "nodes.", purgatories,
                 [
                     delayed(\.delayedProduces), delayed(\.delayedFetches), delayed(\.delayedOthers),
                 ]),
             .gauge(
                 "server", "FetchSessionCache", "NumIncrementalFetchSessions",
-                "Fetch sessions held.", loops.reduce(0) { $0 + $1.fetchSessions }),
+                "Number of cached incremental fetch sessions.", loops.reduce(0) { $0 + $1.fetchSessions }),
             .counter(
                 "server", "FetchSessionCache", "IncrementalFetchSessionEvictionsPerSec",
-                "Fetch sessions that had to make room for others.",
+                "Fetch sessions evicted from the cache to make room for new ones.",
                 loops.reduce(0) { $0 + $1.evictedFetchSessions }),
             MetricFamily(
                 MetricName("server", "ReplicaFetcherManager", "MaxLag"), .gauge,
-                "Records that the replica lacks which is furthest behind its leader.", fetchers,
+                "Highest lag, in records, of any follower replica on this broker.", fetchers,
                 [Int(loops.map(\.replicaLag).max() ?? 0)]),
         ] + connectionFamilies()
     }
@@ -89,13 +92,13 @@ extension NodeMetrics {
                 counts),
             MetricFamily(
                 name("connection_creation_total", "connection_creation_total"), .counter,
-                "Connections accepted.", listeners, opened),
+                "Total number of connections accepted.", listeners, opened),
             MetricFamily(
                 name("connection_close_total", "connection_close_total"), .counter,
-                "Connections ended.", listeners, closed),
+                "Total number of connections closed.", listeners, closed),
             MetricFamily(
                 name("connections_software", "connections"), .gauge,
-                "Connections by what the clients say they are.", clients, clientCounts),
+                "Open connections, by the client software name and version that they report.", clients, clientCounts),
         ]
     }
 }

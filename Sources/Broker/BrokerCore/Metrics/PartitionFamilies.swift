@@ -20,35 +20,35 @@ extension NodeMetrics {
             .gauge("server", "ReplicaManager", name, help, value)
         }
         return [
-            gauge("PartitionCount", "Replicas on this broker.", rows.replicas.count),
-            gauge("LeaderCount", "Partitions that this broker leads.", rows.count(\.isLeader)),
+            gauge("PartitionCount", "Number of partition replicas on this broker.", rows.replicas.count),
+            gauge("LeaderCount", "Number of partitions that this broker leads.", rows.count(\.isLeader)),
             gauge(
-                "OfflineReplicaCount", "Replicas in log directories that have failed.",
+                "OfflineReplicaCount", "Number of replicas that are offline because their log directory failed.",
                 rows.count(\.isOffline)),
             gauge(
-                "UnderReplicatedPartitions", "Partitions led here with replicas out of sync.",
+                "UnderReplicatedPartitions", "Partitions led by this broker that have out-of-sync replicas.",
                 rows.count(\.isUnderReplicated)),
             gauge(
                 "UnderMinIsrPartitionCount",
-                "Partitions led here with fewer replicas in sync than min.insync.replicas: they "
-                    + "take no writes with acks=all.", rows.count(\.isUnderMinISR)),
+                "Partitions led by this broker with fewer in-sync replicas than "
+                    + "min.insync.replicas; they reject writes with acks=all.", rows.count(\.isUnderMinISR)),
             gauge(
                 "AtMinIsrPartitionCount",
-                "Partitions led here with as many replicas in sync as min.insync.replicas.",
+                "Partitions led by this broker with exactly min.insync.replicas in-sync replicas.",
                 rows.count(\.isAtMinISR)),
-            gauge("ReassigningPartitions", "Partitions led here that are moving.", reassigning),
+            gauge("ReassigningPartitions", "Partitions led by this broker that are being reassigned.", reassigning),
             .counter(
                 "server", "ReplicaManager", "IsrShrinksPerSec",
-                "Replicas taken out of in-sync sets.", counts.isrShrinks),
+                "ISR shrinks: replicas removed from a partition's in-sync replicas.", counts.isrShrinks),
             .counter(
                 "server", "ReplicaManager", "IsrExpandsPerSec",
-                "Replicas that have come back into in-sync sets.", counts.isrExpansions),
+                "ISR expansions: replicas added to a partition's in-sync replicas.", counts.isrExpansions),
             .counter(
                 "server", "ReplicaManager", "FailedIsrUpdatesPerSec",
-                "In-sync sets that the controller refused.", counts.failedISRUpdates),
+                "ISR updates that the controller rejected.", counts.failedISRUpdates),
             .gauge(
                 "server", "KafkaServer", "BrokerState",
-                "3 while the broker runs, 2 while it starts.",
+                "State of the broker: 2 while it is starting, 3 while it is running.",
                 view.image.brokers[node]?.isFenced == false ? 3 : 2),
         ]
     }
@@ -67,36 +67,40 @@ extension NodeMetrics {
                 MetricName(domain, type, name), .gauge, help, labels, rows.replicas.map(value))
         }
         return [
-            gauge("log", "Log", "Size", "Bytes of the log's segments.") { $0.logBytes },
-            gauge("log", "Log", "NumLogSegments", "Segments of the log.") { $0.segmentCount },
-            gauge("log", "Log", "LogStartOffset", "The first offset that can be read.") {
+            gauge("log", "Log", "Size", "Size of the partition's log in bytes.") { $0.logBytes },
+            gauge("log", "Log", "NumLogSegments", "Number of segments in the partition's log.") { $0.segmentCount },
+            gauge("log", "Log", "LogStartOffset", "Log start offset: the first offset that can be read.") {
                 Int($0.logStartOffset)
             },
-            gauge("log", "Log", "LogEndOffset", "The offset that the next record gets.") {
+            gauge("log", "Log", "LogEndOffset", "Log end offset: the offset of the next record to be appended.") {
                 Int($0.logEndOffset)
             },
-            gauge("cluster", "Partition", "ReplicasCount", "Replicas; 0 but at the leader.") {
+            gauge("cluster", "Partition", "ReplicasCount", "Number of replicas of the partition; 0 unless this broker is the leader.") {
                 $0.replicaCount
             },
             gauge(
                 "cluster", "Partition", "InSyncReplicasCount",
-                "Replicas in sync; 0 but at the leader."
+                "Number of in-sync replicas of the partition; 0 unless this broker is the leader."
             ) { $0.inSyncCount },
             gauge(
                 "cluster", "Partition", "UnderReplicated",
-                "1 at a leader with replicas out of sync."
+                "1 if this broker leads the partition and it has out-of-sync replicas, otherwise "
+                    + "0."
             ) { $0.isUnderReplicated ? 1 : 0 },
             gauge(
                 "cluster", "Partition", "UnderMinIsr",
-                "1 at a leader with fewer replicas in sync than min.insync.replicas."
+                "1 if this broker leads the partition and its ISR is smaller than "
+                    + "min.insync.replicas."
             ) { $0.isUnderMinISR ? 1 : 0 },
             gauge(
                 "cluster", "Partition", "AtMinIsr",
-                "1 at a leader with as many replicas in sync as min.insync.replicas."
+                "1 if this broker leads the partition and its ISR size equals "
+                    + "min.insync.replicas."
             ) { $0.isAtMinISR ? 1 : 0 },
             gauge(
                 "cluster", "Partition", "LastStableOffsetLag",
-                "Records that wait for the end of a transaction; 0 but at the leader."
+                "Records between the last stable offset and the high watermark; 0 unless this "
+                    + "broker is the leader."
             ) { $0.isLeader ? Int($0.highWatermark - $0.lastStableOffset) : 0 },
         ]
     }
@@ -131,24 +135,24 @@ extension NodeMetrics {
                 .gauge, help, labels, led.map(value))
         }
         return [
-            MetricFamily(MetricName("kafka_broker_info"), .gauge, "This broker.", leaders, [1]),
+            MetricFamily(MetricName("kafka_broker_info"), .gauge, "Always 1; the labels identify this broker.", leaders, [1]),
             MetricFamily(
-                MetricName("kafka_topic_partitions"), .gauge, "Partitions of the topic.", topics,
+                MetricName("kafka_topic_partitions"), .gauge, "Number of partitions in the topic.", topics,
                 counts),
             gauge(
-                "current_offset", "The offset up to which consumers can read.",
+                "current_offset", "The partition's high watermark: the offset up to which consumers can read.",
                 confluent: "latest_offset"
             ) { Int($0.highWatermark) },
             gauge(
-                "oldest_offset", "The first offset that can be read.", confluent: "earliest_offset"
+                "oldest_offset", "Log start offset: the first offset that can be read.", confluent: "earliest_offset"
             ) { Int($0.logStartOffset) },
-            gauge("leader", "The broker that leads the partition.") { _ in Int(node) },
-            gauge("leader_is_preferred", "1 when the preferred replica leads.") {
+            gauge("leader", "Id of the broker that leads the partition.") { _ in Int(node) },
+            gauge("leader_is_preferred", "1 if the partition's leader is its preferred replica, otherwise 0.") {
                 $0.isPreferredLeader ? 1 : 0
             },
             gauge("replicas", "Replicas.") { $0.replicaCount },
-            gauge("in_sync_replica", "Replicas in sync.") { $0.inSyncCount },
-            gauge("under_replicated_partition", "1 with replicas out of sync.") {
+            gauge("in_sync_replica", "Number of in-sync replicas of the partition.") { $0.inSyncCount },
+            gauge("under_replicated_partition", "1 if the partition has out-of-sync replicas, otherwise 0.") {
                 $0.isUnderReplicated ? 1 : 0
             },
         ]
@@ -163,19 +167,19 @@ extension NodeMetrics {
         return [
             .gauge(
                 "log", "LogManager", "OfflineLogDirectoryCount",
-                "Log directories that have failed.",
+                "Number of log directories that are offline after a failure.",
                 statuses.count { $0.error != .none }),
             MetricFamily(
                 MetricName("log", "LogManager", "LogDirectoryOffline"), .gauge,
-                "1 when the log directory has failed.", labels,
+                "1 if the log directory is offline, otherwise 0.", labels,
                 statuses.map { $0.error == .none ? 0 : 1 }),
             MetricFamily(
                 MetricName("martlet_log_directory_size_bytes"), .gauge,
-                "Size of the volume of a log directory; -1 when unknown.", labels,
+                "Size in bytes of the log directory's volume; -1 if unknown.", labels,
                 statuses.map { Int($0.totalBytes) }),
             MetricFamily(
                 MetricName("martlet_log_directory_free_bytes"), .gauge,
-                "Free bytes on the volume of a log directory; -1 when unknown.", labels,
+                "Free bytes on the log directory's volume; -1 if unknown.", labels,
                 statuses.map { Int($0.usableBytes) }),
         ]
     }

@@ -19,25 +19,25 @@ extension NodeMetrics {
             .counter("server", "BrokerTopicMetrics", name, help, value)
         }
         return [
-            family("MessagesInPerSec", "Records appended for producers.", \.messagesIn),
-            family("BytesInPerSec", "Bytes of batches appended for producers.", \.bytesIn),
+            family("MessagesInPerSec", "Records received from producers and appended.", \.messagesIn),
+            family("BytesInPerSec", "Bytes of record batches received from producers and appended.", \.bytesIn),
             family("BytesOutPerSec", "Bytes of records sent to consumers.", \.bytesOut),
             whole(
-                "ReplicationBytesInPerSec", "Bytes fetched from leaders on other brokers.",
+                "ReplicationBytesInPerSec", "Bytes that this broker's followers fetched from their leaders.",
                 traffic.replicationBytesIn),
             whole(
-                "ReplicationBytesOutPerSec", "Bytes sent to followers.",
+                "ReplicationBytesOutPerSec", "Bytes that this broker sent to followers on other brokers.",
                 traffic.replicationBytesOut),
             family(
-                "TotalProduceRequestsPerSec", "Partitions that producers wanted to append to.",
+                "TotalProduceRequestsPerSec", "Produce requests, counted once for each partition.",
                 \.produceRequests),
             family(
-                "FailedProduceRequestsPerSec", "Partitions that an append was refused for.",
+                "FailedProduceRequestsPerSec", "Failed produce requests, counted once for each partition.",
                 \.failedProduceRequests),
             family(
-                "TotalFetchRequestsPerSec", "Partitions read for fetches.", \.fetchRequests),
+                "TotalFetchRequestsPerSec", "Fetch requests, counted once for each partition read.", \.fetchRequests),
             family(
-                "FailedFetchRequestsPerSec", "Partitions that could not be read for a fetch.",
+                "FailedFetchRequestsPerSec", "Failed fetch requests, counted once for each partition.",
                 \.failedFetchRequests),
         ]
     }
@@ -94,10 +94,10 @@ extension NodeMetrics {
         return [
             MetricFamily(
                 MetricName("network", "RequestMetrics", "RequestsPerSec"), .counter,
-                "Requests answered.", versions, counts),
+                "Requests processed, by API and version.", versions, counts),
             MetricFamily(
                 MetricName("network", "RequestMetrics", "ErrorsPerSec"), .counter,
-                "Answers that told of an error.", errors, errorCounts),
+                "Errors returned in responses, by API and error code.", errors, errorCounts),
         ] + RequestPhase.allCases.map { times(of: requests, in: $0, names) }
     }
 
@@ -120,13 +120,13 @@ extension RequestPhase {
     fileprivate var help: String {
         let what =
             switch self {
-            case .requestQueue: "until the event loop took the request up"
-            case .local: "of the event loop's work"
-            case .remote: "of waiting for the disk, for followers, for more data or other nodes"
-            case .throttle: "of waiting because of a quota"
-            case .responseQueue: "of waiting for the answers of earlier requests"
-            case .responseSend: "until the socket had taken the answer"
-            case .total: "from the arrival of a request until its answer was sent"
+            case .requestQueue: "that a request waited before its event loop started to process it"
+            case .local: "that the event loop spent processing a request"
+            case .remote: "that a request waited for the disk, followers, new records or other nodes"
+            case .throttle: "for which a request was throttled by a quota"
+            case .responseQueue: "that a response waited for the responses to earlier requests"
+            case .responseSend: "spent writing a response to the socket"
+            case .total: "from the arrival of a request until its response was sent"
             }
         return "Milliseconds \(what); quantiles of the last one to two minutes."
     }

@@ -60,7 +60,7 @@ public struct NodeOptions: Sendable {
         nodeID: BrokerID, logDirectories: [String], metadataDirectory: String? = nil,
         listeners: [Listener], controllerListener: Listener
     ) {
-        precondition(!logDirectories.isEmpty, "a node has a log directory")
+        precondition(!logDirectories.isEmpty, "a node needs at least one log directory")
         self.nodeID = nodeID
         self.logDirectories = logDirectories
         self.metadataDirectory = metadataDirectory ?? logDirectories[0]

@@ -66,9 +66,9 @@ public enum NodeStart {
         if ensemble.clusterID == nil {
             guard options.isAlone else {
                 throw NodeError(
-                    "\(options.logDirectories.joined(separator: ", ")) are not formatted. A node "
-                        + "of several must know its cluster: run martlet storage format "
-                        + "--cluster-id ID --config FILE with the same id on each")
+                    "log directories \(options.logDirectories.joined(separator: ", ")) are not "
+                        + "formatted. Every node of a multi-node cluster needs the same cluster "
+                        + "id: run martlet storage format --cluster-id ID --config FILE on each")
             }
             let clusterID = KafkaUUID.random(using: &random).description
             ensemble.complete(
@@ -93,7 +93,7 @@ public enum NodeStart {
         _ options: NodeOptions, _ ensemble: MetaPropertiesEnsemble, _ fileSystem: any FileSystem
     ) throws {
         guard let directoryID = ensemble.directoryID(of: options.metadataDirectory) else {
-            throw NodeError("the metadata directory \(options.metadataDirectory) has no id")
+            throw NodeError("the metadata log directory \(options.metadataDirectory) has no directory id")
         }
         let records = try BootstrapRecords.records(at: .latestProduction)
         try QuorumFormat.write(
@@ -127,7 +127,7 @@ public enum NodeStart {
         _ surroundings: NodeSurroundings, seed: UInt64, _ now: ClockReading
     ) throws -> QuorumReplica {
         guard let directoryID = ensemble.directoryID(of: options.metadataDirectory) else {
-            throw NodeError("the metadata directory \(options.metadataDirectory) has no id")
+            throw NodeError("the metadata log directory \(options.metadataDirectory) has no directory id")
         }
         return try QuorumReplica(
             logDirectory: options.metadataDirectory, nodeID: options.nodeID,

@@ -70,10 +70,10 @@ struct PeerAnswerReader {
         let length = Int32(truncatingIfNeeded: prefix >> 32)
         let correlationID = Int32(truncatingIfNeeded: prefix)
         guard length >= 4, Int(length) <= limit else {
-            throw Fault(reason: "an answer of \(length) bytes; between 4 and \(limit) are taken")
+            throw Fault(reason: "invalid response size of \(length) bytes; expected 4 to \(limit)")
         }
         guard let version = header(correlationID) else {
-            throw Fault(reason: "an answer with correlation id \(correlationID), which is not next")
+            throw Fault(reason: "received a response with unexpected correlation id \(correlationID)")
         }
         missing = Int(length) - 4
         headerVersion = version
@@ -94,7 +94,7 @@ struct PeerAnswerReader {
         do throws(WireError) {
             try reader.skipTaggedFields()
         } catch {
-            throw Fault(reason: "a malformed header: \(error)")
+            throw Fault(reason: "malformed response header: \(error)")
         }
         return Array(body[reader.offset...])
     }

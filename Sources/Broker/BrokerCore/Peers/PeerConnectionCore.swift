@@ -82,7 +82,7 @@ struct PeerConnectionCore {
     /// Queues a request, and connects or sends as the state allows.
     mutating func submit(_ request: PeerRequest, now: ClockReading) {
         guard waiting.count < settings.maxWaiting else {
-            return fail(request, .unreachable("\(waiting.count) requests wait already"))
+            return fail(request, .unreachable("the request queue is full (\(waiting.count) requests)"))
         }
         waiting.append(
             Waiting(request: request, deadline: now.deadline(afterMs: request.timeoutMs)))
@@ -161,7 +161,7 @@ struct PeerConnectionCore {
         }
         if dialogue.inFlight.contains(where: { $0.deadline <= instant }) {
             sometimes(.peerAnswersLate)
-            return giveUp("an answer did not come in time", now)
+            return giveUp("a request timed out", now)
         }
         switch state {
         case .resting(let until) where until <= instant:
@@ -169,7 +169,7 @@ struct PeerConnectionCore {
             if !waiting.isEmpty { connect(now) }
         case .connecting, .settingUp:
             guard setupDeadline <= instant else { return }
-            giveUp("no connection within \(settings.setupTimeoutMs) ms", now)
+            giveUp("connection setup timed out after \(settings.setupTimeoutMs) ms", now)
         case .resting, .idle, .ready: break
         }
     }
@@ -201,7 +201,7 @@ struct PeerConnectionCore {
                     question.message, of: question.apiKey, question.version, for: nil,
                     deadline: setupDeadline, now)
             } catch {
-                giveUp("\(question.apiKey.name) cannot be encoded: \(error)", now)
+                giveUp("cannot encode the \(question.apiKey.name) request: \(error)", now)
             }
         case .negotiated: logIn(now)
         case .loggedIn: becomeReady()
@@ -217,7 +217,7 @@ struct PeerConnectionCore {
         do throws(ConnectionFault) {
             follow(.ask(try dialogue.logIn(as: credentials)), now)
         } catch {
-            giveUp("login failed: \(error)", now)
+            giveUp("authentication failed: \(error)", now)
         }
     }
 
@@ -240,7 +240,8 @@ struct PeerConnectionCore {
                     request.message, of: request.apiKey, version, for: request,
                     deadline: entry.deadline, now)
             } catch {
-                fail(request, .malformed("\(request.apiKey.name) \(version): \(error)"))
+                fail(request, .malformed("cannot encode the \(request.apiKey.name) request in version \(version): "
+                    + "\(error)"))
             }
         }
         waiting.removeFirst(taken)
@@ -266,7 +267,7 @@ struct PeerConnectionCore {
         do throws(ConnectionFault) {
             follow(try dialogue.take(body, to: sent, now: now.monotonicNs, using: &random), now)
         } catch {
-            giveUp(sent.apiKey == .apiVersions ? "\(error)" : "login failed: \(error)", now)
+            giveUp(sent.apiKey == .apiVersions ? "\(error)" : "authentication failed: \(error)", now)
         }
     }
 

@@ -82,11 +82,11 @@ public enum PeerFailure: Error, Equatable, Sendable, CustomStringConvertible {
 
     public var description: String {
         switch self {
-        case .refused(let reason), .unreachable(let reason): "not reachable: \(reason)"
+        case .refused(let reason), .unreachable(let reason): "node is unreachable: \(reason)"
         case .closed(let reason): "connection lost: \(reason)"
-        case .timedOut: "no answer in time"
-        case .unsupportedVersion: "the other node speaks no version of it"
-        case .malformed(let reason): "malformed: \(reason)"
+        case .timedOut: "the request timed out"
+        case .unsupportedVersion: "the other node supports no compatible version of the request"
+        case .malformed(let reason): "malformed message: \(reason)"
         }
     }
 }
@@ -107,7 +107,7 @@ public enum PeerOutcome: Sendable {
             do throws(WireError) {
                 return .success(try Response(decoding: body, version: version))
             } catch {
-                return .failure(.malformed("\(Response.apiKey.name) answer: \(error)"))
+                return .failure(.malformed("cannot decode the \(Response.apiKey.name) response: \(error)"))
             }
         }
     }

@@ -182,9 +182,9 @@ private struct ProducePlan {
         // Every client retries NOT_ENOUGH_REPLICAS, and without refreshing its metadata.
         case .networkException, .coordinatorLoadInProgress, .coordinatorNotAvailable,
             .notCoordinator:
-            return (.notEnoughReplicas, "the transaction's coordinator says \(error.name)")
+            return (.notEnoughReplicas, "the transaction coordinator returned \(error.name)")
         case .concurrentTransactions where !raisesEpochs:
-            return (.notEnoughReplicas, "the transaction's coordinator says \(error.name)")
+            return (.notEnoughReplicas, "the transaction coordinator returned \(error.name)")
         default: return (error, nil)
         }
     }

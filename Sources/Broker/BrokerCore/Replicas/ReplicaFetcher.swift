@@ -409,7 +409,7 @@ final class ReplicaFetcher: Resumable {
 
     /// Excludes a partition from fetches for a backoff period.
     private func pause(
-        _ key: ReplicaKey, because reason: String = "its log does not continue the leader's",
+        _ key: ReplicaKey, because reason: String = "its log cannot be aligned with the leader's",
         now: ClockReading, on loop: BrokerLoop
     ) {
         guard let partition = partitions[key] else { return }

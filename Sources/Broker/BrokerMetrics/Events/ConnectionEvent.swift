@@ -37,36 +37,40 @@ public enum ConnectionEvent: Sendable {
                 level: .debug)
         case .refused(let address, let key):
             Self.words(
-                "connection-refused", "connection from \(address) refused: \(key)",
+                "connection-refused", "rejected a connection from \(address): the limit \(key) was reached",
                 [("address", address), ("limit", key)])
         case .notEncrypted(let address, let listener, let reason):
             Self.words(
-                "tls-failed", "no TLS with \(address) on the listener \(listener): \(reason)",
+                "tls-failed", "TLS with \(address) failed on listener \(listener): \(reason)",
                 [("address", address), ("listener", listener), ("reason", reason)])
         case .auditNotWritten(let path, let reason):
             EventWords(
                 "audit-not-written", .connections, .error,
-                "decisions over access are missing from \(path) (martlet.audit.log): \(reason)",
+                "cannot write the audit log \(path) (martlet.audit.log); entries were lost: "
+                    + "\(reason)",
                 [("path", path), ("reason", reason)])
         case .openListeners(let names):
             Self.words(
                 "open-listener",
-                "anybody who reaches \(names.joined(separator: ", ")) is let in: there is neither TLS "
-                    + "nor a login. Bind to localhost, or see 'martlet secure init'",
+                "any client that can reach \(names.joined(separator: ", ")) has access, because "
+                    + "neither TLS nor SASL is enabled. Bind to localhost, or run 'martlet "
+                    + "secure init'",
                 [("listeners", names.joined(separator: ","))])
         case .priorityKept(let reason):
             Self.words(
-                "priority-kept", "a thread that serves connections keeps its priority: \(reason)",
+                "priority-kept", "cannot change the scheduling priority of a network thread: \(reason)",
                 [("reason", reason)], level: .info)
         case .certificateRenewed(let listener):
             Self.words(
                 "certificate-renewed",
-                "the files of the listener \(listener) have changed: new connections use them",
+                "reloaded the TLS key and certificate files of listener \(listener); new "
+                    + "connections use them",
                 [("listener", listener)], level: .info)
         case .certificateNotRenewed(let listener, let reason):
             Self.words(
                 "certificate-not-renewed",
-                "the listener \(listener) keeps its keys and certificates: \(reason)",
+                "cannot reload the TLS files of listener \(listener); the previous keys and "
+                    + "certificates stay in use: \(reason)",
                 [("listener", listener), ("reason", reason)])
         case .signingKeysNotLoaded(let source, let reason):
             Self.words(

@@ -13,33 +13,35 @@ public enum ControllerEvent: Sendable {
         case .brokerFenced(let broker, let reason):
             EventWords(
                 "broker-fenced", .controller, .warn,
-                "broker \(broker) is fenced, others lead its partitions: \(reason)",
+                "fenced broker \(broker) and moved leadership of its partitions: \(reason)",
                 [("broker", "\(broker)"), ("reason", reason)])
         case .heartbeatRefused(let reason):
             EventWords(
                 "heartbeat-refused", .controller, .warn,
-                "the controller refuses this broker's heartbeats: \(reason)", [("reason", reason)])
+                "the controller rejected this broker's heartbeat: \(reason)", [("reason", reason)])
         case .registrationReplaced(let broker):
             EventWords(
                 "registration-replaced", .controller, .warn,
-                "another process has registered as broker \(broker): this one leads nothing until "
-                    + "the other has been silent for broker.session.timeout.ms, and ends if it "
-                    + "lives on. Give each node a node.id of its own",
+                "another process has registered as broker \(broker). This process leads no "
+                    + "partitions; it registers again if the other sends no heartbeat for "
+                    + "broker.session.timeout.ms, and exits otherwise. Give each node a unique "
+                    + "node.id",
                 [("broker", "\(broker)")])
         case .metadataNotWritten(let what, let reason):
             EventWords(
                 "metadata-not-written", .controller, .error,
-                "the metadata log did not take \(what): \(reason)",
+                "cannot append \(what) to the metadata log: \(reason)",
                 [("what", what), ("reason", reason)])
         case .snapshotNotWritten(let reason):
             EventWords(
                 "snapshot-not-written", .controller, .warn,
-                "no metadata snapshot could be written, trying again in a minute; until then the "
-                    + "metadata log grows: \(reason)", [("reason", reason)])
+                "cannot write a metadata snapshot; retrying in a minute, and the metadata log "
+                    + "grows until then: \(reason)", [("reason", reason)])
         case .internalTopicGrown(let topic):
             EventWords(
                 "internal-topic-grown", .controller, .info,
-                "\(topic) gets more replicas: brokers have joined since it was made",
+                "increasing the replication factor of \(topic), because brokers have joined "
+                    + "since it was created",
                 [("topic", topic)])
         }
     }
@@ -55,9 +57,10 @@ public enum ConfigEvent: Sendable {
         case .notInForce(let names):
             EventWords(
                 "configs-not-in-force", .config, .warn,
-                "dynamic broker configs that are not in force on this node: "
-                    + "\(names.joined(separator: ", ")). Set them in its configuration file if it "
-                    + "needs them, and take them out with martlet configs --alter --delete-config",
+                "this node does not apply these dynamic broker configs: "
+                    + "\(names.joined(separator: ", ")). Set them in its configuration file if "
+                    + "they are needed, and remove them with martlet configs --alter "
+                    + "--delete-config",
                 [("configs", names.joined(separator: ", "))])
         }
     }

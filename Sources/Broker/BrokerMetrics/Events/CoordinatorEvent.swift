@@ -10,12 +10,13 @@ public enum CoordinatorEvent: Sendable {
         case .notLoaded(let partition, let reason):
             EventWords(
                 "coordinator-not-loaded", .coordinators, .error,
-                "\(partition) cannot be loaded, its groups or transactions are not served: "
-                    + "\(reason)", [("partition", "\(partition)"), ("reason", reason)])
+                "cannot load coordinator state from \(partition); its groups or transactions are "
+                    + "unavailable: \(reason)", [("partition", "\(partition)"), ("reason", reason)])
         case .recordsSkipped(let partition, let count, let first):
             EventWords(
                 "coordinator-records-skipped", .coordinators, .warn,
-                "\(partition): \(count) records were passed over, the first at \(first)",
+                "skipped \(count) unreadable records while loading \(partition), the first at "
+                    + "\(first)",
                 [("partition", "\(partition)"), ("count", "\(count)"), ("first", first)])
         }
     }

@@ -12,18 +12,20 @@ public enum DirectoryEvent: Sendable {
         case .failed(let path, let reason):
             EventWords(
                 "directory-failed", .storage, .error,
-                "log directory \(path) is taken offline, its partitions are led elsewhere where "
-                    + "there are replicas: \(reason); restart the node when the disk is mended or "
-                    + "replaced", [("directory", path), ("reason", reason)])
+                "log directory \(path) failed and was taken offline: \(reason). Leadership moves "
+                    + "to other replicas where they exist; restart the node after repairing or "
+                    + "replacing the disk", [("directory", path), ("reason", reason)])
         case .offlineAtStart(let path, let reason):
             EventWords(
                 "directory-offline", .storage, .error,
-                "log directory \(path) is offline, its partitions are not served here: \(reason)",
+                "log directory \(path) is offline, so this node does not serve its partitions: "
+                    + "\(reason)",
                 [("directory", path), ("reason", reason)])
         case .notClosed(let path, let reason):
             EventWords(
                 "directory-not-closed", .storage, .warn,
-                "\(path): \(reason); the next start recovers its logs",
+                "cannot close log directory \(path) cleanly: \(reason); its logs will be "
+                    + "recovered at the next startup",
                 [("directory", path), ("reason", reason)])
         case .fileDamaged(let text): EventWords("file-damaged", .storage, .warn, text)
         case .outOfDescriptors(let reason):

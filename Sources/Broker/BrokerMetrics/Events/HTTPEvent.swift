@@ -10,21 +10,22 @@ public enum HTTPEvent: Sendable {
         case .listenerNotOpened(let address, let reason):
             EventWords(
                 "http-listener-not-opened", .http, .warn,
-                "no metrics from this node: cannot listen on \(address): \(reason); set another "
-                    + "port in martlet.admin.listener, or leave it empty",
+                "metrics are unavailable because this node cannot listen on \(address): "
+                    + "\(reason); set another port in martlet.admin.listener, or leave it empty",
                 [("address", address), ("reason", reason)])
         case .requestFailed(let path, let reason):
             EventWords(
-                "http-request-failed", .http, .warn, "\(path) failed: \(reason)",
+                "http-request-failed", .http, .warn, "HTTP request for \(path) failed: \(reason)",
                 [("path", path), ("reason", reason)])
         case .collectorNotReached(let endpoint, let reason):
             EventWords(
                 "collector-not-reached", .http, .warn,
-                "metrics do not reach \(endpoint) (martlet.otlp.endpoint), retrying: \(reason)",
+                "cannot export metrics to \(endpoint) (martlet.otlp.endpoint), retrying: "
+                    + "\(reason)",
                 [("endpoint", endpoint), ("reason", reason)])
         case .collectorReached(let endpoint):
             EventWords(
-                "collector-reached", .http, .info, "metrics reach \(endpoint) again",
+                "collector-reached", .http, .info, "resumed exporting metrics to \(endpoint)",
                 [("endpoint", endpoint)])
         }
     }

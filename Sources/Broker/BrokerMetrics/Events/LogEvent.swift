@@ -23,12 +23,13 @@ public enum LogEvent: Sendable {
         case .filesNotRemoved(let reason):
             EventWords(
                 "files-not-removed", .storage, .warn,
-                "deleted files could not be removed and take up space: \(reason)",
+                "cannot remove the files of deleted logs, which still use disk space: \(reason)",
                 [("reason", reason)])
         case .retentionFailed(let partition, let reason):
             EventWords(
                 "retention-failed", .storage, .warn,
-                "retention of \(partition) failed, its old records stay: \(reason)",
+                "cannot apply retention to \(partition), so its old records were not deleted: "
+                    + "\(reason)",
                 [("partition", "\(partition)"), ("reason", reason)])
         case .compactionFailed(let partition, let reason):
             EventWords(
@@ -37,24 +38,25 @@ public enum LogEvent: Sendable {
         case .compactionEnded(let path, let reason):
             EventWords(
                 "compaction-ended", .storage, .error,
-                "\(path): \(reason); the log is not compacted any more, and grows",
+                "\(path) is corrupt: \(reason); the log is marked uncleanable and grows without "
+                    + "compaction",
                 [("path", path), ("reason", reason)])
         case .replicaMoved(let partition, let source, let target):
             EventWords(
                 "replica-moved", .storage, .info,
-                "\(partition) has been moved from \(source) to \(target)",
+                "moved \(partition) from \(source) to \(target)",
                 [("partition", "\(partition)"), ("from", source), ("to", target)])
         case .replicaNotMoved(let partition, let source, let target, let reason):
             EventWords(
                 "replica-not-moved", .storage, .warn,
-                "\(partition) stays in \(source), it cannot be moved to \(target): \(reason)",
+                "cannot move \(partition) from \(source) to \(target): \(reason)",
                 [
                     ("partition", "\(partition)"), ("from", source), ("to", target),
                     ("reason", reason),
                 ])
         case .readAheadFailed(let reason):
             EventWords(
-                "read-ahead-failed", .storage, .debug, "reading ahead failed: \(reason)",
+                "read-ahead-failed", .storage, .debug, "cannot prefetch records from disk: \(reason)",
                 [("reason", reason)])
         }
     }

@@ -16,39 +16,41 @@ public enum QuorumEvent: Sendable {
         switch self {
         case .electionBegun(let epoch):
             Self.words(
-                "election-begun", .info, "asks for votes in epoch \(epoch)",
+                "election-begun", .info, "this node started an election for epoch \(epoch)",
                 [("epoch", "\(epoch)")])
         case .leads(let epoch, let start):
             Self.words(
-                "quorum-led", .info, "leads epoch \(epoch) from offset \(start) on",
+                "quorum-led", .info, "this node became the leader of epoch \(epoch) at offset \(start)",
                 [("epoch", "\(epoch)"), ("offset", "\(start)")])
         case .leadsNoLonger(let epoch):
             Self.words(
-                "quorum-led-no-longer", .info, "no longer leads epoch \(epoch)",
+                "quorum-led-no-longer", .info, "this node is no longer the leader of epoch \(epoch)",
                 [("epoch", "\(epoch)")])
         case .majorityLost(let silentMs):
             Self.words(
                 "majority-lost", .warn,
-                "no majority of the voters has fetched for \(silentMs) ms: metadata cannot change "
-                    + "until a majority is back; see which controllers are away with martlet "
-                    + "metadata-quorum describe --replication", [("ms", "\(silentMs)")])
+                "the leader has received no fetch from a majority of voters for \(silentMs) ms; "
+                    + "metadata cannot change until a majority is reachable. To find the "
+                    + "unreachable controllers, run martlet metadata-quorum describe "
+                    + "--replication", [("ms", "\(silentMs)")])
         case .logCut(let offset):
             Self.words(
                 "metadata-log-cut", .info,
-                "cuts its log at \(offset), where the leader's is another",
+                "truncating the metadata log to offset \(offset), where it diverges from the "
+                    + "leader's",
                 [("offset", "\(offset)")])
         case .snapshotFetched(let name):
             Self.words(
-                "metadata-snapshot-fetched", .info, "fetches the snapshot \(name)",
+                "metadata-snapshot-fetched", .info, "fetching snapshot \(name) from the leader",
                 [("snapshot", name)])
         case .snapshotNotRead(let reason):
             Self.words(
                 "metadata-snapshot-not-read", .warn,
-                "a snapshot cannot be read, members that need it wait: \(reason)",
+                "cannot read a snapshot, so nodes that need it cannot catch up: \(reason)",
                 [("reason", reason)])
         case .messageRefused(let reason):
             Self.words(
-                "quorum-message-refused", .warn, "\(reason); trying again", [("reason", reason)])
+                "quorum-message-refused", .warn, "\(reason); retrying", [("reason", reason)])
         }
     }
 

@@ -16,24 +16,26 @@ public enum RecoveryEvent: Sendable {
         case .logNotClosed(let partition, let reason):
             EventWords(
                 "log-not-closed", .storage, .warn,
-                "closing \(partition) failed, the next start recovers it: \(reason)",
+                "cannot close \(partition) cleanly; it will be recovered at the next startup: "
+                    + "\(reason)",
                 [("partition", "\(partition)"), ("reason", reason)])
         case .metadataLogNotClosed(let reason):
             EventWords(
                 "metadata-log-not-closed", .storage, .warn,
-                "closing the metadata log failed, the next start recovers it: \(reason)",
+                "cannot close the metadata log cleanly; it will be recovered at the next "
+                    + "startup: \(reason)",
                 [("reason", reason)])
         case .logSetAside(let path, let reason, let name):
             EventWords(
-                "log-set-aside", .storage, .warn, "\(path) \(reason); set aside as \(name)",
+                "log-set-aside", .storage, .warn, "\(path) \(reason); renamed it to \(name)",
                 [("path", path), ("reason", reason), ("name", name)])
         case .logEndSetAside(let path, let end, let files, let bytes, let kept):
             EventWords(
                 "log-end-set-aside", .storage, .warn,
-                "the log in \(path) ends at offset \(end) after recovery: what its files hold "
-                    + "behind does not continue it. \(files) of them with \(bytes) bytes are kept "
-                    + "in \(kept): look at them with martlet dump-log, and delete them once nobody "
-                    + "misses anything",
+                "recovery truncated the log in \(path) to offset \(end), because the data after "
+                    + "it is not contiguous. \(files) files with \(bytes) bytes were moved to "
+                    + "\(kept): inspect them with martlet dump-log, and delete them once you are "
+                    + "sure that no records are missing",
                 [
                     ("path", path), ("end", "\(end)"), ("files", "\(files)"),
                     ("bytes", "\(bytes)"), ("kept", kept),
@@ -41,7 +43,7 @@ public enum RecoveryEvent: Sendable {
         case .onlyCopyKept(let path, let partition):
             EventWords(
                 "only-copy-kept", .storage, .warn,
-                "\(path) is all that is left of \(partition): it counts",
+                "\(path) is the only remaining copy of \(partition) and becomes its log",
                 [("path", path), ("partition", "\(partition)")])
         }
     }

@@ -15,12 +15,12 @@ public enum ReplicationEvent: Sendable {
                 [("leader", "\(leader)"), ("partitions", "\(partitions)"), ("reason", reason)])
         case .fetchResumed(let leader):
             EventWords(
-                "fetch-resumed", .replication, .info, "fetches from broker \(leader) again",
+                "fetch-resumed", .replication, .info, "resumed fetching from broker \(leader)",
                 [("leader", "\(leader)")])
         case .cannotFollow(let partition, let leader, let reason):
             EventWords(
                 "replica-cannot-follow", .replication, .warn,
-                "the replica of \(partition) cannot follow broker \(leader), retrying: \(reason)",
+                "cannot replicate \(partition) from broker \(leader), retrying: \(reason)",
                 [("partition", "\(partition)"), ("leader", "\(leader)"), ("reason", reason)])
         }
     }

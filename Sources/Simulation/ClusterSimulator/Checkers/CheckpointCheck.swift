@@ -20,13 +20,13 @@ extension ClusterChecker {
             let held = max(flushed, start)
             if let noted = points.offset(of: name, in: directory), noted > held {
                 world.violation(
-                    "\(node.name) would recover \(name) in \(directory) from \(noted), and only "
-                        + "what is below \(held) is on disk")
+                    "\(node.name) would recover \(name) in \(directory) from offset \(noted), "
+                        + "but only records below \(held) are on disk")
             }
             if let noted = starts.offset(of: name, in: directory), noted > start {
                 world.violation(
-                    "\(node.name) would begin \(name) in \(directory) at \(noted), and it begins "
-                        + "at \(start)")
+                    "\(node.name) checkpointed log start offset \(noted) for \(name) in "
+                        + "\(directory), but the log starts at \(start)")
             }
         }
     }

@@ -81,7 +81,7 @@ final class ClusterChecker {
             // This image has already been checked.
             if known.image == view.image { return }
             world.violation(
-                "metadata at offset \(offset) differ between nodes \(known.node) and \(node)")
+                "the metadata at offset \(offset) differs between nodes \(known.node) and \(node)")
         } else {
             images[offset] = (node, view.image)
             images[offset - Self.imagesKept] = nil
@@ -118,7 +118,7 @@ final class ClusterChecker {
         for topic in image.topics.sorted {
             for partition in topic.partitions where partition.isr.count > 1 {
                 guard let id = partition.isr.first(where: fenced.contains) else { continue }
-                world.violation("\(topic.name)-\(partition.id): \(id) is fenced and in sync")
+                world.violation("\(topic.name)-\(partition.id): broker \(id) is fenced but still in the ISR")
             }
         }
     }
@@ -163,8 +163,8 @@ final class ClusterChecker {
             replica.locked {
                 guard $0.currentEpoch != nil, $0.log.logEndOffset < committed else { return }
                 world.violation(
-                    "\(topic.name)-\(partition.id): node \(id) is in sync and ends at "
-                        + "\($0.log.logEndOffset), \(committed) is committed")
+                    "\(topic.name)-\(partition.id): node \(id) is in the ISR with log end offset "
+                        + "\($0.log.logEndOffset), below the committed offset \(committed)")
             }
         }
     }
@@ -174,7 +174,7 @@ final class ClusterChecker {
     ) {
         let key = PartitionKey(topic: topic.name, partition: partition.id)
         guard start > 0, !world.history.mayBeDeleted(before: start, of: key) else { return }
-        world.violation("\(key): node \(node) has it from \(start) on, and nobody deleted")
+        world.violation("\(key): the log on node \(node) starts at \(start), but no client deleted records")
     }
 
     private func replica(
@@ -211,7 +211,8 @@ final class ClusterChecker {
             guard let process = node.process else { return "\(node.name) is down" }
             let known = process.controller.committedEnd.rawValue - 1
             if known < newest.offset {
-                return "\(node.name) has metadata up to \(known) of \(newest.offset)"
+                return "\(node.name) has metadata up to offset \(known), but the newest is "
+                    + "\(newest.offset)"
             }
         }
         for id in world.options.topology.brokers
@@ -254,7 +255,7 @@ final class ClusterChecker {
         guard cells.count == partition.replicas.count,
             let leader = cells.first(where: { $0.0 == partition.leader })
         else {
-            return world.violation("\(topic.name)-\(partition.id): a replica is not there")
+            return world.violation("\(topic.name)-\(partition.id): a replica is missing")
         }
         // Each replica is compacted independently, so the bytes may differ.
         guard !leader.1.locked({ $0.log.config.compact }) else { return }

@@ -18,7 +18,7 @@ final class History {
     /// Records that a value was acknowledged at this offset. Returns a violation, if any.
     func acknowledge(_ id: RecordID, at offset: Int64, of key: PartitionKey) -> String? {
         if let other = acknowledged[key]?[offset], other != id {
-            return "\(key): offset \(offset) was given to \(other) and to \(id)"
+            return "\(key): offset \(offset) was acknowledged for both \(other) and \(id)"
         }
         acknowledged[key, default: [:]][offset] = id
         ends[key] = max(end(of: key), offset + 1)
@@ -59,18 +59,18 @@ final class History {
         for (offset, id) in (acknowledged[key] ?? [:]).sorted(by: { $0.key < $1.key })
         where offset >= start && found[offset] != id {
             violations.append(
-                "\(key): \(id), acknowledged at offset \(offset), is lost; there is "
+                "\(key): \(id), acknowledged at offset \(offset), is lost; the log has "
                     + (found[offset]?.description ?? "nothing"))
         }
         for (offset, id) in (seen[key] ?? [:]).sorted(by: { $0.key < $1.key })
         where offset >= start && found[offset] != id {
-            violations.append("\(key): \(id), read at offset \(offset), is gone")
+            violations.append("\(key): \(id), read at offset \(offset), is missing from the final log")
         }
         let present = Set(found.values)
         let all = acknowledgedSomewhere[key] ?? []
         for id in all.sorted(by: { ($0.producer, $0.number) < ($1.producer, $1.number) })
         where start == 0 && !present.contains(id) {
-            violations.append("\(key): \(id), acknowledged as a repetition, is lost")
+            violations.append("\(key): \(id), acknowledged as a duplicate, is lost")
         }
         return violations
     }

@@ -24,7 +24,7 @@ enum LogDump {
                     "\($0)\(replica.follows($0) ? " follows" : "")"
                         + "\(replica.isInSync($0) ? " in sync" : "")"
                 }
-                return [head + "; counts \(replica.inSyncCount) in sync: \(others)"] + batches(log)
+                return [head + "; \(replica.inSyncCount) in-sync replicas: \(others)"] + batches(log)
             }
         }
     }
@@ -53,7 +53,7 @@ enum LogDump {
                 lines.append("    aborted: \(aborted)")
             }
         } catch {
-            lines.append("    cannot be read on from \(position): \(error)")
+            lines.append("    cannot read from \(position): \(error)")
         }
         return lines
     }

@@ -19,22 +19,22 @@ final class QuorumChecker {
         if now.leads { noteLeader(node, now) }
         guard let before, before.epoch >= now.epoch else { return }
         if before.epoch > now.epoch {
-            world.violation("node \(node) goes back to quorum epoch \(now.epoch)")
+            world.violation("the quorum epoch of node \(node) decreased to \(now.epoch)")
         } else if let voted = before.voted, let other = now.voted, other != voted {
             world.violation(
-                "node \(node) votes for \(voted) and \(other) in quorum epoch \(now.epoch)")
+                "node \(node) voted for both \(voted) and \(other) in quorum epoch \(now.epoch)")
         }
     }
 
     private func noteLeader(_ node: Int32, _ now: QuorumPromises) {
         if let other = leaders[now.epoch], other != node {
-            world.violation("nodes \(other) and \(node) lead quorum epoch \(now.epoch)")
+            world.violation("nodes \(other) and \(node) are both leaders of quorum epoch \(now.epoch)")
         }
         leaders[now.epoch] = node
         if let committed = now.committed, committed <= now.epochStart {
             world.violation(
-                "node \(node) commits up to \(committed) in quorum epoch \(now.epoch), which "
-                    + "begins at \(now.epochStart)")
+                "node \(node) committed up to \(committed) in quorum epoch \(now.epoch), which "
+                    + "starts only at \(now.epochStart)")
         }
     }
 

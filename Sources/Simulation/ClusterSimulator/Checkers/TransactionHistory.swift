@@ -33,7 +33,8 @@ final class TransactionHistory {
             for id in ids {
                 if let before = last[id.producer], id.number <= before {
                     violations.append(
-                        "txn-\(partition): \(id) comes after \(id.producer)/\(before)")
+                        "txn-\(partition): record \(id) is out of order after "
+                            + "\(id.producer)/\(before)")
                 }
                 last[id.producer] = id.number
                 visible[id, default: []].insert(partition)
@@ -54,8 +55,8 @@ final class TransactionHistory {
             let expected = lastVisible[producer].map { $0 + 1 } ?? -1
             if offset != expected {
                 violations.append(
-                    "group of producer \(producer) has the offset \(offset), its records say "
-                        + "\(expected)")
+                    "the group of producer \(producer) has committed offset \(offset), but its "
+                        + "records imply \(expected)")
             }
         }
         return violations
@@ -63,14 +64,15 @@ final class TransactionHistory {
 
     private func fault(of transaction: Transaction, in places: Set<Int32>) -> String? {
         let wanted = Set(transaction.partitions)
-        let text = "transaction \(transaction.id) (\(transaction.outcome)) of \(wanted.sorted())"
-        if !places.isSubset(of: wanted) { return "\(text) is in \(places.sorted())" }
+        let text = "transaction \(transaction.id) (\(transaction.outcome)) on partitions "
+            + "\(wanted.sorted())"
+        if !places.isSubset(of: wanted) { return "\(text) appears in partitions \(places.sorted())" }
         switch transaction.outcome {
-        case .committed where places != wanted: return "\(text) is only in \(places.sorted())"
+        case .committed where places != wanted: return "\(text) is visible only in partitions \(places.sorted())"
         case .aborted where !places.isEmpty, .abandoned where !places.isEmpty:
-            return "\(text) is visible in \(places.sorted())"
+            return "\(text) must not be visible, but is in partitions \(places.sorted())"
         case .unknown where !places.isEmpty && places != wanted:
-            return "\(text) is torn: \(places.sorted())"
+            return "\(text) is not atomic: it is visible only in partitions \(places.sorted())"
         default: return nil
         }
     }

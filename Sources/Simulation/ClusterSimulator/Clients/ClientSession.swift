@@ -52,12 +52,13 @@ final class ClientSession {
     private func received(_ bytes: [UInt8]) {
         for frame in frames.add(bytes) {
             guard !waiting.isEmpty else {
-                return world.violation("\(name): an answer to nothing")
+                return world.violation("\(name): received a response with no request in flight")
             }
             let request = waiting.removeFirst()
             let correlation = frame.prefix(4).reduce(Int32(0)) { $0 << 8 | Int32($1) }
             if correlation != request.correlation {
-                world.violation("\(name): answers out of order, \(correlation)")
+                world.violation("\(name): received the response with correlation id \(correlation) out of "
+                    + "order")
             }
             request.complete(frame)
         }

@@ -82,7 +82,7 @@ final class ClientShell<Machine: ClientMachine> {
             connection.close()
             frames[id] = nil
             world.scheduler.after(0) { [weak self] in self?.take(.closed(id, reason: "asked")) }
-        case .fetchCredentials: preconditionFailure("clients of the world have no credentials")
+        case .fetchCredentials: preconditionFailure("simulated clients do not support authentication")
         }
     }
 
@@ -117,7 +117,7 @@ extension ClientShell where Machine == ProducerCore {
             let core = try ProducerCore(settings, seed: world.random.next())
             self.init(world, core, tell: tell)
         } catch {
-            preconditionFailure("the settings of a simulated producer: \(error)")
+            preconditionFailure("invalid settings for a simulated producer: \(error)")
         }
     }
 }

@@ -36,7 +36,7 @@ extension SimulatedClient {
                 }
             }
         } catch {
-            world.violation("\(name): records that cannot be read: \(error)")
+            world.violation("\(name): cannot decode the fetched records: \(error)")
         }
         return (records, next)
     }

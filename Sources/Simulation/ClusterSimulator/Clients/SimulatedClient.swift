@@ -157,7 +157,7 @@ final class SimulatedClient {
         }
         world.scheduler.after(Self.requestTimeout) { [self] in
             guard session.isWaiting(for: correlation) else { return }
-            world.trace.note(world.scheduler.now, "\(name) gives up waiting for node \(node)")
+            world.trace.note(world.scheduler.now, "\(name) timed out waiting for node \(node)")
             session.close()
         }
     }
@@ -179,7 +179,7 @@ final class SimulatedClient {
             return try header.encoded(version: Request.apiKey.requestHeaderVersion(for: version))
                 + request.encoded(version: version)
         } catch {
-            preconditionFailure("a workload built a request that has no encoding: \(error)")
+            preconditionFailure("a workload built a request that cannot be encoded: \(error)")
         }
     }
 
@@ -192,7 +192,7 @@ final class SimulatedClient {
             return Answer(
                 message: try Response(decoding: body, version: version), body: body, node: node)
         } catch {
-            world.violation("\(name): malformed \(Response.apiKey.name) answer: \(error)")
+            world.violation("\(name): malformed \(Response.apiKey.name) response: \(error)")
             return nil
         }
     }
@@ -214,7 +214,7 @@ final class SimulatedClient {
             }
             return records
         } catch {
-            world.violation("\(name): records that cannot be read: \(error)")
+            world.violation("\(name): cannot decode the fetched records: \(error)")
             return []
         }
     }

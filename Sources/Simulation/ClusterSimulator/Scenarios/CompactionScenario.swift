@@ -76,11 +76,12 @@ final class CompactionScenario: Scenario {
 
     private func take(_ record: Record) {
         guard let recordKey = record.key?.first, record.key?.count == 1 else {
-            return world.violation("\(key): offset \(record.offset) has a key that nobody wrote")
+            return world.violation("\(key): offset \(record.offset) has a key that was never produced")
         }
         let id = RecordID(record.value)
         if record.value != nil, id?.producer != UInt16(recordKey) {
-            world.violation("\(key): offset \(record.offset) has another key's value")
+            world.violation("\(key): offset \(record.offset) has a value that was produced for a different "
+                + "key")
         }
         found[recordKey] = .some(id?.number)
     }
@@ -90,8 +91,8 @@ final class CompactionScenario: Scenario {
             let read = found[recordKey].flatMap { $0 }
             if read != number {
                 world.violation(
-                    "\(key): key \(recordKey) has \(read.map { "\($0)" } ?? "nothing"), written "
-                        + "last was \(number.map { "\($0)" } ?? "a tombstone")")
+                    "\(key): key \(recordKey) has \(read.map { "\($0)" } ?? "no value"), but the "
+                        + "last write was \(number.map { "\($0)" } ?? "a tombstone")")
             }
         }
         isChecked = true

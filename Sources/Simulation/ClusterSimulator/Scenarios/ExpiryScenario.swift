@@ -63,7 +63,7 @@ final class ExpiryScenario: Scenario {
     }
 
     private var obstacle: String? {
-        if readers.isEmpty { return "the topic that expires is not there" }
+        if readers.isEmpty { return "the topic for the retention check does not exist" }
         if !producer.isDone { return producer.state }
         // The active segment is never deleted.
         let most = retentionBytes + 2 * segmentBytes
@@ -76,7 +76,7 @@ final class ExpiryScenario: Scenario {
         if !ages {
             for log in logs where log.start > 0 && log.size < retentionBytes {
                 world.violation(
-                    "\(log.name) begins at \(log.start), and has \(log.size) bytes left")
+                    "\(log.name) starts at offset \(log.start) and still has \(log.size) bytes")
             }
         }
         unchecked = Set(keys)

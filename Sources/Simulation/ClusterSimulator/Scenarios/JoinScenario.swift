@@ -29,9 +29,9 @@ final class JoinScenario: Scenario {
         let notes = world.checker.image.configs[.allBrokers]["martlet.internal.topics"] ?? ""
         for topic in [InternalTopic.groups, .transactions] {
             guard let found = world.checker.image.topics[topic.name] else {
-                return "\(topic.name) is not there"
+                return "topic \(topic.name) does not exist"
             }
-            if notes.contains("\(topic.name):growing") { return "\(topic.name) is growing" }
+            if notes.contains("\(topic.name):growing") { return "the replication factor of \(topic.name) is still being increased" }
             // An operator has chosen the replicas.
             if notes.contains("\(topic.name):manual-replicas") { continue }
             let factor = Int(world.options.topology.replicationFactor)

@@ -72,7 +72,7 @@ final class SwiftClientScenario: Scenario {
     }
 
     private var obstacle: String? {
-        guard isBegun else { return "the topics of Swift clients are not there" }
+        guard isBegun else { return "the topics for the Swift clients do not exist" }
         if let producer = producers.first(where: { !$0.isDone }) { return producer.state }
         let ends = ends
         if let obstacle = group.obstacle(ends: ends) { return obstacle }
@@ -80,7 +80,7 @@ final class SwiftClientScenario: Scenario {
             let all = SwiftCountWorkload.allTasks(partitions: world.options.clients.partitions)
             let idle = counters.reduce(into: Set()) { $0.formUnion($1.idleTasks) }
             guard idle == all else {
-                return "Swift counters are at work on \(all.subtracting(idle).sorted()): "
+                return "Swift counters are still processing \(all.subtracting(idle).sorted()): "
                     + counters.map(\.state).joined(separator: "; ")
             }
         }
@@ -88,8 +88,8 @@ final class SwiftClientScenario: Scenario {
         var copied: [Int32: Int64] = [:]
         for copier in copiers { copied.merge(copier.positions) { max($0, $1) } }
         return ends.first { copied[$0.key] != $0.value }.map {
-            "Swift copiers: \(Self.source)-\($0.key) is copied to \(copied[$0.key] ?? -1) of "
-                + "\($0.value)"
+            "Swift copiers: \(Self.source)-\($0.key) is copied up to offset "
+                + "\(copied[$0.key] ?? -1) of \($0.value)"
         }
     }
     var isSettled: Bool { obstacle == nil }
@@ -115,8 +115,9 @@ final class SwiftClientScenario: Scenario {
                 if copied != ids {
                     let place = zip(copied, ids).prefix { $0 == $1 }.count
                     world.violation(
-                        "\(copy): \(copied.count) of \(ids.count) records; record \(place) is "
-                            + "\(copied.dropFirst(place).first?.description ?? "not there")")
+                        "\(copy): copied \(copied.count) of \(ids.count) records; record "
+                            + "\(place) is "
+                            + "\(copied.dropFirst(place).first?.description ?? "missing")")
                 }
                 checked(key)
             }.poll()
@@ -142,8 +143,8 @@ final class SwiftClientScenario: Scenario {
             if counted != expected {
                 let wrong = expected.keys.sorted().first { counted[$0] != expected[$0] } ?? 0
                 world.violation(
-                    "the count of key \(wrong) is \(counted[wrong] ?? 0), of "
-                        + "\(expected[wrong] ?? 0) records")
+                    "the count of key \(wrong) is \(counted[wrong] ?? 0), expected "
+                        + "\(expected[wrong] ?? 0)")
             }
             return isChecked = true
         }
@@ -154,7 +155,8 @@ final class SwiftClientScenario: Scenario {
                 let next = counted[count.producer, default: 0] + 1
                 if count.number != next {
                     world.violation(
-                        "\(key): key \(count.producer) counts \(count.number) as \(next)")
+                        "\(key): key \(count.producer) has count \(count.number), expected "
+                            + "\(next)")
                 }
                 counted[count.producer] = next
             }

@@ -60,8 +60,8 @@ final class TransactionScenario: Scenario {
             guard !all.starts(with: follower.found) else { continue }
             let place = zip(all, follower.found).prefix { $0 == $1 }.count
             world.violation(
-                "txn-\(partition): \(follower.found[place]) was read as committed, in the end "
-                    + "there is \(place < all.count ? all[place].description : "nothing")")
+                "txn-\(partition): \(follower.found[place]) was read as committed, but the final "
+                    + "log has \(place < all.count ? all[place].description : "no record")")
         }
     }
 

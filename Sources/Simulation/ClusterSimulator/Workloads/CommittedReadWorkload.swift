@@ -46,11 +46,11 @@ final class CommittedReadWorkload {
             let (records, next) = client.committedRecords(data, of: answer, from: position)
             world.trace.note(
                 world.scheduler.now,
-                "\(key): node \(answer.node) gives \(position) to \(next), aborted "
+                "\(key): node \(answer.node) returned offsets \(position) to \(next), aborted "
                     + "\((data.abortedTransactions ?? []).map(\.firstOffset))")
             for record in records {
                 guard let id = RecordID(record.value) else {
-                    world.violation("\(key): offset \(record.offset) has a value nobody wrote")
+                    world.violation("\(key): offset \(record.offset) has a value that was never produced")
                     continue
                 }
                 found.append(id)

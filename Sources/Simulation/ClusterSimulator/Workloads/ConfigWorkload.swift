@@ -77,7 +77,7 @@ final class ConfigWorkload {
 
     // MARK: Final checks
 
-    var obstacle: String? { client.inFlight > 0 ? "a change of configs is not answered" : nil }
+    var obstacle: String? { client.inFlight > 0 ? "a config change is still waiting for its response" : nil }
 
     /// Describes the configs on one broker and compares them with the acknowledged values.
     func check() {
@@ -109,6 +109,7 @@ final class ConfigWorkload {
         let value = configs.first { $0.name == key.name }?.value ?? "nothing"
         guard acknowledged[key] != value, late[key]?.contains(value) != true else { return }
         world.violation(
-            "\(key.name) is \(value) on \(broker), \(acknowledged[key] ?? "") was acknowledged")
+            "\(key.name) is \(value) on broker \(broker), but \(acknowledged[key] ?? "") was "
+                + "acknowledged")
     }
 }

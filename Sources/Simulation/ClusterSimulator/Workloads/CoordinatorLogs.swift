@@ -32,7 +32,7 @@ final class CoordinatorLogs {
             }
             if error == KafkaError.none { return }
             if error == .invalidConfig {
-                return world.violation("\(topic) does not take its configs")
+                return world.violation("cannot change the configs of topic \(topic)")
             }
             world.scheduler.after(500_000_000) { [self] in configure(topic) }
         }

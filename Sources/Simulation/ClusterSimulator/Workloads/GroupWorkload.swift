@@ -96,8 +96,8 @@ final class GroupWorkload {
         // The offset is -1 if nothing has been committed.
         guard max(offset, 0) < least || offset > sent[partition] ?? 0 else { return }
         world.violation(
-            "\(topic)-\(partition): offset \(offset) is committed; \(least) was acknowledged, "
-                + "\(sent[partition] ?? 0) sent")
+            "\(topic)-\(partition): the committed offset is \(offset), but \(least) was "
+                + "acknowledged and \(sent[partition] ?? 0) was sent last")
     }
 }
 
@@ -145,7 +145,7 @@ final class GroupMember {
     }
 
     var state: String {
-        "\(name) epoch \(epoch) has \(owned.values.flatMap { $0 }.sorted())"
+        "\(name) in epoch \(epoch) owns \(owned.values.flatMap { $0 }.sorted())"
     }
 
     func start() { next() }

@@ -32,7 +32,7 @@ final class KeyedWorkload {
     }
 
     var isDone: Bool { remaining == 0 }
-    var state: String { "\(key): \(remaining) keyed records to go" }
+    var state: String { "\(key): \(remaining) keyed records remaining" }
 
     func start() {
         let request = InitProducerIDRequest(transactionalID: nil, transactionTimeoutMs: 60_000)
@@ -79,7 +79,7 @@ final class KeyedWorkload {
         do throws(CompressionError) {
             bytes = try builder.finish()
         } catch {
-            preconditionFailure("an uncompressed batch cannot fail: \(error)")
+            preconditionFailure("cannot build an uncompressed batch: \(error)")
         }
         let request = ProduceRequest(
             acks: -1, timeoutMs: 5000,
@@ -93,7 +93,7 @@ final class KeyedWorkload {
             let error = result.map { KafkaError(rawValue: $0.errorCode) ?? .unknownServerError }
             world.trace.note(
                 world.scheduler.now,
-                "\(key), sequence \(sequence): \(error?.name ?? "-") of node "
+                "\(key), sequence \(sequence): \(error?.name ?? "-") from node "
                     + "\(answer?.node ?? -1)")
             switch error {
             case KafkaError.none?, .duplicateSequenceNumber?:

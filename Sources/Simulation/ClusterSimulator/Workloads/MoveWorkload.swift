@@ -27,7 +27,7 @@ final class MoveWorkload {
             let target = world.operators.pick(directories)
         else { return }
         let partition = cell.topicPartition
-        world.fault("\(partition) of \(broker) goes to \(target)")
+        world.fault("moving \(partition) on broker \(broker) to \(target)")
         let request = AlterReplicaLogDirsRequest(
             dirs: [
                 .init(
@@ -50,7 +50,7 @@ final class MoveWorkload {
             if process.isMoving { return "\(node.name) is moving replicas" }
             if let text = misplaced(on: node, process) { return text }
         }
-        return client.inFlight > 0 ? "a move is not answered" : nil
+        return client.inFlight > 0 ? "a replica move is still waiting for its response" : nil
     }
 
     /// Describes a replica that is not in the directory named by the metadata, or is in several;
@@ -63,12 +63,12 @@ final class MoveWorkload {
                 let image = process.view.image.topics[cell.topicID]?[partition.partition]
                 let named = image?.directory(of: node.id)
                 if named != ids[cell.logDirectory] {
-                    return "\(partition) of \(node.name) is in \(cell.logDirectory), and in "
-                        + "\(named.map { "\($0)" } ?? "no directory") as the metadata have it"
+                    return "\(partition) on \(node.name) is in \(cell.logDirectory), but the "
+                        + "metadata assigns it to \(named.map { "\($0)" } ?? "no directory")"
                 }
                 let homes = ids.keys.filter { node.holds("\($0)/\(partition)") }
                 guard homes.count == 1 else {
-                    return "\(partition) of \(node.name) is in \(homes.sorted())"
+                    return "\(partition) on \(node.name) exists in directories \(homes.sorted())"
                 }
             }
         }

@@ -84,8 +84,8 @@ final class OffsetWorkload {
             let isLate = unanswered.contains(found.committedOffset)
             if found.committedOffset < least && !isLate || found.committedOffset > asked {
                 world.violation(
-                    "\(group): the offset \(found.committedOffset) is read, \(least) was "
-                        + "acknowledged, \(asked) asked for last")
+                    "\(group): fetched committed offset \(found.committedOffset), but \(least) "
+                        + "was acknowledged and \(asked) was sent last")
             }
             isChecked = true
             done()

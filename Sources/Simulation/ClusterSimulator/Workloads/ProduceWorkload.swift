@@ -52,9 +52,9 @@ final class ProduceWorkload {
     /// Whether all batches have been acknowledged.
     var isDone: Bool { made >= target && queues.values.allSatisfy(\.isEmpty) }
     var state: String {
-        "producer \(number): \(made) of \(target) made, unresolved "
-            + "\(queues.sorted { $0.key < $1.key }.map { "\($0.key): \($0.value.count)" }), "
-            + "in flight \(client.inFlight), id \(producerID)"
+        "producer \(number): \(made) of \(target) created, unresolved "
+            + "\(queues.sorted { $0.key < $1.key }.map { "\($0.key): \($0.value.count)" }), in "
+            + "flight \(client.inFlight), id \(producerID)"
     }
 
     /// Returns the offset below which no record can be resent.
@@ -75,7 +75,7 @@ final class ProduceWorkload {
                 return again { [self] in start() }
             }
             producerID = message.producerID
-            world.trace.note(world.scheduler.now, "producer \(number) has the id \(producerID)")
+            world.trace.note(world.scheduler.now, "producer \(number) got producer id \(producerID)")
             epoch = message.producerEpoch
             pump()
         }
@@ -175,7 +175,7 @@ final class ProduceWorkload {
         do throws(CompressionError) {
             return try builder.finish()
         } catch {
-            preconditionFailure("an uncompressed batch cannot fail: \(error)")
+            preconditionFailure("cannot build an uncompressed batch: \(error)")
         }
     }
 
@@ -184,7 +184,7 @@ final class ProduceWorkload {
         _ result: ProduceResponse.PartitionProduceResponse?
     ) {
         guard let index = queues[partition]?.firstIndex(where: { $0.sequence == sequence }) else {
-            return world.violation("producer \(number): an answer twice, sequence \(sequence)")
+            return world.violation("producer \(number): received two responses for sequence \(sequence)")
         }
         let key = PartitionKey(topic: topic, partition: partition)
         let error = result.map { KafkaError(rawValue: $0.errorCode) ?? .unknownServerError }

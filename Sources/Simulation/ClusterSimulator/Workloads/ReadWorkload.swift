@@ -76,7 +76,8 @@ final class ReadWorkload {
                 let known = image.topics[key.topic]?[key.partition]?.leaderEpoch, known < epoch
             else { return }
             world.violation(
-                "\(key): node \(id) answers \(error.name) in epoch \(epoch), and knows \(known)")
+                "\(key): node \(id) returned \(error.name) for leader epoch \(epoch), although "
+                    + "its epoch is \(known)")
         }
     }
 
@@ -136,14 +137,15 @@ final class ReadWorkload {
         }
         position = offset + 1
         guard let id = RecordID(record.value) else {
-            return world.violation("\(key): offset \(offset) has a value that nobody wrote")
+            return world.violation("\(key): offset \(offset) has a value that was never produced")
         }
         found[offset] = id
         if let fault = world.history.see(id, at: offset, of: key) { world.violation(fault) }
         if let last = lastOf[id.producer], id.number != last.number + 1, !mayComeAgain(last.offset)
         {
             world.violation(
-                "\(key): offset \(offset) has \(id) after \(id.producer)/\(last.number)")
+                "\(key): offset \(offset) has record \(id), out of order after "
+                    + "\(id.producer)/\(last.number)")
         }
         lastOf[id.producer] = (id.number, offset)
     }
@@ -178,9 +180,9 @@ final class ReadWorkload {
             if found.offset <= position {
                 // A new leader may not know of the deletion yet.
                 if world.history.mayBeDeleted(before: position + 1, of: key) { return again() }
-                world.violation("\(key): offset \(position) was there and is out of range now")
+                world.violation("\(key): offset \(position) existed earlier but is now out of range")
             } else if !world.history.mayBeDeleted(before: found.offset, of: key) {
-                world.violation("\(key): the log begins at \(found.offset), and nobody deleted")
+                world.violation("\(key): the log starts at \(found.offset), but no client deleted records")
             }
             position = found.offset
             start = found.offset

@@ -65,7 +65,7 @@ final class ReassignmentWorkload {
     }
 
     private func ask(_ key: PartitionKey, _ plan: [Int32]?) {
-        let text = plan.map { "goes to \($0)" } ?? "stays where it was"
+        let text = plan.map { "is reassigned to \($0)" } ?? "has its reassignment cancelled"
         world.fault("\(key) \(text)")
         let request = AlterPartitionReassignmentsRequest(
             timeoutMs: 5000,
@@ -104,7 +104,7 @@ final class ReassignmentWorkload {
         // Reverting may require a leader that lacks records.
         case .invalidReplicaAssignment? where plan == nil: break
         case .invalidReplicaAssignment?, .invalidRequest?:
-            world.violation("\(key): a plan for brokers that are there is refused")
+            world.violation("\(key): a reassignment to registered brokers was rejected")
         default:
             belief.late.formUnion(plan.map { [$0.sorted()] } ?? all)
             if plan == nil { belief.isGivenUp = true }
@@ -125,11 +125,11 @@ final class ReassignmentWorkload {
     var obstacle: String? {
         for topic in world.checker.image.topics.sorted {
             for partition in topic.partitions where partition.isReassigning {
-                return "\(topic.name)-\(partition.id) goes from \(partition.removingReplicas) to "
-                    + "\(partition.addingReplicas)"
+                return "\(topic.name)-\(partition.id) is being reassigned from "
+                    + "\(partition.removingReplicas) to \(partition.addingReplicas)"
             }
         }
-        return client.inFlight > 0 ? "a plan is not answered" : nil
+        return client.inFlight > 0 ? "a reassignment is still waiting for its response" : nil
     }
 
     func check() {
@@ -138,7 +138,7 @@ final class ReassignmentWorkload {
             let replicas = partition?.replicas.sorted() ?? []
             guard !belief.allows(replicas), !mayHaveGrown(key, belief) else { continue }
             world.violation(
-                "\(key) is on \(replicas), and not where the last plan wants it: "
+                "\(key) has replicas \(replicas), but the last reassignment requires one of "
                     + "\(belief.expected.sorted { $0.lexicographicallyPrecedes($1) })")
         }
     }

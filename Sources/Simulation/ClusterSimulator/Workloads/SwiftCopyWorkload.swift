@@ -85,7 +85,7 @@ final class SwiftCopyWorkload {
         call {
             $0.prepareTransactions(waiter: $1, now: $2)
         } then: { [unowned self] error in
-            if let error { return restart("does not get ready: \(error)") }
+            if let error { return restart("failed to initialize: \(error)") }
             consumer.subscribe(to: source, "Swift copier \(number)")
         }
     }
@@ -177,7 +177,7 @@ final class SwiftCopyWorkload {
         call {
             $0.beginTransaction(waiter: $1, now: $2)
         } then: { [unowned self] error in
-            if let error { return restart("cannot begin: \(error)") }
+            if let error { return restart("cannot begin a transaction: \(error)") }
             write(records[...], upTo: last)
         }
     }
@@ -242,12 +242,12 @@ final class SwiftCopyWorkload {
     /// Aborts the open transaction and restarts from the group's committed offsets.
     private func abort(_ error: ClientError) {
         world.trace.note(world.scheduler.now, "Swift copier \(number) aborts: \(error)")
-        guard producer.look({ $0.isInTransaction }) else { return restart("begins anew") }
+        guard producer.look({ $0.isInTransaction }) else { return restart("restarts") }
         call {
             $0.endTransaction(commits: false, waiter: $1, now: $2)
         } then: {
             [unowned self] _ in
-            restart("begins anew")
+            restart("restarts")
         }
     }
 }

@@ -57,7 +57,7 @@ final class SwiftCountWorkload {
                     count = RecordID(producer: key(of: id).producer, number: count.number + 1)
                 }.to(counts)
             }
-        } catch { preconditionFailure("the topology of a simulated application: \(error)") }
+        } catch { preconditionFailure("invalid topology in a simulated application: \(error)") }
     }
 
     private static var countFormat: Format<RecordID> {
@@ -65,7 +65,7 @@ final class SwiftCountWorkload {
             write: { $1 += $0.bytes(padding: 0) },
             read: { bytes in
                 guard let id = RecordID(try Format.bytes.read(bytes)) else {
-                    throw FormatError("\(bytes.count) bytes are no count")
+                    throw FormatError("cannot decode a count from \(bytes.count) bytes")
                 }
                 return id
             })
@@ -144,7 +144,7 @@ final class SwiftCountWorkload {
         call {
             $0.prepareTransactions(waiter: $1, now: $2)
         } then: { [unowned self] error in
-            if let error { return restart("does not get ready: \(error)") }
+            if let error { return restart("failed to initialize: \(error)") }
             isBusy = false
             member.enter { _, _ in }
         }
@@ -161,7 +161,7 @@ final class SwiftCountWorkload {
             switch output {
             case .readable: readable()
             case .offsets(let waiter, let result):
-                guard case .success(let found) = result else { return restart("has no ends") }
+                guard case .success(let found) = result else { return restart("cannot fetch the end offsets") }
                 ends = found.compactMapValues(\.offset)
                 calls.removeValue(forKey: waiter)?(nil)
             default: break
@@ -190,7 +190,7 @@ final class SwiftCountWorkload {
         switch output {
         case .assigned(let share):
             world.trace.note(
-                world.scheduler.now, "Swift counter \(number) gets \(share.active.sorted())")
+                world.scheduler.now, "Swift counter \(number) is assigned \(share.active.sorted())")
             target = share.active
             workSoon()
         case .fetched(let waiter, let result):
@@ -201,7 +201,7 @@ final class SwiftCountWorkload {
             case .failure(let error): calls.removeValue(forKey: waiter)?(error)
             }
         case .evicted: restart("is evicted")
-        case .failed(let error): restart("cannot be a member: \(error)")
+        case .failed(let error): restart("cannot join the group: \(error)")
         case .obstacles, .endpoints, .committed, .left: break
         }
     }
@@ -226,7 +226,7 @@ final class SwiftCountWorkload {
         guard !new.isEmpty else { return workSoon() }
         isBusy = true
         let waiter = newCall { [unowned self] error in
-            if let error { return restart("knows no offsets: \(error)") }
+            if let error { return restart("cannot fetch its committed offsets: \(error)") }
             restore(new)
         }
         member.enter { core, now in
@@ -252,7 +252,7 @@ final class SwiftCountWorkload {
     ) {
         shell.enter { core, now in
             do throws(ClientError) { try body(&core, now) } catch {
-                world.violation("Swift counter \(number) cannot say what it reads: \(error)")
+                world.violation("Swift counter \(number) cannot assign its partitions: \(error)")
             }
         }
     }
@@ -385,7 +385,7 @@ final class SwiftCountWorkload {
         call {
             $0.beginTransaction(waiter: $1, now: $2)
         } then: { [unowned self] error in
-            if let error { return restart("cannot begin: \(error)") }
+            if let error { return restart("cannot begin a transaction: \(error)") }
             write(records[...], offsets)
         }
     }
@@ -437,11 +437,11 @@ final class SwiftCountWorkload {
     /// Aborts the open transaction and restarts from the group's committed offsets.
     private func abort(_ error: ClientError) {
         world.trace.note(world.scheduler.now, "Swift counter \(number) aborts: \(error)")
-        guard producer.look({ $0.isInTransaction }) else { return restart("begins anew") }
+        guard producer.look({ $0.isInTransaction }) else { return restart("restarts") }
         call {
             $0.endTransaction(commits: false, waiter: $1, now: $2)
         } then: { [unowned self] _ in
-            restart("begins anew")
+            restart("restarts")
         }
     }
 

@@ -62,14 +62,14 @@ final class SwiftGroupWorkload {
         guard world.options.clients.members > 0 else { return nil }
         for (partition, end) in ends.sorted(by: { $0.key < $1.key }) {
             if read[partition] ?? 0 < end {
-                return "Swift readers: \(topic)-\(partition) is read to "
+                return "Swift readers: \(topic)-\(partition) is read up to offset "
                     + "\(read[partition] ?? 0) of \(end); "
                     + (members.map(\.state) + leaving.map { "leaving: \($0.state)" })
                     .joined(separator: ", ")
             }
             if committed[partition] ?? 0 < end {
-                return "Swift readers: of \(topic)-\(partition) \(committed[partition] ?? 0) is "
-                    + "committed, \(end) read"
+                return "Swift readers: \(topic)-\(partition) has committed offset "
+                    + "\(committed[partition] ?? 0), but was read up to \(end)"
             }
         }
         return nil
@@ -105,11 +105,13 @@ final class SwiftGroupWorkload {
         let offset = record.offset.rawValue
         let end = read[key.partition] ?? 0
         if isFirst, offset > end {
-            world.violation("\(key): a Swift reader begins at \(offset), the group has read \(end)")
+            world.violation("\(key): a Swift reader started at offset \(offset), but the group has read only "
+                + "up to \(end)")
         }
         if offset >= end { read[key.partition] = offset + 1 }
         guard let id = RecordID(record.value) else {
-            return world.violation("\(key): a Swift reader gets a value nobody wrote at \(offset)")
+            return world.violation("\(key): a Swift reader received a value at offset \(offset) that was never "
+                + "produced")
         }
         if let fault = world.history.see(id, at: offset, of: key) { world.violation(fault) }
         world.history.countOperation()
@@ -120,7 +122,8 @@ final class SwiftGroupWorkload {
             let offset = committed.offset.rawValue
             if offset > read[id.partition] ?? 0 {
                 world.violation(
-                    "\(id): \(offset) is committed, the group has read \(read[id.partition] ?? 0)")
+                    "\(id): offset \(offset) is committed, but the group has read only up to "
+                        + "\(read[id.partition] ?? 0)")
             }
             world.history.countOperation()
         }
@@ -157,8 +160,8 @@ private final class SwiftMember {
     var state: String {
         shell.look { core in
             let group = core.groupMetadata
-            return "\(number) (\(group?.memberID ?? "")) in \(group?.generation ?? -1) has "
-                + "\(core.assignment)"
+            return "\(number) (\(group?.memberID ?? "")) in generation \(group?.generation ?? -1) "
+                + "owns \(core.assignment)"
         }
     }
 
@@ -260,7 +263,7 @@ private final class SwiftMember {
     private func take(_ record: ConsumerRecord, of id: TopicPartition) {
         let offset = record.offset.rawValue
         if let expected = next[id], offset != expected {
-            world.violation("\(id): Swift reader \(number) gets \(offset) after \(expected - 1)")
+            world.violation("\(id): Swift reader \(number) received offset \(offset) after \(expected - 1)")
         }
         group.take(record, isFirst: next[id] == nil)
         next[id] = offset + 1

@@ -40,7 +40,7 @@ final class SwiftProduceWorkload {
 
     var isDone: Bool { made >= target && open.isEmpty && blocked == nil }
     var state: String {
-        "Swift producer \(number): \(made) of \(target) made, \(open.count) open"
+        "Swift producer \(number): \(made) of \(target) sent, \(open.count) incomplete"
             + (blocked == nil ? "" : ", blocked")
     }
 
@@ -84,7 +84,7 @@ final class SwiftProduceWorkload {
         case .appended: open.insert(place)
         case .full, .topicUnknown: blocked = (record, place)
         case .refused(let error):
-            world.violation("\(place.key): \(place.id) is refused: \(error)")
+            world.violation("\(place.key): the producer rejected record \(place.id): \(error)")
         }
     }
 
@@ -105,7 +105,7 @@ final class SwiftProduceWorkload {
     private func end(_ place: Place, _ result: Result<RecordMetadata, ClientError>) {
         let (id, key) = (place.id, place.key)
         guard open.remove(place) != nil else {
-            return world.violation("\(key): \(id) of a Swift producer ends twice")
+            return world.violation("\(key): record \(id) of a Swift producer completed twice")
         }
         world.history.countOperation()
         do throws(ClientError) {
@@ -116,7 +116,7 @@ final class SwiftProduceWorkload {
                 world.violation(fault)
             }
         } catch {
-            world.violation("\(key): \(id) of a Swift producer fails: \(error)")
+            world.violation("\(key): record \(id) of a Swift producer failed: \(error)")
         }
     }
 }

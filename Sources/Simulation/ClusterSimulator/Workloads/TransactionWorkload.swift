@@ -54,7 +54,8 @@ final class TransactionWorkload {
     private var coordinator: SimulatedClient.Destination { .transaction(transactionalID) }
     var group: String { "group-of-\(number)" }
     var state: String {
-        "txn \(number) (v\(isSecond ? 2 : 1)): \(remaining) to go, id \(producerID) epoch \(epoch)"
+        "txn \(number) (v\(isSecond ? 2 : 1)): \(remaining) remaining, id \(producerID) epoch "
+            + "\(epoch)"
     }
 
     func start() { initialize() }
@@ -62,7 +63,7 @@ final class TransactionWorkload {
     private func again(
         _ why: KafkaError?, _ step: StaticString = #function, _ action: @escaping () -> Void
     ) {
-        tell("tries \(step) again: \(why?.name ?? "no answer")")
+        tell("retries \(step): \(why?.name ?? "no response")")
         client.forgetRoutes()
         world.scheduler.after(world.draw(10...300) * 1_000_000, action)
     }
@@ -96,11 +97,11 @@ final class TransactionWorkload {
             producerID = message.producerID
             epoch = message.producerEpoch
             sequences = [:]
-            tell("has the id \(producerID), epoch \(epoch)")
+            tell("got producer id \(producerID), epoch \(epoch)")
             // The previous instance may still have an EndTxn request in flight, which must have no
             // effect.
             guard old != (producerID, epoch) else {
-                return world.violation("txn \(number) has \(producerID), epoch \(epoch), again")
+                return world.violation("txn \(number) got producer id \(producerID) with epoch \(epoch) twice")
             }
             if old.id >= 0, world.chance(50) { zombie(old) }
             begin()
@@ -267,7 +268,7 @@ final class TransactionWorkload {
         do throws(CompressionError) {
             return try builder.finish()
         } catch {
-            preconditionFailure("an uncompressed batch cannot fail: \(error)")
+            preconditionFailure("cannot build an uncompressed batch: \(error)")
         }
     }
 

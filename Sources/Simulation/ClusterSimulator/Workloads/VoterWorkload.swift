@@ -65,8 +65,9 @@ final class VoterWorkload {
                 continue
             }
             world.violation(
-                "\(key.id) in \(key.directoryID) \(belief.votes ? "votes no more" : "votes") "
-                    + "in epoch \(epoch), against what was acknowledged")
+                "node \(key.id) with directory \(key.directoryID) "
+                    + "\(belief.votes ? "is not a voter" : "is a voter") in epoch \(epoch), "
+                    + "contrary to an acknowledged change")
         }
     }
 
@@ -90,7 +91,7 @@ final class VoterWorkload {
 
     private func add(_ key: MemberKey) {
         world.isChangingVoters = true
-        world.fault("\(key.id) shall vote")
+        world.fault("adding voter \(key.id)")
         let request = AddRaftVoterRequest(
             clusterID: SimulatedWorld.clusterID, timeoutMs: 3000, voterID: key.id.rawValue,
             voterDirectoryID: key.directoryID,
@@ -106,7 +107,7 @@ final class VoterWorkload {
 
     private func remove(_ key: MemberKey) {
         world.isChangingVoters = true
-        world.fault("\(key.id) shall vote no more")
+        world.fault("removing voter \(key.id)")
         let request = RemoveRaftVoterRequest(
             clusterID: SimulatedWorld.clusterID, voterID: key.id.rawValue,
             voterDirectoryID: key.directoryID)
@@ -139,13 +140,13 @@ final class VoterWorkload {
     // MARK: Final checks
 
     var obstacle: String? {
-        if !isSettled { return "not every controller votes" }
+        if !isSettled { return "not every controller is a voter" }
         let sets = world.nodes.compactMap { node in
             node.process.map { (node: node.name, voters: $0.controller.quorumVoters) }
         }
-        guard let first = sets.first else { return "no node is there" }
+        guard let first = sets.first else { return "no node is running" }
         guard let other = sets.first(where: { $0.voters != first.voters }) else { return nil }
-        return "nodes differ in who votes: \(first.node) has \(first.voters), \(other.node) "
-            + "\(other.voters)"
+        return "the voter sets differ: node \(first.node) has \(first.voters), node \(other.node) "
+            + "has \(other.voters)"
     }
 }

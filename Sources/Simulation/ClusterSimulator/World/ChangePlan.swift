@@ -84,7 +84,7 @@ public struct ChangePlan: Sendable {
         add("moves \(moveMs) ms", moveMs > 0)
         add("expires", expires)
         add("compacts transactions", compactsTransactions)
-        add("cuts while syncing", cutsWhileSyncing)
+        add("power cuts while syncing", cutsWhileSyncing)
         add("relays \(relayMs) ms", relayMs > 0)
         add("late proposals \(lateProposalMs) ms", lateProposalMs > 0)
         add("brokers join in \(joinMs) ms", joinMs > 0)

@@ -48,7 +48,7 @@ struct CleaningPlan: Sendable {
 
     /// A one-line description of the plan.
     var summary: String {
-        "; compacted segments \(segmentBytes), round \(roundMs) ms, rest \(restUs) us, "
-            + "recovery points \(checkpointMs) ms, killed \(killMs) ms"
+        "; compacted segments \(segmentBytes), round \(roundMs) ms, pause \(restUs) us, recovery "
+            + "points \(checkpointMs) ms, killed \(killMs) ms"
     }
 }

@@ -57,7 +57,7 @@ struct Faults {
         guard let victim = anyNode(\.isUp) else { return }
         victim.dieWhileCleaning(after: calls) { [self] in
             for node in takesAll ? world.nodes.filter(\.isUp) : [victim] {
-                world.fault("\(node.name) ends while \(victim.name) compacts")
+                world.fault("\(node.name) is killed while \(victim.name) compacts")
                 if hasPower { node.kill() } else { world.crash(node) }
                 restart(node)
             }
@@ -170,12 +170,12 @@ struct Faults {
             }
         }
         let list = ways.map { "\($0.from)>\($0.to)" }.joined(separator: " ")
-        world.fault("nothing passes \(list)")
+        world.fault("network blocks \(list)")
         world.network.block(ways)
         let isShort = world.chance(60)
         after(ms: isShort ? 50...2000 : 2000...15_000) {
             guard !world.isHealed else { return }
-            world.trace.note(world.scheduler.now, "passes again: \(list)")
+            world.trace.note(world.scheduler.now, "network unblocks \(list)")
             world.network.unblock(ways)
         }
     }
@@ -187,7 +187,7 @@ struct Faults {
         }
         let way = SimulatedNetwork.Way(from: one, to: other)
         let delayMs = world.draw(1...800)
-        world.fault("\(one)>\(other) takes \(delayMs) ms more")
+        world.fault("network delays \(one)>\(other) by \(delayMs) ms")
         world.network.clog(way, by: delayMs * 1_000_000)
         after(ms: 100...6000) { world.network.unclog(way) }
     }

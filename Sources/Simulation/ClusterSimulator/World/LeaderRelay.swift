@@ -36,7 +36,7 @@ final class LeaderRelay {
                 key: key, from: partition.leader, to: preferred, epoch: partition.leaderEpoch)
         }
         guard let relay = world.operators.pick(relays) else { return }
-        world.fault("\(relay.key) goes from \(relay.from) to \(relay.to) and back")
+        world.fault("leadership of \(relay.key) moves from \(relay.from) to \(relay.to) and back")
         let isBack = world.operators.chance(50)
         // The delay is long enough for a checkpoint to cover the records that the old leader will
         // truncate.
@@ -83,7 +83,7 @@ final class LeaderRelay {
                 failWhenRewritten(relay, before, until: deadline)
                 return 0
             }
-            world.trace.note(world.scheduler.now, "\(relay.key) of \(relay.from) is written anew")
+            world.trace.note(world.scheduler.now, "\(relay.key) on broker \(relay.from) is rewritten")
             return world.cutSoon(node) { [self] in restart(node) }
         }
     }

@@ -20,7 +20,7 @@ extension SimulatedNode {
             for directory in directories { try disk.createDirectory(directory) }
             try disk.syncDirectory("/")
         } catch {
-            preconditionFailure("a fresh disk takes no directory: \(error)")
+            preconditionFailure("cannot format a log directory on an empty disk: \(error)")
         }
         var ensemble = properties
         ensemble.complete(clusterID: clusterID, nodeID: BrokerID(id), in: disk, using: &random)
@@ -35,7 +35,7 @@ extension SimulatedNode {
                 in: directories[0], fileSystem: disk
             ) { MetadataVersion.latestProduction.version(of: $0) }
         } catch {
-            preconditionFailure("a fresh disk takes no metadata log: \(error)")
+            preconditionFailure("cannot create the metadata log on an empty disk: \(error)")
         }
     }
 
@@ -86,7 +86,7 @@ extension SimulatedNode {
             try disk.createDirectory(directory)
             try disk.syncDirectory("/")
         } catch {
-            preconditionFailure("a directory cannot be emptied: \(error)")
+            preconditionFailure("cannot empty a directory: \(error)")
         }
     }
 }

@@ -502,7 +502,7 @@ final class NodeProcess {
     func leave() {
         guard !isLeaving else { return }
         isLeaving = true
-        world.trace.note(world.scheduler.now, "\(node.name) leaves")
+        world.trace.note(world.scheduler.now, "\(node.name) starts a controlled shutdown")
         onController { $0.leave() }
         awaitDeparture(until: world.scheduler.now + Self.departureMs * 1_000_000)
     }

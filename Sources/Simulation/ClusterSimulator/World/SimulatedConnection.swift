@@ -100,7 +100,7 @@ final class SimulatedConnection {
     func close() {
         guard hasClient else { return }
         hasClient = false
-        put(.close("the other side closed it"), ask)
+        put(.close("closed by the peer"), ask)
     }
 
     // MARK: Server side
@@ -115,7 +115,7 @@ final class SimulatedConnection {
     func closeByServer() {
         guard server != nil else { return }
         server = nil
-        put(.close("the other side closed it"), answer)
+        put(.close("closed by the peer"), answer)
     }
 
     // MARK: Stalling and breaking

@@ -88,7 +88,7 @@ final class SimulatedNode {
             process.begin()
             world.trace.note(world.scheduler.now, "\(name) starts, process \(generation)")
         } catch {
-            world.violation("\(name) does not start: \(error)")
+            world.violation("\(name) failed to start: \(error)")
         }
         hasPower = true
         world.network.release()
@@ -189,7 +189,7 @@ final class SimulatedNode {
 
     func resume() {
         guard let events = halted else { return }
-        world.trace.note(world.scheduler.now, "\(name) goes on")
+        world.trace.note(world.scheduler.now, "\(name) resumes")
         halted = nil
         let generation = self.generation
         for event in events { run(generation, event) }
@@ -203,7 +203,7 @@ final class SimulatedNode {
 
     /// Replaces the machine's file system. No process may be running.
     func replaceDisk(with fresh: MemoryFileSystem) {
-        precondition(process == nil, "a running process has its disk")
+        precondition(process == nil, "a disk cannot be replaced while its node is running")
         disk = fresh
     }
 
@@ -229,7 +229,7 @@ final class SimulatedNode {
             report: { event in
                 let node = node.value
                 node.world.trace.note(
-                    node.world.scheduler.now, "\(node.name) says: \(event.words.text)")
+                    node.world.scheduler.now, "\(node.name) logs: \(event.words.text)")
             })
     }
 

@@ -43,7 +43,7 @@ final class ConsumerWorld {
             }
             node.advance(ms: 10)
         }
-        Issue.record("not reached in \(seconds) s", sourceLocation: sourceLocation)
+        Issue.record("condition not met within \(seconds) s", sourceLocation: sourceLocation)
     }
 
     /// Runs for `seconds` of virtual time.
@@ -130,7 +130,7 @@ final class ConsumerDriver {
             asked.append(key)
             connections[id]?.send(raw: bytes)
         case .close(let id): connections.removeValue(forKey: id)?.disconnect()
-        case .fetchCredentials: Issue.record("a consumer without SASL asks for credentials")
+        case .fetchCredentials: Issue.record("a consumer without SASL requested credentials")
         }
     }
 

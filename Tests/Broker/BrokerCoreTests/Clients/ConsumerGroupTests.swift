@@ -186,7 +186,7 @@ import Testing
         let second = try member(.range, instance: "i1")
         try world.run { !first.errors.isEmpty && second.owned == Self.both }
         guard case .fenced? = first.errors.first else {
-            Issue.record("another error: \(first.errors)")
+            Issue.record("unexpected errors: \(first.errors)")
             return
         }
         #expect(first.owned.isEmpty)
@@ -237,7 +237,7 @@ import Testing
         try careful.core.assign([Self.both[0]], now: careful.now)
         try world.run { !careful.errors.isEmpty }
         guard case .offsetOutOfRange? = careful.errors.first else {
-            Issue.record("another error: \(careful.errors)")
+            Issue.record("unexpected errors: \(careful.errors)")
             return
         }
     }

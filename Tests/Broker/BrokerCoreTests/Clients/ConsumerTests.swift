@@ -165,7 +165,7 @@ import Testing
         try careful.core.seek(Self.first, to: Offset(100))
         try world.run { bold.all.count == 3 && !careful.errors.isEmpty }
         guard case .offsetOutOfRange? = careful.errors.first else {
-            Issue.record("another error: \(careful.errors)")
+            Issue.record("unexpected errors: \(careful.errors)")
             return
         }
         try careful.core.seek(Self.first, to: Offset(2))
@@ -272,7 +272,7 @@ import Testing
         if reset == .none {
             try world.run { !consumer.errors.isEmpty }
             guard case .logTruncated? = consumer.errors.first else {
-                Issue.record("another error: \(consumer.errors)")
+                Issue.record("unexpected errors: \(consumer.errors)")
                 return
             }
         } else {

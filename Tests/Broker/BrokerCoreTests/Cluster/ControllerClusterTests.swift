@@ -36,7 +36,7 @@ import Testing
         let answer = try cluster.ask(1, creation("t", replicas: 2), controller: true)
         #expect(answer.topics.map(\.errorCode) == [0])
         try cluster.run { cluster[2].view.topic(named: "t")?.partitions.count == 3 }
-        #expect(cluster[1].view.topic(named: "t") == nil, "a controller alone holds nothing")
+        #expect(cluster[1].view.topic(named: "t") == nil, "a controller-only node has no replicas")
     }
 
     @Test func topicsAreThereOnceTheyAreCommitted() throws {
@@ -227,12 +227,12 @@ import Testing
         // Voters report their directory ids some time after an election.
         let early = try raise(validateOnly: false)
         #expect(early.errorCode == KafkaError.invalidUpdateVersion.rawValue)
-        #expect(early.errorMessage?.contains("has not told its directory") == true)
+        #expect(early.errorMessage?.contains("has not reported its directory") == true)
         try cluster.run { cluster[active].controller.quorum.upgradeObstacle == nil }
         #expect(try raise(validateOnly: true).errorCode == 0)
         #expect(cluster[active].controller.quorum.kraftVersion == 0)
         #expect(try raise(validateOnly: false).errorCode == 0)
-        #expect(try raise(validateOnly: false).errorCode == 0, "it is there already")
+        #expect(try raise(validateOnly: false).errorCode == 0, "the preferred leader already leads")
         for id in [Int32(1), 2, 3] {
             try cluster.run { cluster[id].view.settings.kraftVersion == 1 }
             let voters = cluster[id].controller.quorum.voters.voters
@@ -331,7 +331,7 @@ import Testing
         let node = try TestNode { $0.snapshotMs = 3000 }
         let client = node.connect()
         func told() -> Int {
-            node.reports.all.count { $0.contains("no metadata snapshot could be written") }
+            node.reports.all.count { $0.contains("cannot write a metadata snapshot") }
         }
         node.fileSystem.fail(.init(suffix: ".checkpoint.tmp", code: 28, isPermanent: true))
         node.advance(ms: 3001)
@@ -339,7 +339,7 @@ import Testing
         #expect(told() == 1)
         node.advance(ms: 50_000)
         try client.createTopic("b")
-        #expect(told() == 1, "a full disk stays full for a while")
+        #expect(told() == 1, "retries back off while the disk is full")
         #expect(node.failure == nil && node.controller.quorum.latestSnapshot == nil)
         node.fileSystem.fail(nil)
         node.advance(ms: 10_001)

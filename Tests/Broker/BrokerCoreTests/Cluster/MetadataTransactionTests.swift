@@ -57,6 +57,6 @@ import Testing
                 PartitionChangeRecord(partitionID: 0, topicID: KafkaUUID(high: 9, low: 9)))
         ])
         #expect(
-            follower.failure?.contains("the metadata log contradicts itself at offset") == true)
+            follower.failure?.contains("the metadata log is inconsistent") == true)
     }
 }

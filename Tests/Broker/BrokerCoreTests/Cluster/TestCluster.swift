@@ -123,7 +123,7 @@ final class TestCluster {
         }
         let told = nodes.sorted { $0.key < $1.key }.map { "\($0.key): \($0.value.reports.all)" }
         Issue.record(
-            "nothing came of it within \(limit) ms: \(told)", sourceLocation: sourceLocation)
+            "condition not met within \(limit) ms: \(told)", sourceLocation: sourceLocation)
         throw Unmet()
     }
 

@@ -36,7 +36,7 @@ import Testing
         #expect(served == API.served(on: .controller).map(\.key))
         #expect(served.contains(.createTopics) && !served.contains(.produce))
         _ = try client.send(MetadataRequest(), version: 12)
-        #expect(client.closeReason?.contains("API key 3 is not served here") == true)
+        #expect(client.closeReason?.contains("API key 3 is not supported") == true)
     }
 
     @Test(arguments: [99, -1, Int16.min, .max])

@@ -47,7 +47,7 @@ import Testing
         #expect(room() == .whenOneEnds)
         #expect(room("B") == .whenOneEnds)
         limits.isProtected = true
-        #expect(room("B") == .now, "clients do not keep brokers out")
+        #expect(room("B") == .now, "client connections do not block brokers")
         limits.isProtected = false
         counts.ended(from: "a", on: "A")
         #expect(room() == .now)
@@ -59,7 +59,7 @@ import Testing
         #expect(room("A") == .whenOneEnds)
         #expect(room("B") == .now)
         limits.isProtected = true
-        #expect(room("A") == .whenOneEnds, "its own limit counts for every listener")
+        #expect(room("A") == .whenOneEnds, "a listener's own limit always applies")
         counts.ended(from: "a", on: "A")
         #expect(room("A") == .now)
     }
@@ -99,7 +99,7 @@ import Testing
         #expect(accepted("10.0.0.9"))
         let third = counts.accepted(from: "10.0.0.9", on: "A", limits, nowNs: 0)
         #expect(third == .tooFast(500_000_000))
-        #expect(room() == .now, "the refused is not counted against the others' rate")
+        #expect(room() == .now, "a rejected connection does not count against the rate")
         #expect(accepted("10.0.0.1"))
         #expect(room() != .now)
         #expect(accepted("10.0.0.9", ms: 500))
@@ -147,7 +147,7 @@ import Testing
             ConnectionLimits(controller, listener: listener, brokerListeners: brokers).isProtected
         }
         #expect(isProtected("CONTROLLER", ["PLAINTEXT"]))
-        #expect(!isProtected("PLAINTEXT", ["PLAINTEXT"]), "clients come by it too")
+        #expect(!isProtected("PLAINTEXT", ["PLAINTEXT"]), "clients use this listener too")
         #expect(isProtected("PLAINTEXT", ["PLAINTEXT", "CLIENTS"]))
         #expect(!isProtected("CLIENTS", ["PLAINTEXT", "CLIENTS"]))
     }

@@ -25,10 +25,10 @@ import Testing
 
     @Test mutating func atTheLimitOneGoesOn() {
         _ = holds(a, Self.limit / 2, now: 0)
-        #expect(holds(b, Self.limit / 2, now: 0) == [], "the first to reach it is favoured")
+        #expect(holds(b, Self.limit / 2, now: 0) == [], "the first connection to reach the limit is favoured")
         #expect(budget.isShort)
         #expect(holds(a, Self.limit / 2 + 1, now: 0) == [.pause(a)])
-        #expect(holds(b, 3 * Self.limit, now: 0) == [], "whatever the size of its frame")
+        #expect(holds(b, 3 * Self.limit, now: 0) == [], "regardless of its frame size")
     }
 
     @Test mutating func smallUsersGoOn() {
@@ -43,7 +43,7 @@ import Testing
         _ = holds(b, 2 * Self.small, now: 0)
         _ = holds(c, 11 * Self.small, now: 0)
         #expect(holds(a, 0, now: 0) == [.resume(c)])
-        #expect(holds(c, 0, now: 0) == [.resume(b)], "below the limit all go on")
+        #expect(holds(c, 0, now: 0) == [.resume(b)], "all connections resume below the limit")
         #expect(budget.total == 2 * Self.small)
     }
 
@@ -55,7 +55,7 @@ import Testing
         #expect(check(now: patience + 10) == [])
         #expect(check(now: patience + 11) == [.close(a)])
         #expect(holds(a, 0, now: patience + 12) == [.resume(b)])
-        #expect(check(now: patience + 13) == [], "the next has its own time")
+        #expect(check(now: patience + 13) == [], "the next connection gets its own timeout")
     }
 
     @Test mutating func aPausedConnectionMayLeave() {

@@ -65,7 +65,7 @@ import Testing
         let longest = String(repeating: "g", count: Int(Int16.max))
         let version = APIKey.consumerGroupDescribe.validVersions.upperBound
         try client.send(ConsumerGroupDescribeRequest(groupIDs: [longest]), version: version)
-        #expect(client.closeReason?.contains("cannot encode ConsumerGroupDescribe") == true)
+        #expect(client.closeReason?.contains("cannot encode the ConsumerGroupDescribe") == true)
         #expect(try node.connect().call(ListGroupsRequest()).errorCode == 0)
     }
 

@@ -27,14 +27,14 @@ import Testing
         let batch = try TestRecords.batch([(key: "\u{0}c...", value: "?")])
         var log = CellLog(cell.partition, durability: .flushed, now: node.clock.now.wallMs)
         guard case .success = log.append(batch, transactionVersion: 0) else {
-            Issue.record("the log takes a coordinator's records")
+            Issue.record("the log accepts coordinator records")
             return
         }
         let told = load(cell)
         #expect(told.isLoaded && told.reports.count == 1)
-        #expect(told.reports.first?.contains("1 records were passed over, the first at") == true)
+        #expect(told.reports.first?.contains("skipped 1 unreadable records while loading") == true)
         let next = try node.restarted()
-        #expect(next.reports.all.contains { $0.contains("1 records were passed over") })
+        #expect(next.reports.all.contains { $0.contains("skipped 1 unreadable records") })
         #expect(try next.connect().committed(group: "g-1") == 3)
     }
 
@@ -45,7 +45,7 @@ import Testing
         node.fileSystem.fail(.init(operation: "read", suffix: ".log", isPermanent: true))
         let told = load(cell)
         #expect(!told.isLoaded)
-        #expect(told.reports.first?.contains("cannot be loaded") == true)
+        #expect(told.reports.first?.contains("cannot load coordinator state") == true)
         node.fileSystem.fail(nil)
         #expect(load(cell) == (true, []))
     }

@@ -60,7 +60,7 @@ import Testing
     @Test func nodesActForTheCluster() {
         for api in API.served(on: .controller) where !api.isServed(on: .broker) {
             guard case .cluster(let operations) = api.access else {
-                Issue.record("\(api.key.name) needs nothing of the cluster")
+                Issue.record("\(api.key.name) requires no cluster permission")
                 continue
             }
             #expect(operations == [.clusterAction], "\(api.key.name)")

@@ -120,7 +120,7 @@ import Testing
         }
         #expect(try move(0, to: here) == KafkaError.none)
         #expect(try move(0, to: there) == KafkaError.none)
-        #expect(try move(0, to: here) == KafkaError.none, "it stays")
+        #expect(try move(0, to: here) == KafkaError.none, "the replica does not move")
         #expect(try move(0, to: "/c") == .logDirNotFound)
         #expect(try move(7, to: here) == .replicaNotAvailable)
         node.controller.fail(directory: "/b", reason: "test")

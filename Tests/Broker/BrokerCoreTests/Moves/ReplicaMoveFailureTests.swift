@@ -30,14 +30,14 @@ import Testing
         #expect(try ReplicaMoveTests.alter(node, to: "/b") == KafkaError.none)
         node.fileSystem.fail(.init(prefix: "/b/words", code: 28, isPermanent: true))
         ReplicaMoveTests.run(node, mover)
-        #expect(node.reports.all.contains { $0.contains("words-0 stays in /a") })
+        #expect(node.reports.all.contains { $0.contains("cannot move words-0 from /a") })
         try expectServed()
     }
 
     @Test func aCancelledCopyThatCannotBeSetAsideTakesItsDirectoryOffline() throws {
         #expect(try ReplicaMoveTests.alter(node, to: "/b") == KafkaError.none)
         node.fileSystem.fail(.init(prefix: "/b/words", isPermanent: true))
-        #expect(try ReplicaMoveTests.alter(node, to: "/a") == KafkaError.none, "it stays there")
+        #expect(try ReplicaMoveTests.alter(node, to: "/a") == KafkaError.none, "the replica does not move")
         try expectServed()
     }
 

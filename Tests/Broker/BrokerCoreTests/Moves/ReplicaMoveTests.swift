@@ -82,7 +82,7 @@ import Testing
         let target = try Self.other(node)
         let source = try Self.cell(node).logDirectory
         #expect(try Self.alter(node, to: target) == KafkaError.none)
-        #expect(try Self.alter(node, to: target) == KafkaError.none, "asking twice changes nothing")
+        #expect(try Self.alter(node, to: target) == KafkaError.none, "a repeated request changes nothing")
         let during = try node.connect().call(DescribeLogDirsRequest(topics: nil)).results
         let future = try #require(during.first { $0.logDir == target }?.topics.first?.partitions)
         #expect(future.map(\.isFutureKey) == [true] && future.map(\.offsetLag) == [6])
@@ -104,7 +104,7 @@ import Testing
         #expect(try Self.names(node.fileSystem) == ["\(target)/words-0"])
 
         let client = node.connect()
-        #expect(try Self.write(5, client) == (KafkaError.none, 5), "a retry is known")
+        #expect(try Self.write(5, client) == (KafkaError.none, 5), "a retry is detected as a duplicate")
         #expect(try Self.write(6, client) == (KafkaError.none, 6))
         let next = try node.restarted()
         #expect(try Self.cell(next).logDirectory == target)
@@ -152,7 +152,7 @@ import Testing
         #expect(try Self.alter(node, to: target, topic: long) == .invalidTopicException)
         node.fileSystem.fail(.init(prefix: target + "/", isPermanent: true))
         #expect(try Self.alter(node, to: target) == .kafkaStorageError)
-        #expect(try Self.alter(node, to: target) == .kafkaStorageError, "it is offline now")
+        #expect(try Self.alter(node, to: target) == .kafkaStorageError, "the directory is offline")
     }
 
     @Test func aReplicaToComeIsMadeWhereItWasAskedFor() throws {
@@ -294,7 +294,7 @@ import Testing
     func aCrashAtAnyCallIsRecoveredFrom(_ durability: Durability) throws {
         var count = 0
         while try crash(at: count, durability) { count += 1 }
-        #expect(count > 30, "a move makes calls")
+        #expect(count > 30, "a move makes file system calls")
     }
 
     private func crash(at count: Int, _ durability: Durability) throws -> Bool {

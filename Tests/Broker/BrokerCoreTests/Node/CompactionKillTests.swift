@@ -68,7 +68,7 @@ import Testing
             #expect(before == after, "after \(tried * 5) calls")
             tried += 1
         }
-        #expect(tried > 10, "a round has more calls than that")
+        #expect(tried > 10, "a compaction round makes more calls")
     }
 
     /// Reproduces the released bug, which truncated data that the checkpoints did not yet cover.

@@ -187,7 +187,7 @@ import Testing
                     resourceType: 4, resourceName: "1", name: "listeners", value: "PLAINTEXT://:1"))
         ])
         node.controller.settle()
-        #expect(node.reports.all.contains { $0.contains("not in force on this node: listeners.") })
+        #expect(node.reports.all.contains { $0.contains("does not apply these dynamic broker configs: listeners.") })
     }
 
     // MARK: Cleaners

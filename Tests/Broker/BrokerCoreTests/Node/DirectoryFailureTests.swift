@@ -65,7 +65,7 @@ import Testing
             #expect(read.map(\.text) == ["p\(partition)", "more"])
         }
         #expect(node.failure == nil)
-        #expect(node.reports.all.contains { $0.contains("/b is taken offline") })
+        #expect(node.reports.all.contains { $0.contains("/b failed and was taken offline") })
     }
 
     @Test func clientsLearnThatTheLeadersAreGone() throws {
@@ -112,7 +112,7 @@ import Testing
         for partition in Int32(0)..<4 {
             try client.produce(["x"], to: "later", partition: partition)
         }
-        #expect(node.reports.all.contains { $0.contains("/b is taken offline") })
+        #expect(node.reports.all.contains { $0.contains("/b failed and was taken offline") })
     }
 
     @Test func whatWaitsForTheSyncIsToldOfItsFailure() throws {
@@ -183,7 +183,7 @@ import Testing
             ])
         let answer = try client.call(request).topics[0].partitions[0]
         #expect(answer.errorCode == KafkaError.kafkaStorageError.rawValue)
-        #expect(node.reports.all.contains { $0.contains("/b is taken offline") })
+        #expect(node.reports.all.contains { $0.contains("/b failed and was taken offline") })
     }
 
     /// A topic deleted while its disk is offline leaves files behind. A new topic of the same name
@@ -228,7 +228,7 @@ import Testing
         let lost = partitions(on: "/b", of: node)
         breakDisk(node, operation: "syncDirectory")
         try deleteWords(node.connect())
-        #expect(node.reports.all.contains { $0.contains("/b is taken offline") })
+        #expect(node.reports.all.contains { $0.contains("/b failed and was taken offline") })
         #expect(
             node.view.directories.statuses().map(\.error) == [.none, .kafkaStorageError])
         #expect(node.failure == nil)
@@ -247,7 +247,7 @@ import Testing
             .init(suffix: "recovery-point-offset-checkpoint.tmp", prefix: "/b", isPermanent: true))
         try deleteWords(client)
         try client.createTopic("words", partitions: 4)
-        #expect(node.reports.all.contains { $0.contains("/b is taken offline") })
+        #expect(node.reports.all.contains { $0.contains("/b failed and was taken offline") })
         for partition in Int32(0)..<4 {
             try client.produce(["new"], to: "words", partition: partition)
         }
@@ -266,7 +266,7 @@ import Testing
             CreateTopicsRequest(
                 topics: [.init(name: "later", numPartitions: 1, replicationFactor: 1)]))
         #expect(response.topics[0].errorCode == KafkaError.kafkaStorageError.rawValue)
-        #expect(node.failure?.contains("metadata log, /a, failed") == true)
+        #expect(node.failure?.contains("metadata log directory /a failed") == true)
         node.stop()
     }
 
@@ -343,7 +343,7 @@ import Testing
         let found = try client.call(request, version: 7).topics[0].partitions[0]
         #expect(found.errorCode == KafkaError.kafkaStorageError.rawValue)
         #expect(try fetchError(client, partition: lost) == .kafkaStorageError)
-        #expect(node.reports.all.contains { $0.contains("/b is taken offline") })
+        #expect(node.reports.all.contains { $0.contains("/b failed and was taken offline") })
         #expect(try client.fetch("words", partition: partitions(on: "/a", of: node)[0]).count == 1)
     }
 
@@ -363,7 +363,7 @@ import Testing
         node.maintain { $0.applyRetention(now: node.clock.now.wallMs) }
         let statuses = node.view.directories.statuses()
         #expect(statuses.map(\.error) == [.none, .kafkaStorageError])
-        #expect(node.reports.all.contains { $0.contains("retention of words") })
+        #expect(node.reports.all.contains { $0.contains("retention to words") })
         #expect(
             try fetchError(client, partition: partitions(on: "/a", of: node)[0])
                 == .offsetOutOfRange)

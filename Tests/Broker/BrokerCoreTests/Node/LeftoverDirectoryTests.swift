@@ -61,7 +61,7 @@ import Testing
         node.stop()
         try node.fileSystem.rename("/b/words-0", to: "/b/\(future("words"))")
         let next = try start(node.fileSystem, after: node)
-        #expect(next.reports.all.contains { $0.contains("is all that is left of words-0") })
+        #expect(next.reports.all.contains { $0.contains("only remaining copy of words-0") })
         #expect(try ReplicaMoveTests.names(next.fileSystem) == ["/b/words-0"])
         #expect(try ReplicaMoveTests.texts(next) == texts)
     }

@@ -83,7 +83,7 @@ import Testing
         #expect(try #require(sizes(node)["/a"]) < 1_300_000)
         #expect(sizes(node)["/b"] == before["/b"])
         #expect(
-            node.reports.all.count { $0.contains("the log is not compacted any more") } == 1)
+            node.reports.all.count { $0.contains("the log is marked uncleanable") } == 1)
         #expect(node.view.directories.statuses().map(\.error) == [.none, .none])
     }
 }

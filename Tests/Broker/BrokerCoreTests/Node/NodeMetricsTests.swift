@@ -22,7 +22,7 @@ import Testing
         for line in text.split(separator: "\n") where !line.hasPrefix("#") {
             guard let space = line.lastIndex(of: " ") else { continue }
             let name = String(line[..<space])
-            #expect(samples[name] == nil, "\(name) is there twice")
+            #expect(samples[name] == nil, "duplicate metric \(name)")
             samples[name] = Double(line[space...].dropFirst())
         }
         return samples

@@ -76,7 +76,7 @@ import Testing
             try .answer(notActive, version: 0),
         ] as [PeerOutcome] {
             node.answerPeer(try takeOne(), outcome)
-            #expect(node.takePeerRequests().isEmpty, "there is a pause first")
+            #expect(node.takePeerRequests().isEmpty, "the retry backs off first")
             node.advance(ms: 50)
         }
         _ = try takeOne()

@@ -117,7 +117,7 @@ import Testing
             Issue.record("got \(String(describing: peer.failures[1]))")
             return
         }
-        #expect(reason.contains("a malformed header"))
+        #expect(reason.contains("malformed response header"))
     }
 
     @Test func moreThanMayBeInFlightWaitForAnswers() throws {
@@ -180,7 +180,7 @@ import Testing
             let before = peer.nowNs
             let attempts = peer.connects
             peer.submit(UInt64(id))
-            #expect(peer.connects == attempts, "no attempt while it rests")
+            #expect(peer.connects == attempts, "no attempt during the backoff")
             peer.advanceToDeadline()
             #expect(peer.connects == attempts + 1)
             rests.append((peer.nowNs - before) / 1_000_000)
@@ -209,7 +209,7 @@ import Testing
         #expect(peer.connections.nextDeadline == nil)
         let attempts = peer.connects
         peer.submit(1)
-        #expect(peer.connects == attempts + 1, "there is no reason to rest")
+        #expect(peer.connects == attempts + 1, "no backoff is needed")
     }
 
     @Test func aLateAnswerEndsTheConnection() throws {
@@ -221,7 +221,7 @@ import Testing
         peer.advance(ms: 1)
         #expect(peer.failures[1] == .timedOut)
         guard case .closed = peer.failures[2] else {
-            Issue.record("the request behind a stuck one has no answer to expect")
+            Issue.record("a request behind a stuck one fails too")
             return
         }
         #expect(peer.closes == 1)

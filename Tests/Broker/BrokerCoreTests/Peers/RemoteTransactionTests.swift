@@ -109,7 +109,7 @@ extension PeerOutcome {
             .failed(.timedOut), try .answer(WriteTxnMarkersResponse(), version: 2),
         ] {
             node.answerPeer(sent[0], outcome)
-            #expect(node.takePeerRequests().isEmpty, "there is a pause first")
+            #expect(node.takePeerRequests().isEmpty, "the retry backs off first")
             node.advance(ms: 100)
             sent = node.takePeerRequests()
             try #require(sent.count == 1)
@@ -160,7 +160,7 @@ extension PeerOutcome {
         for one in sent { node.answerPeer(one, .failed(.closed("gone"))) }
         #expect(node.takePeerRequests().isEmpty)
         node.advance(ms: 100)
-        #expect(node.takePeerRequests().isEmpty, "the partition is led here")
+        #expect(node.takePeerRequests().isEmpty, "this broker leads the partition")
         for number in 0..<count {
             #expect(try client.state(of: "tx-\(number)").transactionState == "CompleteCommit")
         }

@@ -16,7 +16,7 @@ import Testing
         for _ in 0..<2 { try client.produce([large], to: "words") }
         let cell = try #require(node.view.topic(named: "words")?[0])
         node.maintain { $0.flushClosedSegments() }
-        #expect(cell.locked { $0.log.flushedOffset } == .zero, "nothing has been rolled")
+        #expect(cell.locked { $0.log.flushedOffset } == .zero, "no segment has rolled yet")
         for _ in 0..<3 { try client.produce([large], to: "words") }
         let base = cell.locked { $0.log.activeSegmentBaseOffset }
         #expect(base > .zero && cell.locked { $0.log.flushedOffset } < base)

@@ -66,7 +66,7 @@ import Testing
 
     @Test mutating func consumersWaitAsLongAsTheLastRoundTookAtMost() {
         want(0, .awaited, 10)
-        #expect(due(10) == [0], "the first one waits for nothing")
+        #expect(due(10) == [0], "the first flush does not wait")
         schedule.finished(began: 10 * Self.ms, now: 12 * Self.ms)
         want(0, .awaited, 12)
         #expect(schedule.nextDue == 14 * Self.ms)
@@ -75,7 +75,7 @@ import Testing
         schedule.finished(began: 20 * Self.ms, now: 90 * Self.ms)
         want(0, .awaited, 90)
         #expect(due(94) == [])
-        #expect(due(95) == [0], "a slow disk holds them back for 5 ms at most")
+        #expect(due(95) == [0], "a slow disk delays consumers by at most 5 ms")
     }
 
     @Test mutating func urgencyOnlyGrows() {
@@ -84,7 +84,7 @@ import Testing
         want(0, .required, 2)
         want(0, .paced, 3)
         #expect(due(3) == [0])
-        #expect(due(1000) == [], "what was asked for before was served with it")
+        #expect(due(1000) == [], "the flush covers earlier requests")
         want(0, .paced, 1000)
         #expect(due(1049) == [])
         #expect(due(1050) == [0])

@@ -248,7 +248,7 @@ final class ReplicaCluster {
         while try !condition() {
             guard nowMs < end, try step() else {
                 Issue.record(
-                    "does not come true: \(state)", sourceLocation: sourceLocation)
+                    "condition not met: \(state)", sourceLocation: sourceLocation)
                 throw Stuck()
             }
         }

@@ -88,7 +88,7 @@ final class TestClient {
         let correlation = try send(request, version: version)
         return try #require(
             try receive(Request.Response.self, version: version, correlation: correlation),
-            "no answer to \(Request.apiKey.name): \(closeReason ?? "still waiting")",
+            "no response to \(Request.apiKey.name): \(closeReason ?? "still waiting")",
             sourceLocation: sourceLocation)
     }
 

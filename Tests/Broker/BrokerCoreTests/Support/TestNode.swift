@@ -410,7 +410,7 @@ final class TestNode {
                 do throws(FileError) {
                     bytes += try response.slices[index].bytes()
                 } catch {
-                    preconditionFailure("a slice of an answer cannot be read: \(error)")
+                    preconditionFailure("cannot read a response's file slice: \(error)")
                 }
             }
             bytes += fields[position...]

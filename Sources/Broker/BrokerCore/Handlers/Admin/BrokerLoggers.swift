@@ -62,7 +62,7 @@ struct BrokerLoggers {
             guard let component = EventComponent(rawValue: config.name) else {
                 let known = EventComponent.allCases.map(\.rawValue).joined(separator: ", ")
                 return (
-                    .invalidConfig, "There is no logger \(config.name); there are: \(known)"
+                    .invalidConfig, "Logger \(config.name) does not exist; valid loggers are: \(known)"
                 )
             }
             switch config.configOperation {
@@ -71,14 +71,14 @@ struct BrokerLoggers {
                     let known = EventLevel.allCases.map(\.rawValue).joined(separator: ", ")
                     return (
                         .invalidConfig,
-                        "The level of \(config.name) cannot be \(config.value ?? "null"); "
-                            + "there are: \(known)"
+                        "Invalid log level \(config.value ?? "null") for logger \(config.name); "
+                            + "valid levels are: \(known)"
                     )
                 }
                 levels.set(component, to: level)
             case 1: levels.set(component, to: nil)
             default:
-                return (.invalidRequest, "Log levels are set or deleted, not appended to")
+                return (.invalidRequest, "Log levels support only the SET and DELETE operations")
             }
         }
         if !onlyChecks { view.logLevels.value = levels }
@@ -89,7 +89,7 @@ struct BrokerLoggers {
     private func levelFault(_ name: String) -> String? {
         name == "\(view.settings.nodeID.rawValue)"
             ? nil
-            : "Log levels are those of one node: \(name) was asked for at node "
+            : "Log levels are per node: the request for node \(name) was sent to node "
                 + "\(view.settings.nodeID.rawValue)"
     }
 }

@@ -37,7 +37,7 @@ extension NodeController {
         publish()
         if directory == options.metadataDirectory { return metadataFailed(reason) }
         if directories.online.isEmpty {
-            return end("all log directories have failed, \(directory) last: \(reason)")
+            return end("all log directories have failed; the last one was \(directory): \(reason)")
         }
         if let id { duties.noteLoss(of: id) }
     }
@@ -47,7 +47,7 @@ extension NodeController {
         sometimes(.metadataDirectoryFails)
         _ = directories.fail(options.metadataDirectory, reason: reason)
         effects.wakes += table.fail(directory: options.metadataDirectory, reason: reason)
-        end("the directory of the metadata log, \(options.metadataDirectory), failed: \(reason)")
+        end("the metadata log directory \(options.metadataDirectory) failed: \(reason)")
     }
 
     /// Marks the node as failed and fails all requests that are waiting for the controller.

@@ -77,7 +77,7 @@ extension NodeController {
         case .opened(let plan, let opened?): adopt(opened, plan)
         case .opened(let plan, nil):
             setAsideStray(
-                plan.load, in: plan.directory, "belongs to a topic of that name that was deleted")
+                plan.load, in: plan.directory, "belongs to a deleted topic with the same name")
         case .created(let plan, let log): adopt(log, plan)
         case .discarded(let plan):
             pendingDeletions.add(

@@ -28,7 +28,7 @@ extension NodeController {
                 if let planned = planOpen(load, in: plan.directory, &configs) {
                     opens.append(planned)
                 } else {
-                    setAsideStray(load, in: plan.directory, "belongs to no topic of this cluster")
+                    setAsideStray(load, in: plan.directory, "does not belong to any topic in this cluster")
                 }
             }
         }
@@ -82,7 +82,7 @@ extension NodeController {
             let isNamed = directories.all.first { $0.path == open.directory }?.id == named
             chosen[name] = isNamed ? open : other
             let double = isNamed ? other : open
-            setAsideStray(double.load, in: double.directory, "lies in another directory too")
+            setAsideStray(double.load, in: double.directory, "also exists in another log directory")
         }
         opens.removeAll { chosen[$0.load.name.topicPartition]?.directory != $0.directory }
     }

@@ -13,7 +13,7 @@ public struct CleanerShare: Sendable, Equatable {
 
     /// - Precondition: `index` is in `0..<count`.
     public init(index: Int, of count: Int) {
-        precondition((0..<count).contains(index), "a cleaner is one of all")
+        precondition((0..<count).contains(index), "the cleaner's index must be less than the number of cleaners")
         self.index = index
         self.count = count
     }

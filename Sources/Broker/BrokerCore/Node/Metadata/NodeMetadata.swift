@@ -65,7 +65,8 @@ extension NodeController {
                 for record in batch.records { try run.image.replay(record, noting: &run.delta) }
             } catch {
                 return end(
-                    "the metadata log contradicts itself at offset \(batch.baseOffset): \(error)")
+                    "the metadata log is inconsistent: cannot apply the batch at offset "
+                        + "\(batch.baseOffset): \(error)")
             }
         }
         guard let last = batches.last else { return }
@@ -114,7 +115,7 @@ extension NodeController {
         do throws(ReplayError) {
             try image.replay(contents.records)
         } catch {
-            return self.end("the metadata snapshot at offset \(end) contradicts itself: \(error)")
+            return self.end("the metadata snapshot at offset \(end) is inconsistent: \(error)")
         }
         openTransaction = nil
         let delta = MetadataDelta(from: controller.image, to: image)

@@ -42,7 +42,8 @@ extension NodeController {
                 request, context,
                 for: .own { message in
                     guard let response = message as? Request.Response else {
-                        preconditionFailure("\(Request.apiKey.name) was answered by another API")
+                        preconditionFailure("received a response of a different API for a \(Request.apiKey.name) "
+                            + "request")
                     }
                     then(.success(response))
                 })
