@@ -17,7 +17,7 @@ MODULES = "org.apache.kafka.common.security"
 PLAIN = f'{MODULES}.plain.PlainLoginModule required user_alice="p,a=ss \\"w\\"" user_bob="pobble";'
 PASSWORD = 'p,a=ss "w"'
 MECHANISMS = ["PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512"]
-ENDED = "from a client that has not logged in"
+ENDED = "request before SASL authentication completed"
 
 
 @pytest.fixture(scope="module")
@@ -114,7 +114,7 @@ def test_strangers_stay_out(new_node, authority, mechanism, user, password):
     wait_for(lambda: (producer.poll(0.1), errors)[1], "an error")
     assert errors[0].code() == confluent_kafka.KafkaError._AUTHENTICATION
     assert "wrong user name or password" in errors[0].str()
-    assert f"login from 127.0.0.1 refused: wrong user name or password of \"{user}\"" in node.tail()
+    assert f"authentication of 127.0.0.1 failed: wrong user name or password of \"{user}\"" in node.tail()
     text = node.output.read_text()
     assert not any(word in text for word in ("right-word", "wrong-word", "pobble"))
 
@@ -143,7 +143,7 @@ def test_nothing_is_served_before_the_login(new_node):
         with wire.connect(port) as connection:
             connection.sendall(frame)
             assert connection.recv(100) == b""
-    assert "Metadata from a client that has not logged in" in node.tail()
+    assert "Metadata request before SASL authentication completed" in node.tail()
     # Where nobody logs in, nobody can.
     with wire.connect(node.port) as connection:
         connection.sendall(wire.request(17, 1, 1, struct.pack(">h5s", 5, b"PLAIN")))

@@ -134,7 +134,7 @@ def test_certificates_are_renewed(new_node, authority, tmp_path):
     wait_for(lambda: shown_certificate(bootstrap) != first, "another certificate")
     second = shown_certificate(bootstrap)
     (tmp_path / "own/node.store.pem").write_text("nothing")
-    wait_for(lambda: "keeps its keys and certificates" in node.tail(), "a line in the log")
+    wait_for(lambda: "cannot reload the TLS files" in node.tail(), "a line in the log")
     assert shown_certificate(bootstrap) == second
 
 

@@ -120,7 +120,7 @@ def test_rotated_stores_override_the_file_after_a_restart(new_server, old, new, 
     described = configs(node.bootstrap, 1, "--describe").stdout
     assert f"{TRUSTSTORE}={new.path('ca.pem')}" in described
     assert f"{password}=null" in described and "sesame" not in described + node.output.read_text()
-    assert "not in force" not in node.output.read_text()
+    assert "does not apply these dynamic" not in node.output.read_text()
     assert configs(node.bootstrap, 1, "--alter", "--delete-config", TRUSTSTORE).returncode == 0
     wait_for(lambda: connect(port, old), "the file's trust store")
 

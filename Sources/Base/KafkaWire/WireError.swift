@@ -22,6 +22,22 @@ public enum WireError: Error, Equatable, Sendable {
     case badValue(String)
 }
 
+extension WireError: CustomStringConvertible {
+    public var description: String {
+        switch self {
+        case .truncated(let needed, let remaining):
+            "the data is truncated: a field needs \(needed) bytes, but \(remaining) remain"
+        case .badLength(let length): "invalid length or count \(length)"
+        case .badVarint: "a varint is too long"
+        case .badUTF8: "a string is not valid UTF-8"
+        case .badTaggedFields: "tagged fields are out of order or too many"
+        case .unsupportedVersion(let version): "version \(version) is not supported"
+        case .trailingBytes(let count): "\(count) unexpected bytes follow the last field"
+        case .badValue(let reason): reason
+        }
+    }
+}
+
 /// The decoder's limits. Each is checked before allocating.
 public enum WireLimits {
     /// Maximum number of tagged fields in one struct. KIP-482 sets no limit; CVE-2026-111115 shows

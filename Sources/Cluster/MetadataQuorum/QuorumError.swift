@@ -18,3 +18,18 @@ public enum QuorumError: Error, Sendable {
     /// The leader epoch has reached its maximum value, so no further election is possible.
     case lastEpoch
 }
+
+extension QuorumError: CustomStringConvertible {
+    public var description: String {
+        switch self {
+        case .io(let error): error.description
+        case .log(let error): error.description
+        case .append(let error): error.description
+        case .corrupt(let path, let reason): "\(path) is corrupt: \(reason)"
+        case .encode(let error): "cannot encode a metadata record: \(error)"
+        case .batch(let error): "cannot build a metadata batch: \(error)"
+        case .notLeader: "this node is not the leader of the metadata quorum"
+        case .lastEpoch: "the quorum's leader epoch has reached its maximum value"
+        }
+    }
+}

@@ -11,3 +11,15 @@ public enum LogError: Error, Sendable, Equatable {
     /// An earlier write or sync failed. The log rejects writes until it is reopened.
     case failed(FileError)
 }
+
+extension LogError: CustomStringConvertible {
+    public var description: String {
+        switch self {
+        case .offsetOutOfRange(let requested, let start, let end):
+            "offset \(requested) is out of range; the log spans \(start) to \(end)"
+        case .io(let error): error.description
+        case .corrupt(let reason): "the log is corrupt: \(reason)"
+        case .failed(let error): "the log is unusable after an earlier I/O error: \(error)"
+        }
+    }
+}

@@ -45,6 +45,17 @@ public enum AppendError: Error, Sendable, Equatable {
     case io(FileError)
 }
 
+extension AppendError: CustomStringConvertible {
+    public var description: String {
+        switch self {
+        case .kafka(let error, let message): "\(error.name): \(message)"
+        case .invalidRecords(let error, let records):
+            "\(error.name): \(records.count) records in the batch failed validation"
+        case .io(let error): error.description
+        }
+    }
+}
+
 extension LogError {
     /// The error code to return to the client.
     public var kafkaError: KafkaError {

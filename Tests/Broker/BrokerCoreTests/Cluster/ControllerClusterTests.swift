@@ -227,12 +227,12 @@ import Testing
         // Voters report their directory ids some time after an election.
         let early = try raise(validateOnly: false)
         #expect(early.errorCode == KafkaError.invalidUpdateVersion.rawValue)
-        #expect(early.errorMessage?.contains("has not reported its directory") == true)
+        #expect(early.errorMessage?.contains("has not told its directory") == true)
         try cluster.run { cluster[active].controller.quorum.upgradeObstacle == nil }
         #expect(try raise(validateOnly: true).errorCode == 0)
         #expect(cluster[active].controller.quorum.kraftVersion == 0)
         #expect(try raise(validateOnly: false).errorCode == 0)
-        #expect(try raise(validateOnly: false).errorCode == 0, "the preferred leader already leads")
+        #expect(try raise(validateOnly: false).errorCode == 0, "kraft.version is already raised")
         for id in [Int32(1), 2, 3] {
             try cluster.run { cluster[id].view.settings.kraftVersion == 1 }
             let voters = cluster[id].controller.quorum.voters.voters
