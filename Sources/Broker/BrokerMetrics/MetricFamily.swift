@@ -62,7 +62,8 @@ public struct MetricFamily: Sendable {
         _ name: MetricName, _ kind: MetricKind, _ help: String, _ labels: LabelTable,
         _ values: [Int]
     ) {
-        precondition(values.count == labels.count, "a metric family needs one value for each row of labels")
+        precondition(
+            values.count == labels.count, "a metric family needs one value for each row of labels")
         self.init(name, kind, help, labels, .whole(values))
     }
 
@@ -71,7 +72,8 @@ public struct MetricFamily: Sendable {
         _ name: MetricName, _ kind: MetricKind, _ help: String, _ labels: LabelTable,
         _ values: [Double]
     ) {
-        precondition(values.count == labels.count, "a metric family needs one value for each row of labels")
+        precondition(
+            values.count == labels.count, "a metric family needs one value for each row of labels")
         self.init(name, kind, help, labels, .real(values))
     }
 
@@ -79,7 +81,9 @@ public struct MetricFamily: Sendable {
     public init(
         _ name: MetricName, _ help: String, _ labels: LabelTable, _ summaries: [Summary]
     ) {
-        precondition(summaries.count == labels.count, "a metric family needs one summary for each row of labels")
+        precondition(
+            summaries.count == labels.count,
+            "a metric family needs one summary for each row of labels")
         self.init(name, .summary, help, labels, .summaries(summaries))
     }
 }

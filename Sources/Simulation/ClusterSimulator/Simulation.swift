@@ -81,8 +81,9 @@ public struct Simulation {
             while world.scheduler.runNext(upTo: look) {}
         }
         if !scenario.isSettled {
-            world.violation("the workloads have not finished \(settleSeconds) s after the faults healed: "
-                + "\(scenario.state)")
+            world.violation(
+                "the workloads have not finished \(settleSeconds) s after the faults healed: "
+                    + "\(scenario.state)")
         } else if let obstacle = world.checker.obstacle {
             world.violation("the cluster has not recovered after \(settleSeconds) s: \(obstacle)")
         } else {

@@ -20,7 +20,8 @@ private func fuzzFrames(_ bytes: RawSpan) {
         return found
     }
     let whole = encoded(pieces(max(1, bytes.count), bytes))
-    require(whole == encoded(pieces(3, bytes)), "the decoded frames depend on how the input was split")
+    require(
+        whole == encoded(pieces(3, bytes)), "the decoded frames depend on how the input was split")
     for frame in whole where frame.count <= AMQPParser.frameLimit {
         require(encoded(pieces(frame.count, frame)) == [frame], "a frame changed in a round trip")
     }

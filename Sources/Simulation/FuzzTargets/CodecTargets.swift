@@ -13,7 +13,9 @@ private func fuzzDecompress(_ bytes: RawSpan, _ type: CompressionType) {
     let stored = bytes.extracting(2..<bytes.byteCount)
     do throws(CompressionError) {
         let output = try Compression.decompress(stored, from: type, limit: limit)
-        require(output.count <= limit, "decompression produced \(output.count) bytes, above the limit of \(limit)")
+        require(
+            output.count <= limit,
+            "decompression produced \(output.count) bytes, above the limit of \(limit)")
         output.withSpan { expectRoundTrip($0, type, level: nil) }
     } catch {
         if case .failed(let reason) = error { require(false, reason) }
@@ -46,6 +48,8 @@ private func expectRoundTrip(_ bytes: RawSpan, _ type: CompressionType, level: I
         require(again == original, "\(type.name) changed the data in a round trip")
         guard count > 0 else { return }
         let cut = try? Compression.decompress(packed, from: type, limit: count - 1)
-        require(cut == nil, "\(type.name) decompressed \(count) bytes although the limit was one byte less")
+        require(
+            cut == nil,
+            "\(type.name) decompressed \(count) bytes although the limit was one byte less")
     }
 }

@@ -123,7 +123,8 @@ private func checkSubscription(_ blob: [UInt8]) {
         memberID: "m", instanceID: nil, written, for: .sticky)
     require(again?.topics == read.topics, "a subscription changed in a round trip: \(read)")
     require(
-        again?.owned.sorted() == read.owned.sorted(), "the owned partitions changed in a round trip: \(read)")
+        again?.owned.sorted() == read.owned.sorted(),
+        "the owned partitions changed in a round trip: \(read)")
 }
 
 private func checkAssignment(_ blob: [UInt8]) {
@@ -143,6 +144,8 @@ private func fuzzPattern(_ bytes: RawSpan) {
     var matcher = pattern.matcher()
     for name in lines.dropFirst().prefix(8) {
         let first = matcher.matches(String(name))
-        require(matcher.matches(String(name)) == first, "pattern \(text) gives inconsistent results for \(name)")
+        require(
+            matcher.matches(String(name)) == first,
+            "pattern \(text) gives inconsistent results for \(name)")
     }
 }

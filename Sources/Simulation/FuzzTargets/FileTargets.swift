@@ -58,7 +58,9 @@ private func fuzzEpochCheckpoint(_ bytes: RawSpan) {
             $0.epoch < $1.epoch && $0.startOffset < $1.startOffset
         }, "leader epochs are not increasing: \(cache.text)")
     for entry in entries.prefix(8) {
-        require(cache.epoch(of: entry.startOffset) == entry.epoch, "the start offset of a leader epoch changed")
+        require(
+            cache.epoch(of: entry.startOffset) == entry.epoch,
+            "the start offset of a leader epoch changed")
     }
 }
 
@@ -72,15 +74,20 @@ private func fuzzProducerSnapshot(_ bytes: RawSpan) {
     let written = ProducerSnapshot.encode(states)
     let again = try? ProducerSnapshot.decode(written)
     require(again != nil, "a producer snapshot cannot be decoded after encoding: \(states)")
-    require(again.map(ProducerSnapshot.encode) == written, "a producer snapshot changed in a round trip: \(states)")
+    require(
+        again.map(ProducerSnapshot.encode) == written,
+        "a producer snapshot changed in a round trip: \(states)")
 }
 
 private func fuzzCleanShutdown(_ bytes: RawSpan) {
     let disk = disk([CleanShutdownFile.fileName: bytes.toArray()])
     let file = CleanShutdownFile(in: "/d", fileSystem: disk)
     guard let content = try? file.read(), let epoch = content.brokerEpoch else { return }
-    require((try? file.write(brokerEpoch: epoch)) != nil, "the clean shutdown marker cannot be written")
-    require((try? file.read()) == content, "the clean shutdown marker changed in a round trip: \(epoch)")
+    require(
+        (try? file.write(brokerEpoch: epoch)) != nil, "the clean shutdown marker cannot be written")
+    require(
+        (try? file.read()) == content, "the clean shutdown marker changed in a round trip: \(epoch)"
+    )
 }
 
 /// The input is segment file names and partition directory names, one per line.
@@ -88,14 +95,19 @@ private func fuzzDirectoryNames(_ bytes: RawSpan) {
     for line in bytes.toArray().split(separator: 10) {
         let name = String(decoding: line, as: UTF8.self)
         if let segment = SegmentFileName(name) {
-            require(SegmentFileName(segment.text) == segment, "directory name \(name) changed in a round trip")
+            require(
+                SegmentFileName(segment.text) == segment,
+                "directory name \(name) changed in a round trip")
         }
         if let directory = PartitionDirectoryName(parsing: name) {
-            require(directory.name == name, "directory name \(name) became \(directory.name) in a round trip")
+            require(
+                directory.name == name,
+                "directory name \(name) became \(directory.name) in a round trip")
             guard directory.role == .current else { continue }
             require(
                 PartitionDirectoryName(directory.topicPartition).topicPartition
-                    == directory.topicPartition, "directory name \(name) maps to a different partition")
+                    == directory.topicPartition,
+                "directory name \(name) maps to a different partition")
         }
     }
 }

@@ -92,8 +92,10 @@ private func cut(_ replica: PartitionReplica, at end: Offset) {
 
 private func check(_ replica: PartitionReplica) {
     let log = replica.log
-    require(log.logStartOffset <= log.logEndOffset, "the log end offset is below the log start offset")
-    require(log.flushedOffset <= log.logEndOffset, "the flushed offset is beyond the log end offset")
+    require(
+        log.logStartOffset <= log.logEndOffset, "the log end offset is below the log start offset")
+    require(
+        log.flushedOffset <= log.logEndOffset, "the flushed offset is beyond the log end offset")
     require(
         log.logStartOffset...log.logEndOffset ~= replica.highWatermark,
         "the high watermark is outside of the log")

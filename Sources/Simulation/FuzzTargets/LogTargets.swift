@@ -62,9 +62,12 @@ private func fuzzLog(_ bytes: RawSpan) {
     guard let again = try? opening.open(disk) else {
         return require(false, "cannot open a log that was closed cleanly")
     }
-    require(again.logEndOffset == end, "the log end offset changed from \(end) to \(again.logEndOffset) on reopening")
     require(
-        again.logStartOffset == start, "the log start offset changed from \(start) to \(again.logStartOffset) on reopening")
+        again.logEndOffset == end,
+        "the log end offset changed from \(end) to \(again.logEndOffset) on reopening")
+    require(
+        again.logStartOffset == start,
+        "the log start offset changed from \(start) to \(again.logStartOffset) on reopening")
     read(again, isChecked: opening.checksEverything)
 }
 
@@ -92,8 +95,10 @@ private func repair(_ content: inout [UInt8], _ kind: UInt8) {
 
 /// Reads the whole log and checks that its offsets increase.
 private func read(_ log: PartitionLog, isChecked: Bool) {
-    require(log.logStartOffset <= log.logEndOffset, "the log end offset is below the log start offset")
-    require(log.flushedOffset <= log.logEndOffset, "the flushed offset is beyond the log end offset")
+    require(
+        log.logStartOffset <= log.logEndOffset, "the log end offset is below the log start offset")
+    require(
+        log.flushedOffset <= log.logEndOffset, "the flushed offset is beyond the log end offset")
     var next = log.logStartOffset
     while next < log.logEndOffset {
         guard
@@ -122,7 +127,8 @@ private func checkBatches(_ bytes: RawSpan, upTo end: Offset) {
         while let batch = try batches.next() {
             try RecordBatchHeader.verifyCRC(
                 bytes, at: batch.range.lowerBound, header: batch.header)
-            require(batch.header.lastOffset < end, "a batch extends beyond the upper bound of the read")
+            require(
+                batch.header.lastOffset < end, "a batch extends beyond the upper bound of the read")
         }
         require(batches.trailingBytes == 0, "a read returned a partial batch")
     } catch {
@@ -147,7 +153,9 @@ private func use(_ log: PartitionLog) {
         guard
             let info = try? log.append(&bytes, origin: .client, leaderEpoch: epoch, now: now)
         else { continue }
-        require(info.isDuplicate || info.baseOffset == end, "a batch was appended at an unexpected offset")
+        require(
+            info.isDuplicate || info.baseOffset == end,
+            "a batch was appended at an unexpected offset")
     }
     log.expireProducers(now: now + 1)
     _ = log.activeProducers()
@@ -211,7 +219,11 @@ private func fuzzAppend(_ bytes: RawSpan) {
     guard let again = try? opening.open(disk) else {
         return require(false, "cannot open a log after a crash")
     }
-    require(again.logEndOffset == end, "the recovered log ends at \(again.logEndOffset), expected \(end)")
-    require(again.logStartOffset == start, "the recovered log starts at the wrong offset, \(again.logStartOffset)")
+    require(
+        again.logEndOffset == end,
+        "the recovered log ends at \(again.logEndOffset), expected \(end)")
+    require(
+        again.logStartOffset == start,
+        "the recovered log starts at the wrong offset, \(again.logStartOffset)")
     read(again, isChecked: true)
 }

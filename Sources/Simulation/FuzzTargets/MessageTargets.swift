@@ -20,7 +20,8 @@ private func fuzzFrame(_ frame: RawSpan) {
         var reader = WireReader(frame)
         let header = try RequestHeader(
             from: &reader, version: key.requestHeaderVersion(for: version))
-        require(header.requestAPIKey == rawKey, "the decoded header's API key differs from the frame's")
+        require(
+            header.requestAPIKey == rawKey, "the decoded header's API key differs from the frame's")
         guard key.validVersions.contains(version) else { return }
         checkMessage(
             key.requestType, frame.extracting(reader.offset..<frame.byteCount), version)

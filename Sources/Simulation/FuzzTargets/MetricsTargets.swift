@@ -14,5 +14,7 @@ private func fuzzClientMetrics(_ bytes: RawSpan) {
     let text = Array(MetricsText(store.families(now: 0), .text, .strimzi).joined())
     let lines = text.split(separator: UInt8(ascii: "\n"))
     let samples = lines.count { $0.first != UInt8(ascii: "#") }
-    require(samples == metrics.pointCount, "\(metrics.pointCount) data points were exposed as \(samples) samples")
+    require(
+        samples == metrics.pointCount,
+        "\(metrics.pointCount) data points were exposed as \(samples) samples")
 }

@@ -141,7 +141,8 @@ private struct PeerRun {
             do throws(WireError) {
                 var reader = WireReader(span)
                 let count = try reader.readInt32()
-                require(Int(count) == bytes.count - 4, "a frame's size differs from its length prefix")
+                require(
+                    Int(count) == bytes.count - 4, "a frame's size differs from its length prefix")
                 guard let key = APIKey(rawValue: try reader.readInt16()) else {
                     return require(false, "a request has an unknown API key")
                 }

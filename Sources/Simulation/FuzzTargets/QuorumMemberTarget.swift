@@ -13,7 +13,9 @@ let quorumMemberTargets = [FuzzTarget("quorum-member", fuzzMember)]
 
 private func fuzzMember(_ bytes: RawSpan) {
     var input = FuzzInput(bytes)
-    guard var run = MemberRun() else { return require(false, "cannot open a metadata log in an empty directory") }
+    guard var run = MemberRun() else {
+        return require(false, "cannot open a metadata log in an empty directory")
+    }
     for _ in 0..<48 where !input.isAtEnd {
         run.step(&input)
         guard run.isAlive else { return }
@@ -202,7 +204,8 @@ private struct MemberRun {
             case .answer(let ticket, let response): noteVote(response, asked[ticket])
             case .committed(let batches):
                 for batch in batches {
-                    require(batch.baseOffset >= committedEnd, "a batch was committed twice: \(batch)")
+                    require(
+                        batch.baseOffset >= committedEnd, "a batch was committed twice: \(batch)")
                     committedEnd = batch.lastOffset + 1
                 }
             case .installed(let id, _): committedEnd = max(committedEnd, id.endOffset)
@@ -213,8 +216,11 @@ private struct MemberRun {
         epoch = member.epoch
         require(member.highWatermark >= highWatermark, "the high watermark decreased")
         highWatermark = member.highWatermark
-        require(highWatermark <= member.endOffset, "the high watermark is beyond the log end offset")
-        require(committedEnd <= member.endOffset, "records beyond the log end offset were delivered as committed")
+        require(
+            highWatermark <= member.endOffset, "the high watermark is beyond the log end offset")
+        require(
+            committedEnd <= member.endOffset,
+            "records beyond the log end offset were delivered as committed")
     }
 
     /// Checks that the member grants only one vote per epoch, even across restarts.

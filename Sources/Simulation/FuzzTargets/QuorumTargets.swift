@@ -16,8 +16,12 @@ private func fuzzQuorumState(_ bytes: RawSpan) {
         return require(false, "a quorum state cannot be decoded after encoding: \(state.text)")
     }
     require(again.text == state.text, "a quorum state changed in a round trip: \(state.text)")
-    require(again.leaderEpoch == state.leaderEpoch, "the epoch of a quorum state changed in a round trip: \(state.text)")
-    require(again.votedID == state.votedID, "the vote of a quorum state changed in a round trip: \(state.text)")
+    require(
+        again.leaderEpoch == state.leaderEpoch,
+        "the epoch of a quorum state changed in a round trip: \(state.text)")
+    require(
+        again.votedID == state.votedID,
+        "the vote of a quorum state changed in a round trip: \(state.text)")
 }
 
 /// The first byte selects whether checksums are repaired.
@@ -32,7 +36,9 @@ private func fuzzSnapshot(_ bytes: RawSpan) {
     }
     if let written {
         let again = try? SnapshotContents(decoding: written, path: "file")
-        require(again?.records.count == contents.records.count, "a snapshot lost records in a round trip")
+        require(
+            again?.records.count == contents.records.count,
+            "a snapshot lost records in a round trip")
     }
     apply(contents.records)
 }

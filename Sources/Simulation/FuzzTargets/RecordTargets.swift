@@ -16,8 +16,12 @@ private func fuzzBatches(_ bytes: RawSpan) {
     do throws(BatchError) {
         while let batch = try batches.next() {
             let position = batch.range.lowerBound
-            require(batch.range.count == batch.header.sizeInBytes, "a batch's size differs from its header")
-            require(batch.header.nextOffset > batch.header.lastOffset, "record offsets are not increasing")
+            require(
+                batch.range.count == batch.header.sizeInBytes,
+                "a batch's size differs from its header")
+            require(
+                batch.header.nextOffset > batch.header.lastOffset,
+                "record offsets are not increasing")
             let isIntact = (try? verify(bytes, position, batch.header)) != nil
             validate(bytes, position, batch.header)
             guard
@@ -49,8 +53,11 @@ private func validate(_ bytes: RawSpan, _ position: Int, _ header: RecordBatchHe
                 bytes, at: position, header: header, now: now)
         else { continue }
         require(
-            summary.recordCount == Int(header.recordCount), "a batch with a wrong record count passed validation")
-        require(summary.uncompressedBytes <= unpackedLimit, "a batch was decompressed beyond the size limit")
+            summary.recordCount == Int(header.recordCount),
+            "a batch with a wrong record count passed validation")
+        require(
+            summary.uncompressedBytes <= unpackedLimit,
+            "a batch was decompressed beyond the size limit")
     }
 }
 
@@ -126,6 +133,7 @@ private func fuzzBuilder(_ bytes: RawSpan) {
         }
         require((try? verify(span, 0, header)) != nil, "a newly built batch is corrupt")
         let again = try? BatchReader.records(span, limit: unpackedLimit)
-        require(again == records, "a newly built batch does not contain the records that were added")
+        require(
+            again == records, "a newly built batch does not contain the records that were added")
     }
 }

@@ -23,7 +23,9 @@ private func fuzzNodeConfig(_ bytes: RawSpan) {
         let config = try BrokerConfig(file: entries)
         _ = (config.topicDefaults, config.metadataLogDir, config.memoryMax, config.networkThreads)
         require(!config.logDirs.isEmpty, "a node config was accepted without a log directory")
-        require(config.isBroker || config.isController, "a node config was accepted without a process role")
+        require(
+            config.isBroker || config.isController,
+            "a node config was accepted without a process role")
     } catch {
         require(!error.description.isEmpty, "a config was rejected without a reason")
     }

@@ -29,7 +29,7 @@ enum Minimised {
     private static func isTold(_ line: String) -> Bool {
         let text = line.drop { $0 != " " }.dropFirst()
         return [
-            "fault", "crash", "node", "halt", "network",  "healed", "VIOLATION",
+            "fault", "crash", "node", "halt", "network", "healed", "VIOLATION",
         ]
         .contains { text.hasPrefix($0) } || text.contains(": leader ")
     }

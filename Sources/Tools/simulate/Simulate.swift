@@ -272,7 +272,9 @@ private struct Arguments {
             default: throw Misuse("unknown argument '\(word)'")
             }
         }
-        guard isBounded else { throw Misuse("specify what to run with --minutes, --seeds or --seed") }
+        guard isBounded else {
+            throw Misuse("specify what to run with --minutes, --seeds or --seed")
+        }
     }
 }
 

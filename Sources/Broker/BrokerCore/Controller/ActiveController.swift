@@ -125,8 +125,9 @@ final class ActiveController {
             do throws(ReplayError) {
                 try decider.image.replay(record, noting: &delta)
             } catch {
-                preconditionFailure("a record that the controller generated cannot be applied to the metadata "
-                    + "image: \(error)")
+                preconditionFailure(
+                    "a record that the controller generated cannot be applied to the metadata "
+                        + "image: \(error)")
             }
         }
         changes.append(Change(lastOffset: lastOffset, image: image, delta: delta))

@@ -64,8 +64,9 @@ extension BrokerLoop: CoordinatorServices {
             },
             then: { message, now in
                 guard let answer = message as? AddPartitionsToTxnResponse else {
-                    preconditionFailure("the transaction coordinator returned an unexpected response type for "
-                        + "AddPartitionsToTxn")
+                    preconditionFailure(
+                        "the transaction coordinator returned an unexpected response type for "
+                            + "AddPartitionsToTxn")
                 }
                 then(answer.errors(for: addition.partitions), now)
             })

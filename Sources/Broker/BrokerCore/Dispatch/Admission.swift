@@ -48,7 +48,8 @@ extension BrokerLoop {
             }
             let key = api.key
             guard client.login?.admits(key, at: now.monotonicNs) ?? true else {
-                throw WireError.badValue("unexpected \(key.name) request before SASL authentication completed")
+                throw WireError.badValue(
+                    "unexpected \(key.name) request before SASL authentication completed")
             }
             // A newer client may send an unknown version of ApiVersions. Its header still has the
             // same prefix, and the client needs a response with the supported versions (KIP-511).

@@ -50,7 +50,10 @@ private struct EnvelopeHandler {
         let version = try peek.readInt16()
         guard let api = API.with(key: rawKey), api.isForwarded,
             api.key.validVersions.contains(version)
-        else { throw .badValue("API key \(rawKey) version \(version) cannot be forwarded in an Envelope request") }
+        else {
+            throw .badValue(
+                "API key \(rawKey) version \(version) cannot be forwarded in an Envelope request")
+        }
         var reader = WireReader(frame)
         let header = try RequestHeader(
             from: &reader, version: api.key.requestHeaderVersion(for: version))

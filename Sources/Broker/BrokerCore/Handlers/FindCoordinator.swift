@@ -46,7 +46,8 @@ private struct FindCoordinatorHandler {
                 return refusal(
                     request, context, .coordinatorNotAvailable,
                     "cannot create the internal topic \(topic.name): "
-                        + (created.topics.first?.errorMessage ?? error?.name ?? "no result from the controller"))
+                        + (created.topics.first?.errorMessage ?? error?.name
+                            ?? "no result from the controller"))
             }
             return search.response(
                 ClusterView(

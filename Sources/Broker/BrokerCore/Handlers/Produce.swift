@@ -109,7 +109,9 @@ struct ProduceHandler {
         if header.sizeInBytes < records.byteCount,
             (try? RecordBatchHeader(records, at: header.sizeInBytes)) != nil
         {
-            throw .error(.invalidRecord, "a Produce request must contain exactly one record batch per partition")
+            throw .error(
+                .invalidRecord,
+                "a Produce request must contain exactly one record batch per partition")
         }
     }
 

@@ -119,8 +119,10 @@ struct SaslHandler {
     /// connections, closes the longest-idle one.
     func awaitLogin(of id: ConnectionID, _ login: ConnectionLogin, now: ClockReading) {
         if let silent = loop.connections.awaitAuthentication(of: id, now: now) {
-            loop.close(silent, "evicted before authenticating, because martlet.unauthenticated.connections.max "
-                + "was reached")
+            loop.close(
+                silent,
+                "evicted before authenticating, because martlet.unauthenticated.connections.max "
+                    + "was reached")
         }
         let limit = login.rules.timeoutMs
         loop.after(limit, now: now) { [weak login] loop, _ in

@@ -73,7 +73,8 @@ extension NodeMetrics {
                     + "the reason.", directories,
                 counts),
             MetricFamily(
-                MetricName("martlet_log_cleaner_logs_total"), .counter, "Total number of log compactions completed.",
+                MetricName("martlet_log_cleaner_logs_total"), .counter,
+                "Total number of log compactions completed.",
                 cleaner?.cleaned ?? 0),
         ]
     }

@@ -22,10 +22,13 @@ extension NodeMetrics {
         }
         return [
             gauge(
-                "ActiveControllerCount", "1 if this node is the active controller, otherwise 0. The sum over all "
+                "ActiveControllerCount",
+                "1 if this node is the active controller, otherwise 0. The sum over all "
                     + "nodes should be 1.",
                 controller?.isActive == true ? 1 : 0),
-            gauge("OfflinePartitionsCount", "Number of partitions in the cluster that have no leader.", offline),
+            gauge(
+                "OfflinePartitionsCount",
+                "Number of partitions in the cluster that have no leader.", offline),
             gauge(
                 "PreferredReplicaImbalanceCount",
                 "Number of partitions in the cluster whose leader is not the preferred replica.",
@@ -37,7 +40,8 @@ extension NodeMetrics {
                 brokers.count { !$0.isFenced }),
             gauge("FencedBrokerCount", "Number of fenced brokers.", brokers.count { $0.isFenced }),
             gauge(
-                "LastAppliedRecordOffset", "Offset of the last metadata record that this node has applied.",
+                "LastAppliedRecordOffset",
+                "Offset of the last metadata record that this node has applied.",
                 Int(view.imageOffset.rawValue)),
             gauge(
                 "LastAppliedRecordLagMs",
@@ -64,17 +68,21 @@ extension NodeMetrics {
         state.add([(label("current_state", "current_state"), quorum.state)])
         return [
             MetricFamily(
-                name("current_state"), .gauge, "1 for this node's current state in the metadata quorum.",
+                name("current_state"), .gauge,
+                "1 for this node's current state in the metadata quorum.",
                 state, [1]),
             MetricFamily(
-                name("current_leader"), .gauge, "Node id of the metadata quorum's leader; -1 if unknown.",
+                name("current_leader"), .gauge,
+                "Node id of the metadata quorum's leader; -1 if unknown.",
                 Int(quorum.leader)),
             MetricFamily(
-                name("current_vote"), .gauge, "Node id for which this node voted in the current epoch; -1 if it has not "
+                name("current_vote"), .gauge,
+                "Node id for which this node voted in the current epoch; -1 if it has not "
                     + "voted.",
                 Int(quorum.vote)),
             MetricFamily(
-                name("current_epoch"), .gauge, "Current epoch of the metadata quorum.", Int(quorum.epoch)),
+                name("current_epoch"), .gauge, "Current epoch of the metadata quorum.",
+                Int(quorum.epoch)),
             MetricFamily(
                 name("high_watermark"), .gauge, "High watermark of the metadata log.",
                 Int(quorum.highWatermark)),
@@ -95,7 +103,8 @@ extension NodeMetrics {
                     + "commit.",
                 commitLatency),
             MetricFamily(
-                name("number_of_voters"), .gauge, "Number of voters in the metadata quorum.", quorum.voterCount),
+                name("number_of_voters"), .gauge, "Number of voters in the metadata quorum.",
+                quorum.voterCount),
         ] + channelFamilies()
     }
     private func channelFamilies() -> [MetricFamily] {
@@ -110,9 +119,16 @@ extension NodeMetrics {
             counter(
                 "request", "Metadata log fetch requests sent to the quorum leader.",
                 quorumTraffic.requests),
-            counter("response", "Metadata log fetch responses received from the quorum leader.", quorumTraffic.answers),
-            counter("outgoing_byte", "Bytes of metadata log fetch requests sent to the quorum leader.", quorumTraffic.bytesOut),
-            counter("incoming_byte", "Bytes of metadata log fetch responses received from the quorum leader.", quorumTraffic.bytesIn),
+            counter(
+                "response", "Metadata log fetch responses received from the quorum leader.",
+                quorumTraffic.answers),
+            counter(
+                "outgoing_byte", "Bytes of metadata log fetch requests sent to the quorum leader.",
+                quorumTraffic.bytesOut),
+            counter(
+                "incoming_byte",
+                "Bytes of metadata log fetch responses received from the quorum leader.",
+                quorumTraffic.bytesIn),
         ]
     }
 }

@@ -27,10 +27,12 @@ extension NodeMetrics {
         }
         return [
             MetricFamily(
-                name("current_offset", "offset"), .gauge, "The group's committed offset for the partition.", labels,
+                name("current_offset", "offset"), .gauge,
+                "The group's committed offset for the partition.", labels,
                 positions.map { Int($0.offset) }),
             MetricFamily(
-                name("lag", "lag"), .gauge, "Consumer lag: records between the group's committed offset and the end of "
+                name("lag", "lag"), .gauge,
+                "Consumer lag: records between the group's committed offset and the end of "
                     + "the partition.", labels,
                 positions.map { Int($0.lag) }),
             MetricFamily(
@@ -39,7 +41,8 @@ extension NodeMetrics {
                     + "consumed.", labels,
                 positions.map { Double($0.lagMs) / 1000 }),
             MetricFamily(
-                name("lag_sum", "sum_lag"), .gauge, "The group's lag in records, summed over its partitions.", names,
+                name("lag_sum", "sum_lag"), .gauge,
+                "The group's lag in records, summed over its partitions.", names,
                 groups.map { $0.positions.reduce(0) { $0 + Int($1.lag) } }),
             MetricFamily(
                 name("max_lag", "max_lag"), .gauge,

@@ -24,14 +24,16 @@ extension NodeMetrics {
                     + "to 1.", idle),
             MetricFamily(
                 MetricName("network", "Processor", "IdlePercent"), .gauge,
-                "Fraction of the last few seconds in which this event loop was idle, 0 to 1.", processors, loops.map(\.idleRatio)),
+                "Fraction of the last few seconds in which this event loop was idle, 0 to 1.",
+                processors, loops.map(\.idleRatio)),
             // Requests are handled on the event loops: there are no other handlers.
             MetricFamily(
                 MetricName(
                     strimzi: "kafka_server_kafkarequesthandlerpool_requesthandleravgidle_percent",
                     confluent: "kafka_server_kafkarequesthandlerpool_"
                         + "requesthandleravgidlepercent_oneminuterate"),
-                .gauge, "Average fraction of the last few seconds in which request handlers were "
+                .gauge,
+                "Average fraction of the last few seconds in which request handlers were "
                     + "idle, 0 to 1.",
                 idle),
             MetricFamily(
@@ -43,7 +45,8 @@ extension NodeMetrics {
                 ]),
             .gauge(
                 "server", "FetchSessionCache", "NumIncrementalFetchSessions",
-                "Number of cached incremental fetch sessions.", loops.reduce(0) { $0 + $1.fetchSessions }),
+                "Number of cached incremental fetch sessions.",
+                loops.reduce(0) { $0 + $1.fetchSessions }),
             .counter(
                 "server", "FetchSessionCache", "IncrementalFetchSessionEvictionsPerSec",
                 "Fetch sessions evicted from the cache to make room for new ones.",
@@ -98,7 +101,8 @@ extension NodeMetrics {
                 "Total number of connections closed.", listeners, closed),
             MetricFamily(
                 name("connections_software", "connections"), .gauge,
-                "Open connections, by the client software name and version that they report.", clients, clientCounts),
+                "Open connections, by the client software name and version that they report.",
+                clients, clientCounts),
         ]
     }
 }

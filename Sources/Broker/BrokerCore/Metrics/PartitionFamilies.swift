@@ -20,29 +20,40 @@ extension NodeMetrics {
             .gauge("server", "ReplicaManager", name, help, value)
         }
         return [
-            gauge("PartitionCount", "Number of partition replicas on this broker.", rows.replicas.count),
-            gauge("LeaderCount", "Number of partitions that this broker leads.", rows.count(\.isLeader)),
             gauge(
-                "OfflineReplicaCount", "Number of replicas that are offline because their log directory failed.",
+                "PartitionCount", "Number of partition replicas on this broker.",
+                rows.replicas.count),
+            gauge(
+                "LeaderCount", "Number of partitions that this broker leads.",
+                rows.count(\.isLeader)),
+            gauge(
+                "OfflineReplicaCount",
+                "Number of replicas that are offline because their log directory failed.",
                 rows.count(\.isOffline)),
             gauge(
-                "UnderReplicatedPartitions", "Partitions led by this broker that have out-of-sync replicas.",
+                "UnderReplicatedPartitions",
+                "Partitions led by this broker that have out-of-sync replicas.",
                 rows.count(\.isUnderReplicated)),
             gauge(
                 "UnderMinIsrPartitionCount",
                 "Partitions led by this broker with fewer in-sync replicas than "
-                    + "min.insync.replicas; they reject writes with acks=all.", rows.count(\.isUnderMinISR)),
+                    + "min.insync.replicas; they reject writes with acks=all.",
+                rows.count(\.isUnderMinISR)),
             gauge(
                 "AtMinIsrPartitionCount",
                 "Partitions led by this broker with exactly min.insync.replicas in-sync replicas.",
                 rows.count(\.isAtMinISR)),
-            gauge("ReassigningPartitions", "Partitions led by this broker that are being reassigned.", reassigning),
+            gauge(
+                "ReassigningPartitions", "Partitions led by this broker that are being reassigned.",
+                reassigning),
             .counter(
                 "server", "ReplicaManager", "IsrShrinksPerSec",
-                "ISR shrinks: replicas removed from a partition's in-sync replicas.", counts.isrShrinks),
+                "ISR shrinks: replicas removed from a partition's in-sync replicas.",
+                counts.isrShrinks),
             .counter(
                 "server", "ReplicaManager", "IsrExpandsPerSec",
-                "ISR expansions: replicas added to a partition's in-sync replicas.", counts.isrExpansions),
+                "ISR expansions: replicas added to a partition's in-sync replicas.",
+                counts.isrExpansions),
             .counter(
                 "server", "ReplicaManager", "FailedIsrUpdatesPerSec",
                 "ISR updates that the controller rejected.", counts.failedISRUpdates),
@@ -68,14 +79,25 @@ extension NodeMetrics {
         }
         return [
             gauge("log", "Log", "Size", "Size of the partition's log in bytes.") { $0.logBytes },
-            gauge("log", "Log", "NumLogSegments", "Number of segments in the partition's log.") { $0.segmentCount },
-            gauge("log", "Log", "LogStartOffset", "Log start offset: the first offset that can be read.") {
+            gauge("log", "Log", "NumLogSegments", "Number of segments in the partition's log.") {
+                $0.segmentCount
+            },
+            gauge(
+                "log", "Log", "LogStartOffset",
+                "Log start offset: the first offset that can be read."
+            ) {
                 Int($0.logStartOffset)
             },
-            gauge("log", "Log", "LogEndOffset", "Log end offset: the offset of the next record to be appended.") {
+            gauge(
+                "log", "Log", "LogEndOffset",
+                "Log end offset: the offset of the next record to be appended."
+            ) {
                 Int($0.logEndOffset)
             },
-            gauge("cluster", "Partition", "ReplicasCount", "Number of replicas of the partition; 0 unless this broker is the leader.") {
+            gauge(
+                "cluster", "Partition", "ReplicasCount",
+                "Number of replicas of the partition; 0 unless this broker is the leader."
+            ) {
                 $0.replicaCount
             },
             gauge(
@@ -135,24 +157,37 @@ extension NodeMetrics {
                 .gauge, help, labels, led.map(value))
         }
         return [
-            MetricFamily(MetricName("kafka_broker_info"), .gauge, "Always 1; the labels identify this broker.", leaders, [1]),
             MetricFamily(
-                MetricName("kafka_topic_partitions"), .gauge, "Number of partitions in the topic.", topics,
+                MetricName("kafka_broker_info"), .gauge,
+                "Always 1; the labels identify this broker.", leaders, [1]),
+            MetricFamily(
+                MetricName("kafka_topic_partitions"), .gauge, "Number of partitions in the topic.",
+                topics,
                 counts),
             gauge(
-                "current_offset", "The partition's high watermark: the offset up to which consumers can read.",
+                "current_offset",
+                "The partition's high watermark: the offset up to which consumers can read.",
                 confluent: "latest_offset"
             ) { Int($0.highWatermark) },
             gauge(
-                "oldest_offset", "Log start offset: the first offset that can be read.", confluent: "earliest_offset"
+                "oldest_offset", "Log start offset: the first offset that can be read.",
+                confluent: "earliest_offset"
             ) { Int($0.logStartOffset) },
             gauge("leader", "Id of the broker that leads the partition.") { _ in Int(node) },
-            gauge("leader_is_preferred", "1 if the partition's leader is its preferred replica, otherwise 0.") {
+            gauge(
+                "leader_is_preferred",
+                "1 if the partition's leader is its preferred replica, otherwise 0."
+            ) {
                 $0.isPreferredLeader ? 1 : 0
             },
             gauge("replicas", "Replicas.") { $0.replicaCount },
-            gauge("in_sync_replica", "Number of in-sync replicas of the partition.") { $0.inSyncCount },
-            gauge("under_replicated_partition", "1 if the partition has out-of-sync replicas, otherwise 0.") {
+            gauge("in_sync_replica", "Number of in-sync replicas of the partition.") {
+                $0.inSyncCount
+            },
+            gauge(
+                "under_replicated_partition",
+                "1 if the partition has out-of-sync replicas, otherwise 0."
+            ) {
                 $0.isUnderReplicated ? 1 : 0
             },
         ]

@@ -19,25 +19,33 @@ extension NodeMetrics {
             .counter("server", "BrokerTopicMetrics", name, help, value)
         }
         return [
-            family("MessagesInPerSec", "Records received from producers and appended.", \.messagesIn),
-            family("BytesInPerSec", "Bytes of record batches received from producers and appended.", \.bytesIn),
+            family(
+                "MessagesInPerSec", "Records received from producers and appended.", \.messagesIn),
+            family(
+                "BytesInPerSec", "Bytes of record batches received from producers and appended.",
+                \.bytesIn),
             family("BytesOutPerSec", "Bytes of records sent to consumers.", \.bytesOut),
             whole(
-                "ReplicationBytesInPerSec", "Bytes that this broker's followers fetched from their leaders.",
+                "ReplicationBytesInPerSec",
+                "Bytes that this broker's followers fetched from their leaders.",
                 traffic.replicationBytesIn),
             whole(
-                "ReplicationBytesOutPerSec", "Bytes that this broker sent to followers on other brokers.",
+                "ReplicationBytesOutPerSec",
+                "Bytes that this broker sent to followers on other brokers.",
                 traffic.replicationBytesOut),
             family(
                 "TotalProduceRequestsPerSec", "Produce requests, counted once for each partition.",
                 \.produceRequests),
             family(
-                "FailedProduceRequestsPerSec", "Failed produce requests, counted once for each partition.",
+                "FailedProduceRequestsPerSec",
+                "Failed produce requests, counted once for each partition.",
                 \.failedProduceRequests),
             family(
-                "TotalFetchRequestsPerSec", "Fetch requests, counted once for each partition read.", \.fetchRequests),
+                "TotalFetchRequestsPerSec", "Fetch requests, counted once for each partition read.",
+                \.fetchRequests),
             family(
-                "FailedFetchRequestsPerSec", "Failed fetch requests, counted once for each partition.",
+                "FailedFetchRequestsPerSec",
+                "Failed fetch requests, counted once for each partition.",
                 \.failedFetchRequests),
         ]
     }
@@ -122,7 +130,8 @@ extension RequestPhase {
             switch self {
             case .requestQueue: "that a request waited before its event loop started to process it"
             case .local: "that the event loop spent processing a request"
-            case .remote: "that a request waited for the disk, followers, new records or other nodes"
+            case .remote:
+                "that a request waited for the disk, followers, new records or other nodes"
             case .throttle: "for which a request was throttled by a quota"
             case .responseQueue: "that a response waited for the responses to earlier requests"
             case .responseSend: "spent writing a response to the socket"

@@ -93,7 +93,8 @@ public enum NodeStart {
         _ options: NodeOptions, _ ensemble: MetaPropertiesEnsemble, _ fileSystem: any FileSystem
     ) throws {
         guard let directoryID = ensemble.directoryID(of: options.metadataDirectory) else {
-            throw NodeError("the metadata log directory \(options.metadataDirectory) has no directory id")
+            throw NodeError(
+                "the metadata log directory \(options.metadataDirectory) has no directory id")
         }
         let records = try BootstrapRecords.records(at: .latestProduction)
         try QuorumFormat.write(
@@ -127,7 +128,8 @@ public enum NodeStart {
         _ surroundings: NodeSurroundings, seed: UInt64, _ now: ClockReading
     ) throws -> QuorumReplica {
         guard let directoryID = ensemble.directoryID(of: options.metadataDirectory) else {
-            throw NodeError("the metadata log directory \(options.metadataDirectory) has no directory id")
+            throw NodeError(
+                "the metadata log directory \(options.metadataDirectory) has no directory id")
         }
         return try QuorumReplica(
             logDirectory: options.metadataDirectory, nodeID: options.nodeID,

@@ -73,7 +73,8 @@ struct PeerAnswerReader {
             throw Fault(reason: "invalid response size of \(length) bytes; expected 4 to \(limit)")
         }
         guard let version = header(correlationID) else {
-            throw Fault(reason: "received a response with unexpected correlation id \(correlationID)")
+            throw Fault(
+                reason: "received a response with unexpected correlation id \(correlationID)")
         }
         missing = Int(length) - 4
         headerVersion = version

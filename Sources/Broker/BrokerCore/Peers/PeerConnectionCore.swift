@@ -82,7 +82,8 @@ struct PeerConnectionCore {
     /// Queues a request, and connects or sends as the state allows.
     mutating func submit(_ request: PeerRequest, now: ClockReading) {
         guard waiting.count < settings.maxWaiting else {
-            return fail(request, .unreachable("the request queue is full (\(waiting.count) requests)"))
+            return fail(
+                request, .unreachable("the request queue is full (\(waiting.count) requests)"))
         }
         waiting.append(
             Waiting(request: request, deadline: now.deadline(afterMs: request.timeoutMs)))
@@ -240,8 +241,11 @@ struct PeerConnectionCore {
                     request.message, of: request.apiKey, version, for: request,
                     deadline: entry.deadline, now)
             } catch {
-                fail(request, .malformed("cannot encode the \(request.apiKey.name) request in version \(version): "
-                    + "\(error)"))
+                fail(
+                    request,
+                    .malformed(
+                        "cannot encode the \(request.apiKey.name) request in version \(version): "
+                            + "\(error)"))
             }
         }
         waiting.removeFirst(taken)
@@ -267,7 +271,8 @@ struct PeerConnectionCore {
         do throws(ConnectionFault) {
             follow(try dialogue.take(body, to: sent, now: now.monotonicNs, using: &random), now)
         } catch {
-            giveUp(sent.apiKey == .apiVersions ? "\(error)" : "authentication failed: \(error)", now)
+            giveUp(
+                sent.apiKey == .apiVersions ? "\(error)" : "authentication failed: \(error)", now)
         }
     }
 

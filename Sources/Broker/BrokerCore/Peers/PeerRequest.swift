@@ -1,4 +1,5 @@
 import KafkaProtocol
+import KafkaText
 import KafkaWire
 
 /// Where another node listens.
@@ -13,9 +14,7 @@ public struct PeerEndpoint: Hashable, Sendable, CustomStringConvertible {
         self.port = port
         self.isController = isController
     }
-    public var description: String {
-        host.contains(":") ? "[\(host)]:\(port)" : "\(host):\(port)"
-    }
+    public var description: String { HostPort(host: host, port: Int(port)).description }
 }
 
 /// An ordered sequence of requests. Each lane to a node has its own connection, so that a long poll
@@ -107,7 +106,8 @@ public enum PeerOutcome: Sendable {
             do throws(WireError) {
                 return .success(try Response(decoding: body, version: version))
             } catch {
-                return .failure(.malformed("cannot decode the \(Response.apiKey.name) response: \(error)"))
+                return .failure(
+                    .malformed("cannot decode the \(Response.apiKey.name) response: \(error)"))
             }
         }
     }

@@ -83,7 +83,8 @@ final class ProduceExchange {
 
     /// Clears the request's data and keeps the allocated capacity.
     fileprivate func forget() {
-        precondition(!isWaiting, "a produce request completed while it was still waiting for replication")
+        precondition(
+            !isWaiting, "a produce request completed while it was still waiting for replication")
         topics.clear()
         partitions.clear()
         if !reasons.isEmpty { reasons = [:] }

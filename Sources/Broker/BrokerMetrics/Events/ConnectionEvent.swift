@@ -37,7 +37,8 @@ public enum ConnectionEvent: Sendable {
                 level: .debug)
         case .refused(let address, let key):
             Self.words(
-                "connection-refused", "rejected a connection from \(address): the limit \(key) was reached",
+                "connection-refused",
+                "rejected a connection from \(address): the limit \(key) was reached",
                 [("address", address), ("limit", key)])
         case .notEncrypted(let address, let listener, let reason):
             Self.words(
@@ -58,7 +59,8 @@ public enum ConnectionEvent: Sendable {
                 [("listeners", names.joined(separator: ","))])
         case .priorityKept(let reason):
             Self.words(
-                "priority-kept", "cannot change the scheduling priority of a network thread: \(reason)",
+                "priority-kept",
+                "cannot change the scheduling priority of a network thread: \(reason)",
                 [("reason", reason)], level: .info)
         case .certificateRenewed(let listener):
             Self.words(

@@ -56,7 +56,8 @@ public enum LogEvent: Sendable {
                 ])
         case .readAheadFailed(let reason):
             EventWords(
-                "read-ahead-failed", .storage, .debug, "cannot prefetch records from disk: \(reason)",
+                "read-ahead-failed", .storage, .debug,
+                "cannot prefetch records from disk: \(reason)",
                 [("reason", reason)])
         }
     }

@@ -20,11 +20,13 @@ public enum QuorumEvent: Sendable {
                 [("epoch", "\(epoch)")])
         case .leads(let epoch, let start):
             Self.words(
-                "quorum-led", .info, "this node became the leader of epoch \(epoch) at offset \(start)",
+                "quorum-led", .info,
+                "this node became the leader of epoch \(epoch) at offset \(start)",
                 [("epoch", "\(epoch)"), ("offset", "\(start)")])
         case .leadsNoLonger(let epoch):
             Self.words(
-                "quorum-led-no-longer", .info, "this node is no longer the leader of epoch \(epoch)",
+                "quorum-led-no-longer", .info,
+                "this node is no longer the leader of epoch \(epoch)",
                 [("epoch", "\(epoch)")])
         case .majorityLost(let silentMs):
             Self.words(

@@ -118,7 +118,8 @@ final class ClusterChecker {
         for topic in image.topics.sorted {
             for partition in topic.partitions where partition.isr.count > 1 {
                 guard let id = partition.isr.first(where: fenced.contains) else { continue }
-                world.violation("\(topic.name)-\(partition.id): broker \(id) is fenced but still in the ISR")
+                world.violation(
+                    "\(topic.name)-\(partition.id): broker \(id) is fenced but still in the ISR")
             }
         }
     }
@@ -174,7 +175,8 @@ final class ClusterChecker {
     ) {
         let key = PartitionKey(topic: topic.name, partition: partition.id)
         guard start > 0, !world.history.mayBeDeleted(before: start, of: key) else { return }
-        world.violation("\(key): the log on node \(node) starts at \(start), but no client deleted records")
+        world.violation(
+            "\(key): the log on node \(node) starts at \(start), but no client deleted records")
     }
 
     private func replica(

@@ -64,7 +64,8 @@ final class History {
         }
         for (offset, id) in (seen[key] ?? [:]).sorted(by: { $0.key < $1.key })
         where offset >= start && found[offset] != id {
-            violations.append("\(key): \(id), read at offset \(offset), is missing from the final log")
+            violations.append(
+                "\(key): \(id), read at offset \(offset), is missing from the final log")
         }
         let present = Set(found.values)
         let all = acknowledgedSomewhere[key] ?? []

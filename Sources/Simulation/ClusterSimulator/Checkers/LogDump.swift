@@ -24,7 +24,8 @@ enum LogDump {
                     "\($0)\(replica.follows($0) ? " follows" : "")"
                         + "\(replica.isInSync($0) ? " in sync" : "")"
                 }
-                return [head + "; \(replica.inSyncCount) in-sync replicas: \(others)"] + batches(log)
+                return [head + "; \(replica.inSyncCount) in-sync replicas: \(others)"]
+                    + batches(log)
             }
         }
     }

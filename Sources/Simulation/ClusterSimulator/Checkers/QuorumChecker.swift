@@ -28,7 +28,8 @@ final class QuorumChecker {
 
     private func noteLeader(_ node: Int32, _ now: QuorumPromises) {
         if let other = leaders[now.epoch], other != node {
-            world.violation("nodes \(other) and \(node) are both leaders of quorum epoch \(now.epoch)")
+            world.violation(
+                "nodes \(other) and \(node) are both leaders of quorum epoch \(now.epoch)")
         }
         leaders[now.epoch] = node
         if let committed = now.committed, committed <= now.epochStart {

@@ -64,11 +64,15 @@ final class TransactionHistory {
 
     private func fault(of transaction: Transaction, in places: Set<Int32>) -> String? {
         let wanted = Set(transaction.partitions)
-        let text = "transaction \(transaction.id) (\(transaction.outcome)) on partitions "
+        let text =
+            "transaction \(transaction.id) (\(transaction.outcome)) on partitions "
             + "\(wanted.sorted())"
-        if !places.isSubset(of: wanted) { return "\(text) appears in partitions \(places.sorted())" }
+        if !places.isSubset(of: wanted) {
+            return "\(text) appears in partitions \(places.sorted())"
+        }
         switch transaction.outcome {
-        case .committed where places != wanted: return "\(text) is visible only in partitions \(places.sorted())"
+        case .committed where places != wanted:
+            return "\(text) is visible only in partitions \(places.sorted())"
         case .aborted where !places.isEmpty, .abandoned where !places.isEmpty:
             return "\(text) must not be visible, but is in partitions \(places.sorted())"
         case .unknown where !places.isEmpty && places != wanted:

@@ -57,8 +57,9 @@ final class ClientSession {
             let request = waiting.removeFirst()
             let correlation = frame.prefix(4).reduce(Int32(0)) { $0 << 8 | Int32($1) }
             if correlation != request.correlation {
-                world.violation("\(name): received the response with correlation id \(correlation) out of "
-                    + "order")
+                world.violation(
+                    "\(name): received the response with correlation id \(correlation) out of "
+                        + "order")
             }
             request.complete(frame)
         }

@@ -82,7 +82,8 @@ final class ClientShell<Machine: ClientMachine> {
             connection.close()
             frames[id] = nil
             world.scheduler.after(0) { [weak self] in self?.take(.closed(id, reason: "asked")) }
-        case .fetchCredentials: preconditionFailure("simulated clients do not support authentication")
+        case .fetchCredentials:
+            preconditionFailure("simulated clients do not support authentication")
         }
     }
 

@@ -76,12 +76,14 @@ final class CompactionScenario: Scenario {
 
     private func take(_ record: Record) {
         guard let recordKey = record.key?.first, record.key?.count == 1 else {
-            return world.violation("\(key): offset \(record.offset) has a key that was never produced")
+            return world.violation(
+                "\(key): offset \(record.offset) has a key that was never produced")
         }
         let id = RecordID(record.value)
         if record.value != nil, id?.producer != UInt16(recordKey) {
-            world.violation("\(key): offset \(record.offset) has a value that was produced for a different "
-                + "key")
+            world.violation(
+                "\(key): offset \(record.offset) has a value that was produced for a different "
+                    + "key")
         }
         found[recordKey] = .some(id?.number)
     }

@@ -31,7 +31,9 @@ final class JoinScenario: Scenario {
             guard let found = world.checker.image.topics[topic.name] else {
                 return "topic \(topic.name) does not exist"
             }
-            if notes.contains("\(topic.name):growing") { return "the replication factor of \(topic.name) is still being increased" }
+            if notes.contains("\(topic.name):growing") {
+                return "the replication factor of \(topic.name) is still being increased"
+            }
             // An operator has chosen the replicas.
             if notes.contains("\(topic.name):manual-replicas") { continue }
             let factor = Int(world.options.topology.replicationFactor)

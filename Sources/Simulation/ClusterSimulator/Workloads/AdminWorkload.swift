@@ -28,7 +28,8 @@ final class AdminWorkload {
             case KafkaError.none?, .topicAlreadyExists?: done()
             default:
                 world.trace.note(
-                    world.scheduler.now, "cannot create topic \(name): \(result?.errorMessage ?? "-")")
+                    world.scheduler.now,
+                    "cannot create topic \(name): \(result?.errorMessage ?? "-")")
                 world.scheduler.after(200_000_000) { [self] in
                     create(name, partitions: partitions, configs: configs, done)
                 }

@@ -50,7 +50,8 @@ final class CommittedReadWorkload {
                     + "\((data.abortedTransactions ?? []).map(\.firstOffset))")
             for record in records {
                 guard let id = RecordID(record.value) else {
-                    world.violation("\(key): offset \(record.offset) has a value that was never produced")
+                    world.violation(
+                        "\(key): offset \(record.offset) has a value that was never produced")
                     continue
                 }
                 found.append(id)

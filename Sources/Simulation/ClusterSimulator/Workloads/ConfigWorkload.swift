@@ -77,7 +77,9 @@ final class ConfigWorkload {
 
     // MARK: Final checks
 
-    var obstacle: String? { client.inFlight > 0 ? "a config change is still waiting for its response" : nil }
+    var obstacle: String? {
+        client.inFlight > 0 ? "a config change is still waiting for its response" : nil
+    }
 
     /// Describes the configs on one broker and compares them with the acknowledged values.
     func check() {

@@ -75,7 +75,8 @@ final class ProduceWorkload {
                 return again { [self] in start() }
             }
             producerID = message.producerID
-            world.trace.note(world.scheduler.now, "producer \(number) got producer id \(producerID)")
+            world.trace.note(
+                world.scheduler.now, "producer \(number) got producer id \(producerID)")
             epoch = message.producerEpoch
             pump()
         }
@@ -184,7 +185,8 @@ final class ProduceWorkload {
         _ result: ProduceResponse.PartitionProduceResponse?
     ) {
         guard let index = queues[partition]?.firstIndex(where: { $0.sequence == sequence }) else {
-            return world.violation("producer \(number): received two responses for sequence \(sequence)")
+            return world.violation(
+                "producer \(number): received two responses for sequence \(sequence)")
         }
         let key = PartitionKey(topic: topic, partition: partition)
         let error = result.map { KafkaError(rawValue: $0.errorCode) ?? .unknownServerError }

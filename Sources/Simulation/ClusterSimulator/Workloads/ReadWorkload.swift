@@ -180,9 +180,11 @@ final class ReadWorkload {
             if found.offset <= position {
                 // A new leader may not know of the deletion yet.
                 if world.history.mayBeDeleted(before: position + 1, of: key) { return again() }
-                world.violation("\(key): offset \(position) existed earlier but is now out of range")
+                world.violation(
+                    "\(key): offset \(position) existed earlier but is now out of range")
             } else if !world.history.mayBeDeleted(before: found.offset, of: key) {
-                world.violation("\(key): the log starts at \(found.offset), but no client deleted records")
+                world.violation(
+                    "\(key): the log starts at \(found.offset), but no client deleted records")
             }
             position = found.offset
             start = found.offset

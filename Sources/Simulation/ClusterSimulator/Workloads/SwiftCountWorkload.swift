@@ -161,7 +161,9 @@ final class SwiftCountWorkload {
             switch output {
             case .readable: readable()
             case .offsets(let waiter, let result):
-                guard case .success(let found) = result else { return restart("cannot fetch the end offsets") }
+                guard case .success(let found) = result else {
+                    return restart("cannot fetch the end offsets")
+                }
                 ends = found.compactMapValues(\.offset)
                 calls.removeValue(forKey: waiter)?(nil)
             default: break

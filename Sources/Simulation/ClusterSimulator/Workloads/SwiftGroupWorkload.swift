@@ -105,13 +105,15 @@ final class SwiftGroupWorkload {
         let offset = record.offset.rawValue
         let end = read[key.partition] ?? 0
         if isFirst, offset > end {
-            world.violation("\(key): a Swift reader started at offset \(offset), but the group has read only "
-                + "up to \(end)")
+            world.violation(
+                "\(key): a Swift reader started at offset \(offset), but the group has read only "
+                    + "up to \(end)")
         }
         if offset >= end { read[key.partition] = offset + 1 }
         guard let id = RecordID(record.value) else {
-            return world.violation("\(key): a Swift reader received a value at offset \(offset) that was never "
-                + "produced")
+            return world.violation(
+                "\(key): a Swift reader received a value at offset \(offset) that was never "
+                    + "produced")
         }
         if let fault = world.history.see(id, at: offset, of: key) { world.violation(fault) }
         world.history.countOperation()
@@ -263,7 +265,8 @@ private final class SwiftMember {
     private func take(_ record: ConsumerRecord, of id: TopicPartition) {
         let offset = record.offset.rawValue
         if let expected = next[id], offset != expected {
-            world.violation("\(id): Swift reader \(number) received offset \(offset) after \(expected - 1)")
+            world.violation(
+                "\(id): Swift reader \(number) received offset \(offset) after \(expected - 1)")
         }
         group.take(record, isFirst: next[id] == nil)
         next[id] = offset + 1

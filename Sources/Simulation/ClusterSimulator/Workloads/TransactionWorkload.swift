@@ -101,7 +101,8 @@ final class TransactionWorkload {
             // The previous instance may still have an EndTxn request in flight, which must have no
             // effect.
             guard old != (producerID, epoch) else {
-                return world.violation("txn \(number) got producer id \(producerID) with epoch \(epoch) twice")
+                return world.violation(
+                    "txn \(number) got producer id \(producerID) with epoch \(epoch) twice")
             }
             if old.id >= 0, world.chance(50) { zombie(old) }
             begin()

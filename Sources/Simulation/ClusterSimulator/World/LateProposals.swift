@@ -30,8 +30,9 @@ final class LateProposals {
         guard !isBusy, !world.isDiskMissing, let attempt = attempt() else { return }
         isBusy = true
         let (key, leader) = (attempt.key, attempt.leader)
-        world.fault("follower \(attempt.follower) falls behind on \(key), and the ISR change of leader "
-            + "\(leader) is delayed")
+        world.fault(
+            "follower \(attempt.follower) falls behind on \(key), and the ISR change of leader "
+                + "\(leader) is delayed")
         world.network.block([attempt.fetches])
         wait(attempt, isInSync: false) { [self] isOut in
             let endStall = world.network.stall(attempt.asks)

@@ -83,7 +83,8 @@ final class LeaderRelay {
                 failWhenRewritten(relay, before, until: deadline)
                 return 0
             }
-            world.trace.note(world.scheduler.now, "\(relay.key) on broker \(relay.from) is rewritten")
+            world.trace.note(
+                world.scheduler.now, "\(relay.key) on broker \(relay.from) is rewritten")
             return world.cutSoon(node) { [self] in restart(node) }
         }
     }

@@ -1,6 +1,7 @@
 import ClusterController
 import Foundation
 import KafkaProtocol
+import KafkaText
 import KafkaWire
 import Testing
 
@@ -20,7 +21,7 @@ import Testing
             options.logDirectories = ["/data", "/more"]
         }
         try runThroughEverything(cluster)
-        let sent = cluster.firstRequests.map { "\($0.name) v\($0.version) \(hex($0.bytes))" }
+        let sent = cluster.firstRequests.map { "\($0.name) v\($0.version) \(Hex.encode($0.bytes))" }
         let file = URL(filePath: #filePath).deletingLastPathComponent()
             .appending(path: "Golden/requests.txt")
         if ProcessInfo.processInfo.environment["REWRITE"] != nil {
@@ -31,10 +32,6 @@ import Testing
             .filter { !$0.hasPrefix("#") }.map(String.init)
         #expect(sent.count == golden.count)
         for (now, before) in zip(sent, golden) { #expect(now == before) }
-    }
-
-    private func hex(_ bytes: [UInt8]) -> String {
-        bytes.map { ($0 < 16 ? "0" : "") + String($0, radix: 16) }.joined()
     }
 
     /// Takes the nodes through election, registration, replication, failure, restart and shutdown.

@@ -25,7 +25,9 @@ import Testing
 
     @Test mutating func atTheLimitOneGoesOn() {
         _ = holds(a, Self.limit / 2, now: 0)
-        #expect(holds(b, Self.limit / 2, now: 0) == [], "the first connection to reach the limit is favoured")
+        #expect(
+            holds(b, Self.limit / 2, now: 0) == [],
+            "the first connection to reach the limit is favoured")
         #expect(budget.isShort)
         #expect(holds(a, Self.limit / 2 + 1, now: 0) == [.pause(a)])
         #expect(holds(b, 3 * Self.limit, now: 0) == [], "regardless of its frame size")

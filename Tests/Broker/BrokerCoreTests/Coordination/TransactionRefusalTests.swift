@@ -81,7 +81,9 @@ import Testing
                     .init(name: "a", partitions: [.init(partitionIndex: 0, committedOffset: 1)])
                 ]), version: 4)
         #expect(answer.topics[0].partitions.map(\.errorCode) == [0])
-        #expect(try client.state(of: "tx").transactionState == "Empty", "the coordinator was not consulted")
+        #expect(
+            try client.state(of: "tx").transactionState == "Empty",
+            "the coordinator was not consulted")
     }
 
     @Test func aMarkerThatIsNotReplicatedInTimeIsTriedAgain() throws {

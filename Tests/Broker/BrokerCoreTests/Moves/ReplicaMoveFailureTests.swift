@@ -37,7 +37,9 @@ import Testing
     @Test func aCancelledCopyThatCannotBeSetAsideTakesItsDirectoryOffline() throws {
         #expect(try ReplicaMoveTests.alter(node, to: "/b") == KafkaError.none)
         node.fileSystem.fail(.init(prefix: "/b/words", isPermanent: true))
-        #expect(try ReplicaMoveTests.alter(node, to: "/a") == KafkaError.none, "the replica does not move")
+        #expect(
+            try ReplicaMoveTests.alter(node, to: "/a") == KafkaError.none,
+            "the replica does not move")
         try expectServed()
     }
 

@@ -82,7 +82,9 @@ import Testing
         let target = try Self.other(node)
         let source = try Self.cell(node).logDirectory
         #expect(try Self.alter(node, to: target) == KafkaError.none)
-        #expect(try Self.alter(node, to: target) == KafkaError.none, "a repeated request changes nothing")
+        #expect(
+            try Self.alter(node, to: target) == KafkaError.none,
+            "a repeated request changes nothing")
         let during = try node.connect().call(DescribeLogDirsRequest(topics: nil)).results
         let future = try #require(during.first { $0.logDir == target }?.topics.first?.partitions)
         #expect(future.map(\.isFutureKey) == [true] && future.map(\.offsetLag) == [6])
@@ -104,7 +106,8 @@ import Testing
         #expect(try Self.names(node.fileSystem) == ["\(target)/words-0"])
 
         let client = node.connect()
-        #expect(try Self.write(5, client) == (KafkaError.none, 5), "a retry is detected as a duplicate")
+        #expect(
+            try Self.write(5, client) == (KafkaError.none, 5), "a retry is detected as a duplicate")
         #expect(try Self.write(6, client) == (KafkaError.none, 6))
         let next = try node.restarted()
         #expect(try Self.cell(next).logDirectory == target)

@@ -187,7 +187,10 @@ import Testing
                     resourceType: 4, resourceName: "1", name: "listeners", value: "PLAINTEXT://:1"))
         ])
         node.controller.settle()
-        #expect(node.reports.all.contains { $0.contains("does not apply these dynamic broker configs: listeners.") })
+        #expect(
+            node.reports.all.contains {
+                $0.contains("does not apply these dynamic broker configs: listeners.")
+            })
     }
 
     // MARK: Cleaners

@@ -62,7 +62,8 @@ struct BrokerLoggers {
             guard let component = EventComponent(rawValue: config.name) else {
                 let known = EventComponent.allCases.map(\.rawValue).joined(separator: ", ")
                 return (
-                    .invalidConfig, "Logger \(config.name) does not exist; valid loggers are: \(known)"
+                    .invalidConfig,
+                    "Logger \(config.name) does not exist; valid loggers are: \(known)"
                 )
             }
             switch config.configOperation {

@@ -61,7 +61,8 @@ private struct ConsumerGroupHandler {
                 guard names.allSatisfy({ view.allows(.describe, .topic, $0, context) }) else {
                     groups[index] = .init(
                         errorCode: KafkaError.topicAuthorizationFailed.rawValue,
-                        errorMessage: "The group is assigned topics that the client is not authorized to "
+                        errorMessage:
+                            "The group is assigned topics that the client is not authorized to "
                             + "describe.",
                         groupID: groups[index].groupID)
                     continue

@@ -83,7 +83,8 @@ private struct StreamsGroupHandler {
                 guard names.allSatisfy({ view.allows(.describe, .topic, $0, context) }) else {
                     groups[index] = .init(
                         errorCode: KafkaError.topicAuthorizationFailed.rawValue,
-                        errorMessage: "The group's topology uses topics that the client is not authorized "
+                        errorMessage:
+                            "The group's topology uses topics that the client is not authorized "
                             + "to describe.",
                         groupID: groups[index].groupID)
                     continue

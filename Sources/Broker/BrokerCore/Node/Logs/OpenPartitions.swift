@@ -28,7 +28,8 @@ extension NodeController {
                 if let planned = planOpen(load, in: plan.directory, &configs) {
                     opens.append(planned)
                 } else {
-                    setAsideStray(load, in: plan.directory, "does not belong to any topic in this cluster")
+                    setAsideStray(
+                        load, in: plan.directory, "does not belong to any topic in this cluster")
                 }
             }
         }

@@ -13,7 +13,9 @@ public struct CleanerShare: Sendable, Equatable {
 
     /// - Precondition: `index` is in `0..<count`.
     public init(index: Int, of count: Int) {
-        precondition((0..<count).contains(index), "the cleaner's index must be less than the number of cleaners")
+        precondition(
+            (0..<count).contains(index),
+            "the cleaner's index must be less than the number of cleaners")
         self.index = index
         self.count = count
     }

@@ -42,8 +42,9 @@ extension NodeController {
                 request, context,
                 for: .own { message in
                     guard let response = message as? Request.Response else {
-                        preconditionFailure("received a response of a different API for a \(Request.apiKey.name) "
-                            + "request")
+                        preconditionFailure(
+                            "received a response of a different API for a \(Request.apiKey.name) "
+                                + "request")
                     }
                     then(.success(response))
                 })
