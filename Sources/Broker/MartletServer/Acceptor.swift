@@ -121,7 +121,8 @@ final class Acceptor: @unchecked Sendable {
     static func refusal(of binding: Binding, _ error: any Error) -> NodeError {
         NodeError(
             "cannot listen on \(binding.boundHost):\(binding.port) (listener \(binding.name)): "
-                + "\(error.reason); stop what uses the port or set another in listeners")
+                + "\(error.reason); stop the process that uses the port, or set another port in "
+                + "listeners")
     }
 
     /// Starts accepting connections on a bound listener.

@@ -97,7 +97,7 @@ final class ClientListeners: @unchecked Sendable {
     }
 
     /// Stops accepting clients.
-    func close(_ reason: String = "the node stops") throws {
+    func close(_ reason: String = "the node is shutting down") throws {
         condition.lock()
         let last = state
         state = .closed(reason)

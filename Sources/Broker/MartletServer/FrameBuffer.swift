@@ -21,8 +21,14 @@ struct FrameBuffer: ~Copyable {
     /// Bytes held in memory.
     var capacity: Int { memory.count }
 
-    enum Fault: Error {
+    enum Fault: Error, CustomStringConvertible {
         case badLength(Int32, limit: Int)
+
+        var description: String {
+            switch self {
+            case .badLength(let size, let limit): "invalid request size of \(size) bytes; the limit is \(limit)"
+            }
+        }
     }
 
     /// Receives a frame, which it may modify in place, and whether more bytes followed it. Returns

@@ -15,8 +15,9 @@ extension ImplementedKeys {
         for key in restrictions {
             guard let name = config.text(key), !name.isEmpty else { continue }
             throw NodeError(
-                "\(key) is set to \(name), which this version does not run: users could do what it "
-                    + "is there to forbid. Take \(key) out of the configuration to start without it"
+                "\(key) is set to \(name), but Java plug-in classes are not supported, so its "
+                    + "rules would not be enforced. Remove \(key) from the configuration to "
+                    + "start without it"
             )
         }
     }

@@ -41,10 +41,10 @@ final class MemoryGate: @unchecked Sendable {
         return [
             MetricFamily(
                 MetricName("network", "SocketServer", "MemoryPoolUsed"), .gauge,
-                "Bytes in flight that connections hold.", used),
+                "Bytes of requests and responses that connections currently hold.", used),
             MetricFamily(
                 MetricName("network", "SocketServer", "MemoryPoolAvailable"), .gauge,
-                "Bytes that connections may hold besides (martlet.memory.max).",
+                "Bytes still available for requests and responses (martlet.memory.max).",
                 max(0, limit - used)),
         ]
     }

@@ -178,7 +178,7 @@ private final class PeerHandler: ChannelInboundHandler {
 
     private let id: PeerConnectionID
     private let shell: PeerShell
-    private var reason = "the other node closed it"
+    private var reason = "the other node closed the connection"
     private var wasActive = false
 
     init(_ id: PeerConnectionID, _ shell: PeerShell) {

@@ -100,7 +100,7 @@ enum SecurityPlugIns {
             return
         }
         throw NodeError(
-            "\(key) is set to \(value), which this version does not run: \(consequence). "
-                + "Take \(key) out of the configuration, and use \(alternative)")
+            "\(key) is set to \(value), but custom Java classes are not supported: "
+                + "\(consequence). Remove \(key) from the configuration, and use \(alternative)")
     }
 }

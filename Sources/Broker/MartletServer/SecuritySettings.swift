@@ -44,8 +44,9 @@ struct SecuritySettings {
             config.staticConfigs[key].map { "\(key)=\($0)" }
         }
         throw NodeError(
-            "they remove or change the listener \(name), and Martlet binds only the listeners of "
-                + "its configuration file: set \(keys.joined(separator: " and ")) there")
+            "the dynamic configs remove or change the listener \(name), but Martlet binds only "
+                + "the listeners in its configuration file: set "
+                + "\(keys.joined(separator: " and ")) there")
     }
 
     /// Inline PEM takes precedence over a file, and would silently override a dynamic location.

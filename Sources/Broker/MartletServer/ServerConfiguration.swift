@@ -51,7 +51,7 @@ public struct ServerConfiguration: Sendable {
         node: NodeOptions, bindings: [Binding], networkThreads: Int, ioThreads: Int = 8
     ) {
         precondition(
-            bindings.count == node.listeners.count, "each listener is bound and advertised")
+            bindings.count == node.listeners.count, "every listener must have a bound and an advertised address")
         self.node = node
         self.bindings = bindings
         self.networkThreads = networkThreads

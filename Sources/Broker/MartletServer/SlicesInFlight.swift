@@ -21,7 +21,7 @@ struct SlicesInFlight {
 /// A response's records were truncated before they were completely sent.
 struct LogCutOff: Error, CustomStringConvertible {
     let description =
-        "the log was cut off while its records were being sent; the client can ask again"
+        "the log was truncated while its records were being sent; the client can fetch again"
 }
 
 extension FileSlice {

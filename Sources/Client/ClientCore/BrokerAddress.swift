@@ -26,13 +26,13 @@ public struct BrokerAddress: Hashable, Comparable, Sendable, CustomStringConvert
             guard !part.isEmpty else { continue }
             guard let address = BrokerAddress(part) else {
                 throw .invalidSetting(
-                    key: key, value: text, reason: "'\(part)' is not host:port")
+                    key: key, value: text, reason: "'\(part)' is not a valid host:port")
             }
             addresses.append(address)
         }
         guard !addresses.isEmpty else {
             throw .invalidSetting(
-                key: key, value: text, reason: "give at least one host:port")
+                key: key, value: text, reason: "expected at least one host:port")
         }
         return addresses
     }

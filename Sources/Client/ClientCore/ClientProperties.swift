@@ -18,7 +18,7 @@ struct ClientProperties {
     ) throws(ClientError) -> Int? {
         guard let text = self[key] else { return nil }
         guard let number = Int(text), (minimum...maximum).contains(number) else {
-            throw refuse(key, "give a number from \(minimum) to \(maximum)")
+            throw refuse(key, "expected an integer from \(minimum) to \(maximum)")
         }
         return number
     }
@@ -28,7 +28,7 @@ struct ClientProperties {
     func duration(_ key: String, from minimum: Int64 = 0) throws(ClientError) -> Duration? {
         guard let text = self[key] else { return nil }
         guard let number = Int64(text), number >= minimum else {
-            throw refuse(key, "give milliseconds")
+            throw refuse(key, "expected a number of milliseconds, at least \(minimum)")
         }
         return .milliseconds(number)
     }
@@ -38,7 +38,7 @@ struct ClientProperties {
         case nil: return nil
         case "true": return true
         case "false": return false
-        default: throw refuse(key, "give true or false")
+        default: throw refuse(key, "expected true or false")
         }
     }
 
@@ -74,7 +74,7 @@ extension NetworkSettings {
         case nil: break
         case "rebootstrap": rebootstraps = true
         case "none": rebootstraps = false
-        default: throw given.refuse("metadata.recovery.strategy", "give rebootstrap or none")
+        default: throw given.refuse("metadata.recovery.strategy", "expected rebootstrap or none")
         }
     }
 
@@ -102,7 +102,7 @@ extension NetworkSettings {
             receiveBufferBytes = bytes < 0 ? nil : bytes
         }
         if given["client.dns.lookup"] == "resolve_canonical_bootstrap_servers_only" {
-            unusedProperties["client.dns.lookup"] = "all addresses of a name are tried"
+            unusedProperties["client.dns.lookup"] = "the client always tries all addresses of a host name"
         }
     }
 }
@@ -119,7 +119,7 @@ extension ProducerSettings {
         case "all", "-1": acks = .all
         case "1": acks = .leader
         case "0": acks = .none
-        default: throw given.refuse("acks", "give all, 1 or 0")
+        default: throw given.refuse("acks", "expected all, 1 or 0")
         }
         if let flag = try given.flag("enable.idempotence") { isIdempotent = flag }
         try given.take("batch.size", into: &batchSize)
@@ -136,7 +136,7 @@ extension ProducerSettings {
         try given.take("partitioner.ignore.keys", into: &ignoresKeys)
         if let name = given["partitioner"] {
             guard let kind = Partitioning(rawValue: name) else {
-                throw given.refuse("partitioner", "give murmur2_random or consistent_random")
+                throw given.refuse("partitioner", "expected murmur2_random or consistent_random")
             }
             partitioning = kind
         }
@@ -145,13 +145,13 @@ extension ProducerSettings {
     private mutating func applyCompression(_ given: ClientProperties) throws(ClientError) {
         if let name = given["compression.type"] {
             guard let type = CompressionType(name: name) else {
-                throw given.refuse("compression.type", "give none, gzip, snappy, lz4 or zstd")
+                throw given.refuse("compression.type", "expected none, gzip, snappy, lz4 or zstd")
             }
             compression = type
         }
         let key = "compression.\(compression.name).level"
         if let text = given[key] {
-            guard let level = Int(text) else { throw given.refuse(key, "give a number") }
+            guard let level = Int(text) else { throw given.refuse(key, "expected an integer") }
             compressionLevel = level
         }
     }

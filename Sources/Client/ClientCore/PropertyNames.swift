@@ -50,20 +50,20 @@ enum PropertyNames {
     /// The prefixes of Kafka properties that are unsupported or configured differently here, each
     /// with a hint.
     private static let elsewhere = [
-        ("interceptor.classes", "give interceptors to the client's init"),
-        ("metric.reporters", "give a swift-metrics factory to the client's init"),
-        ("partitioner.class", "name a partition in the record, or set partitioner"),
-        ("sasl.client.callback.handler.class", "set sasl to .oauthBearer"),
-        ("sasl.kerberos.", "there is no GSSAPI"),
-        ("sasl.login.", "set sasl to .oauthBearer"),
-        ("sasl.oauthbearer.", "set sasl to .oauthBearer"),
-        ("security.providers", "there is no Java runtime"),
-        ("share.", "there are no share consumers"),
-        ("ssl.engine.factory.class", "set tls"),
-        ("ssl.keymanager.algorithm", "there is no Java runtime"),
-        ("ssl.provider", "there is no Java runtime"),
-        ("ssl.secure.random.implementation", "there is no Java runtime"),
-        ("ssl.trustmanager.algorithm", "there is no Java runtime"),
+        ("interceptor.classes", "pass interceptors to the client's initializer"),
+        ("metric.reporters", "pass a swift-metrics factory to the client's initializer"),
+        ("partitioner.class", "set the record's partition, or set partitioner"),
+        ("sasl.client.callback.handler.class", "set network.sasl to .oauthBearer in code"),
+        ("sasl.kerberos.", "GSSAPI (Kerberos) is not available"),
+        ("sasl.login.", "set network.sasl to .oauthBearer in code"),
+        ("sasl.oauthbearer.", "set network.sasl to .oauthBearer in code"),
+        ("security.providers", "it applies only to Java"),
+        ("share.", "share consumers are not available"),
+        ("ssl.engine.factory.class", "set network.tls in code"),
+        ("ssl.keymanager.algorithm", "it applies only to Java"),
+        ("ssl.provider", "it applies only to Java"),
+        ("ssl.secure.random.implementation", "it applies only to Java"),
+        ("ssl.trustmanager.algorithm", "it applies only to Java"),
     ]
 
     /// - Throws: `invalidSetting` for the first property that this kind of client does not support.
@@ -89,16 +89,16 @@ enum PropertyNames {
 
     private static func reason(_ name: String, _ known: Set<String>) -> String {
         if let only = fixed[name] {
-            return "this client has no other than \(only.isEmpty ? "none" : only)"
+            return "this client supports only \(only.isEmpty ? "an empty value" : only)"
         }
         if let (_, instead) = elsewhere.first(where: { name.hasPrefix($0.0) }) {
-            return "not a text here: \(instead)"
+            return "this client does not support this property: \(instead)"
         }
         let near = known.sorted().map { (name: $0, distance: distance(name, $0)) }
             .min { $0.distance < $1.distance }
         let hint =
             near.flatMap { $0.distance <= 3 ? "; did you mean \($0.name)?" : nil } ?? ""
-        return "this client has no such setting" + hint
+        return "unknown client property" + hint
     }
 
     /// Returns the Levenshtein distance between two strings.
@@ -158,6 +158,6 @@ extension NetworkSettings {
     fileprivate func checkBootstrap() throws(ClientError) {
         guard bootstrap.isEmpty else { return }
         throw .invalidSetting(
-            key: "bootstrap.servers", value: "", reason: "give HOST:PORT,… of some brokers")
+            key: "bootstrap.servers", value: "", reason: "expected a comma-separated list of broker addresses (HOST:PORT)")
     }
 }

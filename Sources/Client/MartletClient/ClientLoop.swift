@@ -56,7 +56,7 @@ package final class ClientLoop<Machine: ClientMachine>: @unchecked Sendable {
         self.tell = tell
         for (name, reason) in network.unusedProperties.sorted(by: { $0.key < $1.key }) {
             log.warning(
-                "a property has no effect",
+                "ignoring a client property that has no effect",
                 metadata: ["property": "\(name)", "reason": "\(reason)"])
         }
     }
@@ -234,7 +234,7 @@ package final class ClientLoop<Machine: ClientMachine>: @unchecked Sendable {
             pump([.closed(id, reason: reason)])
         case .distrusted(let failure):
             channels[id] = nil
-            log.warning("connection refused", metadata: ["reason": "\(failure)"])
+            log.warning("cannot establish a secure connection", metadata: ["reason": "\(failure)"])
             pump([.distrusted(id, failure)])
         }
     }
@@ -300,7 +300,7 @@ package final class ClientLoop<Machine: ClientMachine>: @unchecked Sendable {
             try await eventLoop.flatSubmit { self.pushLast() }.get()
             try await eventLoop.submit { self.end(last) }.get()
         } catch {
-            log.debug("the event loop is gone", metadata: ["error": "\(error)"])
+            log.debug("the event loop shut down before the client closed", metadata: ["error": "\(error)"])
         }
     }
 

@@ -85,7 +85,7 @@ final class ConsumerReader: @unchecked Sendable {
 
     private func begin() {
         let wasReading = isReading.exchange(true, ordering: .acquiring)
-        precondition(!wasReading, "two tasks read from one consumer at the same time")
+        precondition(!wasReading, "two tasks must not read from one consumer at the same time")
     }
 
     /// Drops the rest of the current batch after a seek or revocation of its partition.

@@ -69,9 +69,9 @@ final class FrameHandler: ChannelInboundHandler {
         let length = Int(prefix.reduce(Int32(0)) { $0 << 8 | Int32($1) })
         prefix.removeAll(keepingCapacity: true)
         guard length > 0, length <= limit else {
-            reason = "a frame of \(length) bytes, the limit is \(limit)"
+            reason = "invalid response size of \(length) bytes; the limit is \(limit)"
             // A TLS alert record starts with content type 21 and major version 3.
-            if length >> 16 == 0x1503 { failure = .tls("the broker answers in TLS: encrypt") }
+            if length >> 16 == 0x1503 { failure = .tls("the broker expects TLS; set security.protocol to SSL or SASL_SSL") }
             return false
         }
         missing = length

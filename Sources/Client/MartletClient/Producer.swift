@@ -64,7 +64,7 @@ public final class Producer: Sendable {
             for output in outputs {
                 if case .failed(let error, let id, let count, _) = output {
                     logger.warning(
-                        "records failed",
+                        "failed to deliver records",
                         metadata: [
                             "partition": "\(id)", "count": "\(count)", "error": "\(error)",
                         ])
@@ -197,7 +197,7 @@ public final class Producer: Sendable {
             end(.failure(error))
             throw error
         }
-        end(.failure(.timedOut("the record was not taken at once")))
+        end(.failure(.timedOut("the producer cannot accept the record without waiting")))
         return false
     }
 

@@ -45,7 +45,7 @@ public struct Transaction: Sendable {
         after batches: ConsumerBatch..., of consumer: Consumer
     ) async throws(ClientError) {
         guard let group = consumer.groupMetadata else {
-            throw .invalidState("committing needs a group.id")
+            throw .invalidState("committing offsets requires a group.id")
         }
         var offsets: [TopicPartition: CommittedOffset] = [:]
         for batch in batches {
@@ -60,7 +60,7 @@ public struct Transaction: Sendable {
     /// - Throws: the same errors as `sendOffsets(after:of:)`.
     public func sendOffsets(of consumer: Consumer) async throws(ClientError) {
         guard let group = consumer.groupMetadata else {
-            throw .invalidState("committing needs a group.id")
+            throw .invalidState("committing offsets requires a group.id")
         }
         try await sendOffsets(consumer.positions, of: group)
     }

@@ -120,6 +120,7 @@ extension ClusterLayout {
         guard
             let broker = brokers.first(where: { goals.filled.contains($0.id) && !$0.takesReplicas })
         else { return nil }
-        return "Broker \(broker.id) takes no replicas: it is away, or its directories are cordoned."
+        return "Broker \(broker.id) cannot accept replicas: it is offline, or its log directories "
+                + "are cordoned."
     }
 }

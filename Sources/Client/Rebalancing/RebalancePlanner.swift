@@ -56,8 +56,8 @@ package struct RebalancePlanner {
                     ?? best(state.participants, for: partition, source)
                 guard let target else {
                     problems.append(
-                        "\(name(partition)) stays on broker \(state.brokers[source].id): no other "
-                            + "broker can take it.")
+                        "\(name(partition)) stays on broker \(state.brokers[source].id): no "
+                            + "other broker can accept it.")
                     continue
                 }
                 state.move(partition, from: source, to: target)

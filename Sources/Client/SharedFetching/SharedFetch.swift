@@ -121,7 +121,7 @@ package final class SharedFetch: Sendable {
             } while try dropUnused(consumer)
         } catch {
             // Each reader finds out on its own whether the error affects it.
-            log.debug("readers fetch by themselves again: \(error)")
+            log.debug("shared fetch failed; its readers now fetch separately: \(error)")
             let tails = state.withLock { state in
                 defer { state = State() }
                 return state.tails

@@ -35,8 +35,8 @@ public final class ListenerTLS: Sendable {
             state.stamps = stamps
             do throws(ListenerTLSFailure) {
                 state.context = try keys.context()
-                log.info("the HTTPS listener has a new certificate")
-            } catch { log.error("the HTTPS listener keeps its old certificate: \(error)") }
+                log.info("the HTTPS listener reloaded its certificate")
+            } catch { log.error("cannot reload the HTTPS certificate; keeping the old one: \(error)") }
             return state.context
         }
     }
@@ -62,8 +62,8 @@ public final class ListenerTLS: Sendable {
             guard let store = chain ?? text("ssl.keystore.location").map({ StoreSource.file($0) })
             else {
                 throw ListenerTLSFailure(
-                    "A listener with https needs a certificate: set ssl.keystore.location to a PEM "
-                        + "file or PKCS12 store with key and certificate.")
+                    "An HTTPS listener needs a certificate: set ssl.keystore.location to a PEM "
+                        + "file or PKCS12 store that contains a private key and its certificate.")
             }
             self.store = store
             key = text("ssl.keystore.key").map { .text($0) }
@@ -76,7 +76,7 @@ public final class ListenerTLS: Sendable {
             let asks = text("ssl.client.auth") ?? "none"
             guard let clients = ClientCertificates(rawValue: asks) else {
                 throw ListenerTLSFailure(
-                    "ssl.client.auth is \(asks): give required, requested or none.")
+                    "ssl.client.auth must be required, requested or none, not '\(asks)'.")
             }
             self.clients = clients
             do throws(StoreError) {

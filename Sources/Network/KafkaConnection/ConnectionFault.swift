@@ -16,12 +16,13 @@ package enum ConnectionFault: Error, Equatable {
 extension ConnectionFault: CustomStringConvertible {
     package var description: String {
         switch self {
-        case .malformed(let key, let reason): "a malformed answer to \(key.name): \(reason)"
-        case .notServed(let key): "it serves no version of \(key.name) that is spoken here"
+        case .malformed(let key, let reason): "malformed \(key.name) response: \(reason)"
+        case .notServed(let key): "the peer supports no compatible version of \(key.name)"
         case .refused(let key, let code, let message):
-            "\(key.name) refused: \(message ?? KafkaError(code: code).name)"
+            "the \(key.name) request was rejected: \(message ?? KafkaError(code: code).name)"
         case .mechanismRefused(let mechanism, let offered):
-            "it does not take \(mechanism.rawValue), but \(offered.joined(separator: ", "))"
+            "the peer does not enable the SASL mechanism \(mechanism.rawValue); it enables "
+                + "\(offered.joined(separator: ", "))"
         case .login(let error): "\(error)"
         }
     }

@@ -155,7 +155,7 @@ package struct OutgoingConnection<Purpose> {
                 renewal = now.saturatingSum(part.saturatingProduct(1_000_000))
             }
             return .loggedIn
-        case nil: preconditionFailure("an answer to a login that is over")
+        case nil: preconditionFailure("received a SASL response while no authentication is in progress")
         }
     }
 

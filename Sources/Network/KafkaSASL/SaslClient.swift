@@ -40,10 +40,10 @@ public enum SaslError: Error, Equatable, Sendable {
 extension SaslError: CustomStringConvertible {
     public var description: String {
         switch self {
-        case .unusableCredentials(let reason): "the credentials cannot be used: \(reason)"
-        case .refused(let reason): "the credentials were refused: \(reason)"
-        case .unacceptableChallenge(let reason): "the broker's challenge: \(reason)"
-        case .serverNotProven: "the broker does not know the password"
+        case .unusableCredentials(let reason): "invalid SASL credentials: \(reason)"
+        case .refused(let reason): "the server rejected the credentials: \(reason)"
+        case .unacceptableChallenge(let reason): "invalid SASL challenge from the server: \(reason)"
+        case .serverNotProven: "the server's SCRAM signature is wrong, so it does not know the password"
         }
     }
 }
@@ -93,7 +93,8 @@ public struct SaslClient: Sendable {
         switch exchange {
         case .plain(let username, let password):
             guard !username.isEmpty, !(username + password.text).utf8.contains(0) else {
-                throw .unusableCredentials("give a username, and no zero bytes")
+                throw .unusableCredentials("the username must not be empty, and neither it nor the password may contain "
+                        + "a NUL byte")
             }
             return Array("\0\(username)\0\(password.text)".utf8)
         case .scram(let client): return try client.first()
@@ -106,7 +107,7 @@ public struct SaslClient: Sendable {
     /// - Throws: `SaslError` if the authentication fails; no further message is sent.
     public mutating func take(_ challenge: [UInt8]) throws(SaslError) -> Step {
         guard challenge.count <= Self.challengeLimit else {
-            throw .unacceptableChallenge("\(challenge.count) bytes are too many")
+            throw .unacceptableChallenge("its size of \(challenge.count) bytes exceeds the limit of \(Self.challengeLimit)")
         }
         switch exchange {
         case .plain:

@@ -42,14 +42,14 @@ struct ScramClient: Sendable {
 
     func first() throws(SaslError) -> [UInt8] {
         guard !username.isEmpty, !username.utf8.contains(0) else {
-            throw .unusableCredentials("give a username, and no zero bytes")
+            throw .unusableCredentials("the username must not be empty or contain a NUL byte")
         }
         return Array((Self.bindingHeader + firstBare).utf8)
     }
 
     mutating func take(_ message: [UInt8]) throws(SaslError) -> SaslClient.Step {
         guard let text = String(validating: message, as: UTF8.self) else {
-            throw .unacceptableChallenge("it is not UTF-8")
+            throw .unacceptableChallenge("the SCRAM message is not valid UTF-8")
         }
         let attributes = ScramAttributes(text)
         switch state {
@@ -57,12 +57,12 @@ struct ScramClient: Sendable {
         case .proven(let serverSignature):
             if let reason = attributes["e"] { throw .refused(String(reason)) }
             guard let verifier = attributes["v"].flatMap({ Base64.decode($0) }) else {
-                throw .unacceptableChallenge("the last one has no signature")
+                throw .unacceptableChallenge("the final SCRAM message has no server signature")
             }
             guard areEqual(verifier, serverSignature) else { throw .serverNotProven }
             state = .done
             return .done
-        case .done: throw .unacceptableChallenge("there is nothing left to say")
+        case .done: throw .unacceptableChallenge("a message arrived after the SCRAM exchange was complete")
         }
     }
 
@@ -72,19 +72,19 @@ struct ScramClient: Sendable {
     ) throws(SaslError) -> [UInt8] {
         if let reason = attributes["e"] { throw .refused(String(reason)) }
         if attributes["m"] != nil {
-            throw .unacceptableChallenge("it asks for an extension that is not known")
+            throw .unacceptableChallenge("the SCRAM message requires an unsupported extension")
         }
         guard let all = attributes["r"], all.hasBytePrefix(nonce), all.utf8.count > nonce.utf8.count
-        else { throw .unacceptableChallenge("its nonce does not begin with ours") }
+        else { throw .unacceptableChallenge("the server's SCRAM nonce does not extend the client's") }
         guard let salt = attributes["s"].flatMap({ Base64.decode($0) }), !salt.isEmpty else {
-            throw .unacceptableChallenge("it has no salt")
+            throw .unacceptableChallenge("the SCRAM message has no salt")
         }
         guard let count = attributes["i"].flatMap({ Int($0) }) else {
-            throw .unacceptableChallenge("it has no number of iterations")
+            throw .unacceptableChallenge("the SCRAM message has no iteration count")
         }
         guard ScramHash.iterations.contains(count) else {
             let (low, high) = (ScramHash.iterations.lowerBound, ScramHash.iterations.upperBound)
-            throw .unacceptableChallenge("\(count) iterations; \(low) to \(high) are acceptable")
+            throw .unacceptableChallenge("SCRAM needs \(low) to \(high) iterations, not \(count)")
         }
         let binding = Base64.encode(Array(Self.bindingHeader.utf8))
         let withoutProof = "c=\(binding),r=\(all)"

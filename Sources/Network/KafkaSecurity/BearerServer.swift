@@ -17,13 +17,13 @@ struct BearerServer: Sendable {
         let header = parts[0].split(separator: ",", omittingEmptySubsequences: false)
         guard parts.count >= 4, parts.suffix(2).allSatisfy(\.isEmpty), header.count == 3,
             header[0] == "n", header[2].isEmpty, header[1].isEmpty || header[1].hasPrefix("a=")
-        else { throw .malformed("it is none of OAUTHBEARER's") }
+        else { throw .malformed("it does not have the format of an OAUTHBEARER initial response") }
         let scheme = "auth=bearer "
         guard let pair = parts.first(where: { $0.lowercased().hasPrefix(scheme) }) else {
-            throw .malformed("it has no bearer token")
+            throw .malformed("the OAUTHBEARER message has no bearer token")
         }
         let token = pair.dropFirst(scheme.count).drop { $0 == " " }
-        guard !token.isEmpty else { throw .malformed("its token is empty") }
+        guard !token.isEmpty else { throw .malformed("the bearer token is empty") }
         return .check(
             .bearerToken(Secret(String(token)), identity: String(header[1].dropFirst(2))))
     }

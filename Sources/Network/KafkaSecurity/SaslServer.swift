@@ -29,9 +29,9 @@ public enum SaslRefusal: Error, Equatable, Sendable {
 extension SaslRefusal: CustomStringConvertible {
     public var description: String {
         switch self {
-        case .malformed(let reason): "malformed message: \(reason)"
-        case .wrongCredentials(let user): "wrong user name or password of \(Self.quoted(user))"
-        case .otherIdentity(let user): "\(Self.quoted(user)) wants to act as another user"
+        case .malformed(let reason): "malformed SASL message: \(reason)"
+        case .wrongCredentials(let user): "unknown user or wrong password for \(Self.quoted(user))"
+        case .otherIdentity(let user): "\(Self.quoted(user)) requested the authorization ID of another user"
         case .evidence(let reason): reason
         }
     }
@@ -87,7 +87,7 @@ public struct SaslServer: Sendable {
     ) throws(SaslRefusal) -> Step {
         if case .kerberos = exchange { return .check(.kerberos(message)) }
         guard let text = String(validating: message, as: UTF8.self) else {
-            throw .malformed("it is not UTF-8")
+            throw .malformed("it is not valid UTF-8")
         }
         switch exchange {
         case .plain: return try Self.plain(text, accounts)
@@ -96,7 +96,7 @@ public struct SaslServer: Sendable {
             exchange = .scram(server)
             return step
         case .bearer(let server): return try server.take(text)
-        case .kerberos: preconditionFailure("its messages are no text")
+        case .kerberos: preconditionFailure("GSSAPI messages are binary and must not be decoded as text")
         }
     }
 
@@ -122,7 +122,7 @@ public struct SaslServer: Sendable {
     ) throws(SaslRefusal) -> Step {
         let parts = text.split(separator: "\0", omittingEmptySubsequences: false)
         guard parts.count == 3, !parts[1].isEmpty, !parts[2].isEmpty else {
-            throw .malformed("it has no user name and password with zero bytes between them")
+            throw .malformed("PLAIN requires a user name and a password, separated by NUL bytes")
         }
         let user = String(parts[1])
         let known = accounts.password(of: user)

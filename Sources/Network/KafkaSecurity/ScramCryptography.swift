@@ -58,7 +58,7 @@ extension ScramHash {
                 unsafeUncheckedRounds: iterations)
             return unsafe key.withUnsafeBytes { unsafe Array($0) }
         } catch {
-            preconditionFailure("PBKDF2 takes any password and salt: \(error)")
+            preconditionFailure("PBKDF2 failed unexpectedly: \(error)")
         }
     }
 

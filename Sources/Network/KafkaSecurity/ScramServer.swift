@@ -44,7 +44,7 @@ struct ScramServer: Sendable {
         case .challenged(let challenge):
             state = .done
             return .done(challenge.client, try check(text, challenge))
-        case .done: throw .malformed("there is nothing left to say")
+        case .done: throw .malformed("a message arrived after the SCRAM exchange was complete")
         }
     }
 
@@ -55,12 +55,12 @@ struct ScramServer: Sendable {
         let parts = text.splitScalars(
             separator: ",", maxSplits: 2, omittingEmptySubsequences: false)
         guard parts.count == 3, ["n", "y"].contains(parts[0]) else {
-            throw .malformed("it asks for channel binding, or is none of SCRAM's")
+            throw .malformed("the SCRAM header is invalid or requests channel binding, which is not supported")
         }
         let attributes = ScramAttributes(String(parts[2]))
         guard let name = attributes["n"].flatMap(Self.name), !name.isEmpty,
             let clientNonce = attributes["r"], !clientNonce.isEmpty
-        else { throw .malformed("it has no user name, or no nonce") }
+        else { throw .malformed("the first SCRAM message has no user name or no nonce") }
         let identity = parts[1].droppingBytePrefix("a=").flatMap(Self.name)
         guard parts[1].isEmpty || identity.hasSameBytes(as: name) else {
             throw .otherIdentity(user: name)
@@ -85,13 +85,13 @@ struct ScramServer: Sendable {
     private func check(_ text: String, _ challenge: Challenge) throws(SaslRefusal) -> [UInt8] {
         let attributes = ScramAttributes(text)
         guard let proof = attributes.last("p").flatMap({ Base64.decode($0) }) else {
-            throw .malformed("it has no proof at its end")
+            throw .malformed("the final SCRAM message does not end with a client proof")
         }
         // librdkafka up to 2.0 sends its own part of the nonce twice.
         guard
             attributes["r"]?.utf8.reversed().starts(with: challenge.nonce.utf8.reversed()) == true,
             attributes["c"].map(String.init) == Base64.encode(Array(challenge.header.utf8))
-        else { throw .malformed("it does not belong to the challenge") }
+        else { throw .malformed("the final SCRAM message does not match the challenge's nonce or header") }
         let message = Array("\(challenge.messages),\(attributes.withoutLast)".utf8)
         guard let credential = challenge.credential,
             let signature = hash.check(proof, of: credential, message: message)

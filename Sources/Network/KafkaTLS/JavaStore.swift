@@ -27,7 +27,7 @@ struct JavaStore {
     init(_ bytes: [UInt8], password: String?, name: String) throws(StoreError) {
         self.name = name
         if let password, !Self.isWhole(bytes, password) {
-            throw StoreError("the password does not open \(name), or the file is damaged")
+            throw StoreError("cannot open \(name): the password is wrong or the file is corrupt")
         }
         var reader = Reader(rest: bytes.dropFirst(Self.magic.count), name: name)
         let version = try reader.number(4)
@@ -63,7 +63,7 @@ struct JavaStore {
         let name: String
 
         mutating func bytes(_ count: Int) throws(StoreError) -> [UInt8] {
-            guard count <= rest.count else { throw StoreError("\(name) is damaged: it ends early") }
+            guard count <= rest.count else { throw StoreError("the JKS store \(name) is truncated") }
             defer { rest = rest.dropFirst(count) }
             return Array(rest.prefix(count))
         }
@@ -84,7 +84,7 @@ struct JavaStore {
         // An algorithm identifier and the encrypted data.
         guard let key = entry.key, let parts = try? DER.parse(key).children, parts.count == 2,
             case let bytes = parts[1].bytes, bytes.count > 2 * Self.digestBytes
-        else { throw StoreError("the private key in \(name) is damaged") }
+        else { throw StoreError("the private key in \(name) is corrupt") }
         let password = Self.characters(of: password)
         var digest = Array(bytes.prefix(Self.digestBytes))
         var plain = Array(bytes.dropFirst(Self.digestBytes).dropLast(Self.digestBytes))
@@ -96,7 +96,7 @@ struct JavaStore {
         guard
             Insecure.SHA1.hash(data: password + plain)
                 .elementsEqual(bytes.suffix(Self.digestBytes))
-        else { throw StoreError("ssl.key.password does not open the private key in \(name)") }
+        else { throw StoreError("ssl.key.password does not decrypt the private key in \(name)") }
         return plain
     }
 }

@@ -21,9 +21,9 @@ public enum JavaTLSPlugIns {
                 !values.contains(where: { $0.lowercased() == name.lowercased() })
             else { continue }
             throw StoreError(
-                "\(key) is set to \(name), which this version does not run: its certificate "
-                    + "checks would be skipped. Take \(key) out of the configuration, and set "
-                    + "ssl.keystore.* and ssl.truststore.*")
+                "\(key) is set to \(name), but custom Java classes are not supported: its "
+                    + "certificate checks would be skipped. Remove \(key) from the "
+                    + "configuration, and set ssl.keystore.* and ssl.truststore.*")
         }
     }
 }

@@ -32,11 +32,11 @@ public struct KeyStore: Sendable {
                     chain: try entry.certificates.map { try .init(bytes: $0, format: .der) },
                     privateKey: try .init(bytes: key, format: .der))
             } catch {
-                throw StoreError("key or certificates in \(certificates.name) are damaged")
+                throw StoreError("the private key or a certificate in \(certificates.name) is corrupt")
             }
         case .pem(let pem):
             guard case .pem(let keyPEM) = try key.map(StoreContents.init) ?? .pem(pem) else {
-                throw StoreError("a private key in a store of its own is PEM, not PKCS12")
+                throw StoreError("a private key that is separate from its certificate must be in PEM format")
             }
             self.init(
                 chain: try Self.certificates(in: pem, certificates),
@@ -79,7 +79,7 @@ public struct KeyStore: Sendable {
             let isEncrypted = String(decoding: pem, as: UTF8.self).contains("ENCRYPTED")
             throw StoreError(
                 isEncrypted
-                    ? "ssl.key.password does not open the private key in \(source.name)"
+                    ? "ssl.key.password does not decrypt the private key in \(source.name)"
                     : "there is no valid private key in \(source.name)")
         }
     }
@@ -140,15 +140,16 @@ private enum PKCS12 {
             return try TrustedPKCS12(bytes, password: password ?? "").certificates
         } catch TrustedPKCS12.Fault.outdated {
             throw StoreError(
-                "\(source.name) is encrypted by a method of the past: take PEM, which openssl pkcs12 "
-                    + "-nokeys -legacy -in \(source.name) -out trusted.pem makes of it")
+                "\(source.name) uses legacy encryption such as RC2 or Triple DES, which is not "
+                    + "supported. Convert it to PEM: openssl pkcs12 -nokeys -legacy -in "
+                    + "\(source.name) -out trusted.pem")
         } catch {
             throw locked(source)
         }
     }
 
     private static func locked(_ source: StoreSource) -> StoreError {
-        StoreError("the password does not open \(source.name), or the file is damaged")
+        StoreError("cannot open \(source.name): the password is wrong or the file is corrupt")
     }
 
     /// Returns whether one of the bags is a key, encrypted or not (RFC 7292, 4.2: the types
@@ -168,7 +169,7 @@ extension StoreSource {
     var name: String {
         switch self {
         case .file(let path): path
-        case .text: "the text"
+        case .text: "the inline value"
         }
     }
 }

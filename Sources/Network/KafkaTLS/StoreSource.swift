@@ -26,7 +26,7 @@ enum StoreContents {
 
     init(of source: StoreSource) throws(StoreError) {
         switch source {
-        case .text(let text): self = .pem(try PEM.normalized(text, name: "the text"))
+        case .text(let text): self = .pem(try PEM.normalized(text, name: "the inline value"))
         case .file(let path): try self.init(path, try Self.bytes(of: path))
         }
     }

@@ -25,8 +25,8 @@ public struct TLSChoice: Sendable {
         let has13 = protocols.isEmpty || protocols.contains("TLSv1.3")
         guard has12 || has13 else {
             throw StoreError(
-                "ssl.enabled.protocols is \(protocols.joined(separator: ",")): it needs TLSv1.2, "
-                    + "TLSv1.3 or both")
+                "ssl.enabled.protocols is \(protocols.joined(separator: ",")), but must include "
+                    + "TLSv1.2, TLSv1.3 or both")
         }
         let unique = suites.enumerated().filter { suites.firstIndex(of: $1) == $0 }.map(\.element)
         tls12Suites = unique.filter(Self.supportedTLS12Suites.contains)
@@ -40,9 +40,9 @@ public struct TLSChoice: Sendable {
                 (has13 ? TLS13CipherSuite.allCases.map(\.rawValue) : [])
                 + (has12 ? Self.supportedTLS12Suites : [])
             throw StoreError(
-                "ssl.cipher.suites is \(suites.joined(separator: ",")): it needs one of "
-                    + "\(usable.joined(separator: ", ")), the supported suites of the versions in "
-                    + "ssl.enabled.protocols")
+                "ssl.cipher.suites is \(suites.joined(separator: ",")), but must include a "
+                    + "supported suite of a version in ssl.enabled.protocols: "
+                    + "\(usable.joined(separator: ", "))")
         }
     }
 

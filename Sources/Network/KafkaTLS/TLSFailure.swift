@@ -69,18 +69,19 @@ package enum TLSFailure {
     private static let clientFaults: [(name: String, text: String)] = [
         (
             "PEER_DID_NOT_RETURN_A_CERTIFICATE",
-            "the client shows no certificate, which ssl.client.auth=required asks for"
+            "the client sent no certificate, but ssl.client.auth is required"
         ),
         (
             "CERTIFICATE_VERIFY_FAILED",
-            "the client's certificate has ended, or nobody in ssl.truststore vouches for it"
+            "the client's certificate has expired or is not signed by an authority in "
+                + "ssl.truststore"
         ),
-        ("WRONG_VERSION_NUMBER", "the client does not speak TLS: it needs security.protocol=SSL"),
-        ("HTTP_REQUEST", "the client speaks HTTP"),
-        ("UNSUPPORTED_PROTOCOL", "the client has no TLS version of ssl.enabled.protocols"),
-        ("NO_SHARED_CIPHER", "the client has none of ssl.cipher.suites"),
+        ("WRONG_VERSION_NUMBER", "the client does not use TLS: it needs security.protocol=SSL or SASL_SSL"),
+        ("HTTP_REQUEST", "the client sent a plain HTTP request"),
+        ("UNSUPPORTED_PROTOCOL", "the client supports no TLS version in ssl.enabled.protocols"),
+        ("NO_SHARED_CIPHER", "the client supports no cipher suite in ssl.cipher.suites"),
         ("ALERT_UNKNOWN_CA", "the client does not trust this node's certificate"),
-        ("ALERT_CERTIFICATE", "the client does not accept this node's certificate"),
-        ("EOF during handshake", "the client left before TLS was set up"),
+        ("ALERT_CERTIFICATE", "the client rejected this node's certificate"),
+        ("EOF during handshake", "the client disconnected during the TLS handshake"),
     ]
 }

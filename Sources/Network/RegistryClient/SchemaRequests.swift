@@ -100,7 +100,7 @@ package struct SchemaRequests: Sendable {
 
     private static func id(in answer: JSONValue, _ subject: String) throws(DataError) -> Int32 {
         guard let id = answer["id"]?.integer.flatMap({ Int32(exactly: $0) }) else {
-            throw DataError("the schema registry gave no id for \(subject)")
+            throw DataError("the schema registry returned no schema ID for \(subject)")
         }
         return id
     }
@@ -133,7 +133,7 @@ package struct SchemaRequests: Sendable {
         let path = path.map { PercentEncoding.encode($0) }.joined(separator: "/") + query
         var headers = [("Accept", Self.type)]
         if body != nil { headers.append(("Content-Type", Self.type)) }
-        var failure = RegistryAway("schema.registry.url names no registry")
+        var failure = RegistryAway("schema.registry.url is empty")
         for address in addresses {
             let (url, login) = Self.split(address)
             let authorization = authorization ?? login.map(Self.basic)
@@ -145,12 +145,13 @@ package struct SchemaRequests: Sendable {
                 let text = String(decoding: answer.body.prefix(1000), as: UTF8.self)
                 if answer.status >= 500 || answer.status == 429 {
                     failure = RegistryAway(
-                        "the schema registry \(url) answers \(answer.status): \(text)")
+                        "the schema registry \(url) responded with status \(answer.status): "
+                            + "\(text)")
                     continue
                 }
                 guard (200...299).contains(answer.status) else {
                     throw DataError(
-                        "the schema registry \(url) refuses \(method) /\(path): \(text)")
+                        "the schema registry \(url) rejected \(method) /\(path): \(text)")
                 }
                 return try JSONValue(parsing: answer.body)
             } catch let error as RegistryAway { failure = error }

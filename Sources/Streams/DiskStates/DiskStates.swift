@@ -32,7 +32,7 @@ public struct DiskStates: StateDirectory {
                 atPath: folder, withIntermediateDirectories: true)
         } catch {
             throw StateStorageError(
-                "the state folder \(folder) cannot be made: \(error.localizedDescription)")
+                "cannot create the state directory \(folder): \(error.localizedDescription)")
         }
         let use = try FolderUse(folder, maximumAge: maximumAge)
         return try LMDBStorage(folder, use)

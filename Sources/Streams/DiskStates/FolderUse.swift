@@ -14,12 +14,13 @@ final class FolderUse {
         self.folder = folder
         let path = "\(folder)/lock"
         lock = open(path, O_CREAT | O_RDWR | O_CLOEXEC, 0o644)
-        guard lock >= 0 else { throw StateStorageError("\(path) cannot be opened: \(reason())") }
+        guard lock >= 0 else { throw StateStorageError("cannot open \(path): \(reason())") }
         guard flock(lock, LOCK_EX | LOCK_NB) == 0 else {
-            let cause = errno == EWOULDBLOCK ? "another process has it" : reason()
+            let cause = errno == EWOULDBLOCK ? "another process has locked it" : reason()
             close(lock)
             throw StateStorageError(
-                "the state folder \(folder) is in use: \(cause); give each process its own path"
+                "the state directory \(folder) is in use: \(cause); give each process its own "
+                    + "directory"
             )
         }
         try clear(unless: isSound && isYoung(maximumAge))
@@ -62,7 +63,7 @@ final class FolderUse {
             let file = open(path, O_RDONLY | O_CLOEXEC)
             defer { if file >= 0 { close(file) } }
             guard file >= 0, fsync(file) == 0 else {
-                throw StateStorageError("\(path) cannot be synced: \(reason())")
+                throw StateStorageError("cannot sync \(path): \(reason())")
             }
         }
     }

@@ -44,8 +44,8 @@ final class LMDBStorage: StateStorage {
         try check(file < 0 ? errno : 0, "opened")
         defer { Foundation.close(file) }
         // A new file keeps size zero, which is how LMDB recognizes it as new.
-        try check(reserve_space(file, bytes), "given \(bytes) bytes")
-        try check(mdb_env_set_mapsize(environment, bytes), "made larger")
+        try check(reserve_space(file, bytes), "extended to \(bytes) bytes")
+        try check(mdb_env_set_mapsize(environment, bytes), "resized")
         size = bytes
     }
 
@@ -56,9 +56,10 @@ final class LMDBStorage: StateStorage {
         guard code != 0 else { return }
         if code == MDB_MAP_FULL { throw Full() }
         let remedy =
-            code == ENOSPC ? "; make room on its disk, and start the application again" : ""
+            code == ENOSPC ? "; free up disk space and restart the application" : ""
         throw StateStorageError(
-            "the state in \(folder) cannot be \(what): \(String(cString: mdb_strerror(code)))"
+            "the state store in \(folder) cannot be \(what): "
+                + "\(String(cString: mdb_strerror(code)))"
                 + remedy)
     }
 
@@ -121,8 +122,8 @@ final class LMDBStorage: StateStorage {
     private func put(_ key: Span<UInt8>, _ value: Span<UInt8>?, _ cursor: OpaquePointer?) throws {
         guard key.count <= Self.longestKey else {
             throw StateStorageError(
-                "a key of \(key.count) bytes is too long for states on disk, which take "
-                    + "\(Self.longestKey): give records shorter ones, or keep states in memory")
+                "a key of \(key.count) bytes exceeds the limit of \(Self.longestKey) bytes for "
+                    + "on-disk state stores: use shorter keys, or keep the stores in memory")
         }
         let code = key.withValue { key in
             if let value { return value.withValue { mdb_cursor_put(cursor, &key, &$0, 0) } }

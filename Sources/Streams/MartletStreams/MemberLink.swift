@@ -140,7 +140,7 @@ extension MemberLink.Box {
         switch output {
         case .assigned(let tasks): state.withLock { $0.news.target = tasks }
         case .evicted:
-            log.warning("evicted from the group: its tasks go to others, and it joins again")
+            log.warning("evicted from the group; releasing all tasks and rejoining")
             state.withLock { $0.news = .init(isEvicted: true, endpoints: $0.news.endpoints) }
         case .endpoints(let endpoints): state.withLock { $0.news.endpoints = endpoints }
         case .obstacles(let obstacles):

@@ -138,7 +138,7 @@ final class StateFollower {
                 sum + Int(max(0, end.value - (reached[end.key] ?? Offset(0))))
             }
             wanted.task.become(.restoring(remaining: remaining))
-            if isDue { log.info("restoring task \(id): \(remaining) offsets of changelogs to go") }
+            if isDue { log.info("restoring task \(id): \(remaining) changelog offsets remaining") }
         }
     }
 

@@ -37,7 +37,7 @@ public final class StreamsApplication: Sendable {
         guard settings.workers > 0 else {
             throw .invalidSetting(
                 key: "num.stream.threads", value: "\(settings.workers)",
-                reason: "at least one has to work")
+                reason: "must be at least 1")
         }
         self.topology = topology
         self.settings = settings
@@ -118,7 +118,7 @@ public final class StreamsApplication: Sendable {
             _ = try await admin.alterConfigs([group: [key: .set("\(standbys)")]])[group]?.get()
         } catch {
             log.notice(
-                "no standby copies of states: \(key) of the group cannot be set: \(error)")
+                "cannot enable standby replicas through the group config \(key): \(error)")
         }
     }
 
@@ -129,11 +129,11 @@ public final class StreamsApplication: Sendable {
             let worker = try StreamsWorker(self, processID: processID, number: number)
             do { return try await worker.run() } catch let error as ClientError {
                 guard error.mayPass else { throw error }
-                log.warning("worker \(number) begins anew: \(error)")
+                log.warning("restarting worker \(number) after an error: \(error)")
                 if !mustStop { try await Task.sleep(for: settings.network.reconnectBackoffMax) }
             } catch let error as FormatPending {
                 // The error arose inside a step or a store, where the record cannot wait.
-                log.notice("worker \(number) begins anew: \(error)")
+                log.notice("restarting worker \(number) after an error: \(error)")
                 if !mustStop { try await Task.sleep(for: settings.network.reconnectBackoffMax) }
             }
         }

@@ -295,7 +295,7 @@ final class StreamsWorker {
             let results = try await admin.deleteRecords(before: done.mapValues(\.offset))
             for result in results.values { _ = try result.get() }
         } catch {
-            log.warning("processed records of repartition topics stay for now: \(error)")
+            log.warning("cannot purge processed records from repartition topics: \(error)")
         }
     }
 
@@ -304,7 +304,7 @@ final class StreamsWorker {
     private func reportSkipped() {
         for task in tasks.values {
             for (cause, count) in task.takeSkipped() {
-                log.warning("task \(task.id) left out \(count) records: \(cause.rawValue)")
+                log.warning("task \(task.id) skipped \(count) records: \(cause.rawValue)")
                 metrics.skipped(count, cause)
             }
         }
@@ -333,6 +333,6 @@ final class StreamsWorker {
         while try !reader.hasReached(ends) {
             count += try await reader.readNext(.milliseconds(100), globals.take)
         }
-        log.info("read \(count) records of global tables")
+        log.info("restored \(count) records of global tables")
     }
 }

@@ -69,11 +69,17 @@ extension StreamsWorker {
                     // The topic may be auto-created by its first record, or the user may not
                     // describe its configs.
                     log.info(
-                        "results that are too large for \(sink.name) will stop all work: \(error)")
+                        """
+                        cannot read max.message.bytes of \(sink.name), so an oversized result \
+                        would stop the application: \(error)
+                        """)
                 }
             }
         } catch {
-            log.notice("results that are too large for their topics will stop all work: \(error)")
+            log.notice("""
+                cannot read max.message.bytes of the output topics, so an oversized result would \
+                stop the application: \(error)
+                """)
         }
     }
 
@@ -109,7 +115,7 @@ extension StreamsWorker {
         }
         let restored = follower.takeRestored()
         log.info(
-            "took over tasks \(complete.map(\.0.id.description))",
+            "started tasks \(complete.map(\.0.id.description))",
             metadata: restored > 0 ? ["restored": "\(restored) changes"] : [:])
     }
 
@@ -117,7 +123,7 @@ extension StreamsWorker {
     private func open(_ id: TaskID) throws -> RunningTask? {
         guard let part = topology.parts.first(where: { $0.number == id.part }) else {
             throw ClientError.invalidState(
-                "the group runs another topology: \(id) is no task of \(topology.name)")
+                "the group runs a different topology: \(topology.name) has no task \(id)")
         }
         if let fetch = fetches[id] {
             guard fetch.isDone else { return nil }
@@ -161,7 +167,7 @@ extension StreamsWorker {
         committed = committed.filter { owners[$0.key] != nil }
         paused = paused.filter { owners[$0] != nil }
         try consumer.assign(Array(owners.keys))
-        log.info("gave up tasks \(gone.sorted().map(\.description))")
+        log.info("released tasks \(gone.sorted().map(\.description))")
     }
 
     private func close(_ task: RunningTask) {

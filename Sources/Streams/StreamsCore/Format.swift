@@ -123,7 +123,7 @@ extension Format where Value == String {
                         ? unsafe String(decoding: bytes, as: UTF8.self)
                         : unsafe String(validating: bytes, as: UTF8.self)
                 }
-                guard let text else { throw FormatError("\(bytes.count) bytes are not UTF-8") }
+                guard let text else { throw FormatError("the data (\(bytes.count) bytes) is not valid UTF-8") }
                 return text
             })
     }
@@ -148,7 +148,8 @@ extension Format where Value: FixedWidthInteger & Sendable {
             read: { bytes in
                 guard bytes.count == Value.bitWidth / 8 else {
                     throw FormatError(
-                        "\(bytes.count) bytes are no integer of \(Value.bitWidth / 8) bytes")
+                        "expected an integer of \(Value.bitWidth / 8) bytes, got \(bytes.count) "
+                            + "bytes")
                 }
                 return bytes.integer(at: 0)
             })

@@ -80,7 +80,7 @@ import Testing
         } else {
             #expect(answer == nil)
             try blockUntil("a logged reason") {
-                running.log.lines.contains { $0.contains("the log was cut off") }
+                running.log.lines.contains { $0.contains("the log was truncated") }
             }
         }
         #expect(try other.call(MetadataRequest(topics: nil), version: 12).topics.count == 1)

@@ -79,7 +79,7 @@ import X509
         #expect {
             _ = try PrincipalRules(text, key: "ssl.principal.mapping.rules")
         } throws: {
-            "\($0)".hasPrefix("ssl.principal.mapping.rules has '")
+            "\($0)".hasPrefix("ssl.principal.mapping.rules contains the ")
         }
     }
 }

@@ -48,7 +48,7 @@ import Testing
         try driver.run(for: .seconds(5)) { driver.resumed[1] != nil }
         let error = try #require(driver.resumed[1] ?? nil)
         #expect(error.kafkaError == .unsupportedSaslMechanism)
-        #expect("\(error)".contains("it offers OAUTHBEARER, SCRAM-SHA-512"))
+        #expect("\(error)".contains("it enables OAUTHBEARER, SCRAM-SHA-512"))
     }
 
     @Test func oneBrokerThatRefusesIsNotAll() throws {
@@ -113,14 +113,14 @@ import Testing
     static let troubles: [Trouble] = [
         Trouble(
             testDescription: "no username", sasl: .plain(username: "", password: "sesame"),
-            error: .security(.noCredentials("give a username, and no zero bytes"))),
+            error: .security(.noCredentials("the username must not be empty, and neither it nor the password may " + "contain a NUL byte"))),
         Trouble(
             testDescription: "another's nonce",
             sasl: .scram(.sha256, username: "alice", password: "sesame"),
             challenges: ["r=other,s=c2FsdA==,i=4096"],
             error: .security(
                 .brokerNotProven(
-                    "\(SaslError.unacceptableChallenge("its nonce does not begin with ours"))"))),
+                    "\(SaslError.unacceptableChallenge("the server's SCRAM nonce does not extend the client's"))"))),
         Trouble(
             testDescription: "an unknown user",
             sasl: .scram(.sha256, username: "alice", password: "sesame"),

@@ -118,7 +118,7 @@ import Testing
         let error = #expect(throws: ClientError.self) {
             try read(bytes, maxBatchBytes: 100 * place - 1)
         }
-        #expect("\(error as Any)".contains("100 records of a batch"))
+        #expect("\(error as Any)".contains("batch's 100 records"))
     }
 
     /// Logs written by Kafka before 0.11 have no epochs, no headers and, in format 0, no

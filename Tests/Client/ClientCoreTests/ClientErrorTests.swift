@@ -13,20 +13,20 @@ import Testing
             (.timedOut("Metadata"), "timed out: Metadata"),
             (
                 .unsupportedRequest(.fetch, broker: "broker 1"),
-                "broker 1 has no version of Fetch that this client knows"
+                "broker 1 does not support any version of Fetch that this client supports"
             ),
             (.malformedResponse("Fetch"), "malformed response: Fetch"),
             (.invalidSetting(key: "k", value: "v", reason: "no"), "k=v: no"),
             (
                 .recordTooLarge(bytes: 9, limit: 8),
-                "a record of 9 bytes is larger than the limit of 8"
+                "a record of 9 bytes exceeds the limit of 8 bytes"
             ),
             (.invalidRecord("no partition"), "invalid record: no partition"),
             (.corruptRecords("t-0"), "corrupt records: t-0"),
             (.transactionAborted, "the transaction was aborted"),
             (.closed, "the client is closed"),
             (.fenced("by another"), "fenced: by another"),
-            (.invalidState("no group"), "not now: no group"),
+            (.invalidState("no group"), "invalid state: no group"),
             (.offsetOutOfRange("5"), "offset out of range: 5"),
             (.logTruncated("t-0"), "log truncated: t-0"),
             (
@@ -35,11 +35,11 @@ import Testing
             ),
             (
                 .security(.wrongHostName("other")),
-                "the broker's certificate is for another name: other"
+                "the broker's certificate does not match its host name: other"
             ),
             (.security(.tls("no version")), "TLS: no version"),
             (.security(.brokerNotProven("it lies")), "it lies"),
-            (.security(.noCredentials("no token")), "no credentials: no token"),
+            (.security(.noCredentials("no token")), "no usable SASL credentials: no token"),
         ]
         for (error, text) in texts { #expect("\(error)" == text) }
         // If the broker sends no message, the error code's default message is used.

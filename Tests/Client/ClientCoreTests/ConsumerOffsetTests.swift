@@ -57,7 +57,7 @@ import Testing
         cluster.on(ListOffsetsRequest.self) { _, _ in ListOffsetsResponse() }
         #expect(
             try ask().result
-                == .failure(.malformedResponse("ListOffsets says nothing of t-0")))
+                == .failure(.malformedResponse("the ListOffsets response omits t-0")))
         cluster.off(.listOffsets)
         #expect(
             try ask().result == .failure(.unsupportedRequest(.listOffsets, broker: "broker 0")))
@@ -77,7 +77,7 @@ import Testing
         try driver.core.subscribe(.topics(["t"]), now: driver.now)
         #expect(
             throws: ClientError.invalidState(
-                "a consumer that has subscribed is assigned by its group")
+                "cannot assign partitions manually to a consumer that has subscribed")
         ) { try driver.core.assign(ids, now: driver.now) }
     }
 
@@ -182,6 +182,6 @@ import Testing
             Issue.record("another error")
             return
         }
-        #expect(place == "t-0 from \(end), reading was at 10")
+        #expect(place == "t-0 now ends at offset \(end), but the consumer's position was 10")
     }
 }

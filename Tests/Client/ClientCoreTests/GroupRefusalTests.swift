@@ -144,7 +144,7 @@ private let coordination: [KafkaError] = [
             JoinGroupResponse(generationID: 1, protocolName: "guess", leader: "me", memberID: "me")
         }
         let driver = try member()
-        #expect(try driver.error() == .malformedResponse("JoinGroup chose 'guess'"))
+        #expect(try driver.error() == .malformedResponse("the JoinGroup response selected the protocol 'guess', which this member " + "did not offer"))
         try expectEnd(driver)
     }
 
@@ -166,14 +166,14 @@ private let coordination: [KafkaError] = [
             Issue.record("another error")
             return
         }
-        #expect(reason.hasPrefix(key == .joinGroup ? "a member's subscription" : "the assignment"))
+        #expect(reason.contains(key == .joinGroup ? "member's subscription" : "the assignment"))
         try expectEnd(driver)
     }
 
     @Test func anAnswerWithoutTheCoordinatorIsTold() throws {
         cluster.on(FindCoordinatorRequest.self) { _, _ in FindCoordinatorResponse() }
         let driver = try member()
-        #expect(try driver.error() == .malformedResponse("FindCoordinator names none"))
+        #expect(try driver.error() == .malformedResponse("the FindCoordinator response contains no coordinator"))
         try expectEnd(driver)
     }
 
@@ -193,7 +193,7 @@ private let coordination: [KafkaError] = [
     @Test func anAnswerWithoutTheGroupIsTold() throws {
         cluster.on(OffsetFetchRequest.self) { _, _ in OffsetFetchResponse() }
         let driver = try member()
-        #expect(try driver.error() == .malformedResponse("OffsetFetch names no group"))
+        #expect(try driver.error() == .malformedResponse("the OffsetFetch response contains no group"))
         try expectEnd(driver)
     }
 
@@ -245,7 +245,7 @@ private let coordination: [KafkaError] = [
             Issue.record("another error")
             return
         }
-        #expect(reason.hasPrefix("the subscription cannot be written"))
+        #expect(reason.hasPrefix("cannot encode the subscription"))
         try expectEnd(driver)
     }
 
@@ -306,7 +306,7 @@ private let coordination: [KafkaError] = [
         let driver = try member(.consumer, .pattern("t.*") { $0.hasPrefix("t") })
         #expect(
             try driver.error()
-                == .invalidState("the coordinator does not know patterns: subscribe to names"))
+                == .invalidState("the group coordinator does not support pattern subscriptions; " + "subscribe to topic names"))
         try expectEnd(driver)
     }
 

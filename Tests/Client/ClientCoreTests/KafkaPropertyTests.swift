@@ -74,7 +74,7 @@ import Testing
             do throws(ClientError) {
                 try PropertyNames.check([String(name): "x"], of: kind)
             } catch {
-                #expect(!"\(error)".contains("no such setting"), "\(error)")
+                #expect(!"\(error)".contains("unknown client property"), "\(error)")
             }
         }
     }

@@ -193,7 +193,7 @@ import Testing
         try driver.core.fetchCommitted([id], waiter: 2, now: driver.now)
         try driver.run { driver.committed(1) != nil && driver.fetched(2) != nil }
         #expect((driver.committed(1) ?? nil) == .timedOut("committing offsets"))
-        #expect(driver.fetched(2) == .failure(.timedOut("looking up offsets")))
+        #expect(driver.fetched(2) == .failure(.timedOut("fetching committed offsets")))
         #expect(driver.now - began >= .seconds(5) && driver.now - began < .seconds(6))
         #expect(cluster.count(.findCoordinator) < 20)
     }

@@ -76,7 +76,7 @@ import Testing
         driver.core.waitForRoom(record, waiter: 9, now: driver.now)
         let began = driver.now
         try driver.run { driver.resumed[9] != nil }
-        #expect(driver.resumed[9] == .timedOut("waiting for room in buffer.memory"))
+        #expect(driver.resumed[9] == .timedOut("waiting for free space in buffer.memory"))
         #expect(driver.now - began >= .seconds(3) && driver.now - began < .milliseconds(3_100))
     }
 
@@ -287,7 +287,7 @@ import Testing
         }
         #expect(
             try send()
-                == .broker(.invalidRecord, message: "record 3 of its batch: it has no key"))
+                == .broker(.invalidRecord, message: "record 3 of the batch was rejected: it has no key"))
         answer { _ in
             .init(
                 errorCode: KafkaError.invalidRecord.code,

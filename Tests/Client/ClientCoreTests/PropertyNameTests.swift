@@ -10,7 +10,7 @@ import Testing
         let misspelt = bootstrap.merging(["linger.millis": "5"]) { $1 }
         #expect(
             throws: ClientError.invalidSetting(
-                key: "linger.millis", value: "5", reason: "this client has no such setting")
+                key: "linger.millis", value: "5", reason: "unknown client property")
         ) { try ProducerSettings(properties: misspelt) }
         let near = bootstrap.merging(["fetch.min.byte": "1"]) { $1 }
         let error = #expect(throws: ClientError.self) { try ConsumerSettings(properties: near) }
@@ -65,17 +65,17 @@ import Testing
     }
 
     @Test(arguments: [
-        Refused("batch.size", "-1", "give a number from 0 to 2147483647"),
-        Refused("max.request.size", "0", "give a number from 1 to 2147483647"),
-        Refused("buffer.memory", "much", "give a number from 1 to 9223372036854775807"),
-        Refused("linger.ms", "-1", "give milliseconds"),
-        Refused("enable.idempotence", "yes", "give true or false"),
-        Refused("acks", "2", "give all, 1 or 0"),
-        Refused("compression.type", "zip", "give none, gzip, snappy, lz4 or zstd"),
-        Refused("compression.none.level", "high", "give a number"),
-        Refused("partitioner", "random", "give murmur2_random or consistent_random"),
-        Refused("bootstrap.servers", "b", "'b' is not host:port"),
-        Refused("bootstrap.servers", " , ", "give at least one host:port"),
+        Refused("batch.size", "-1", "expected an integer from 0 to 2147483647"),
+        Refused("max.request.size", "0", "expected an integer from 1 to 2147483647"),
+        Refused("buffer.memory", "much", "expected an integer from 1 to 9223372036854775807"),
+        Refused("linger.ms", "-1", "expected a number of milliseconds, at least 0"),
+        Refused("enable.idempotence", "yes", "expected true or false"),
+        Refused("acks", "2", "expected all, 1 or 0"),
+        Refused("compression.type", "zip", "expected none, gzip, snappy, lz4 or zstd"),
+        Refused("compression.none.level", "high", "expected an integer"),
+        Refused("partitioner", "random", "expected murmur2_random or consistent_random"),
+        Refused("bootstrap.servers", "b", "'b' is not a valid host:port"),
+        Refused("bootstrap.servers", " , ", "expected at least one host:port"),
     ])
     func valuesOfProducersAreChecked(refused: Refused) throws {
         var settings = ProducerSettings(network: NetworkSettings(bootstrap: []))
@@ -86,20 +86,20 @@ import Testing
     }
 
     @Test(arguments: [
-        Refused("group.protocol", "modern", "give classic or consumer"),
+        Refused("group.protocol", "modern", "expected classic or consumer"),
         Refused(
             "partition.assignment.strategy", "range,fair",
-            "give range, roundrobin, sticky or cooperative-sticky"),
-        Refused("partition.assignment.strategy", "", "give at least one"),
+            "expected range, roundrobin, sticky or cooperative-sticky"),
+        Refused("partition.assignment.strategy", "", "expected at least one assignor"),
         Refused(
-            "isolation.level", "serializable", "give read_committed or read_uncommitted"),
+            "isolation.level", "serializable", "expected read_committed or read_uncommitted"),
         Refused(
             "auto.offset.reset", "middle",
-            "give earliest, latest, none or by_duration:PnDTnHnMn.nS"),
+            "expected earliest, latest, none or by_duration:PnDTnHnMn.nS"),
         Refused(
             "auto.offset.reset", "by_duration:-PT1H",
-            "give earliest, latest, none or by_duration:PnDTnHnMn.nS"),
-        Refused("metadata.recovery.strategy", "hope", "give rebootstrap or none"),
+            "expected earliest, latest, none or by_duration:PnDTnHnMn.nS"),
+        Refused("metadata.recovery.strategy", "hope", "expected rebootstrap or none"),
     ])
     func valuesOfConsumersAreChecked(refused: Refused) throws {
         var settings = ConsumerSettings(network: NetworkSettings(bootstrap: []))

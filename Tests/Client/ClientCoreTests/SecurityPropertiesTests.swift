@@ -116,7 +116,7 @@ import Testing
             let refused = refusal(
                 properties.merging(["security.protocol": "SASL_PLAINTEXT"]) { $1 })
             #expect(refused?.key == "sasl.mechanism")
-            #expect(refused?.text.contains("no GSSAPI") == true)
+            #expect(refused?.text.contains("does not support GSSAPI") == true)
             #expect(refused?.text.contains("SCRAM-SHA-512") == true)
         }
         let oauth = ["security.protocol": "SASL_PLAINTEXT", "sasl.mechanism": "OAUTHBEARER"]

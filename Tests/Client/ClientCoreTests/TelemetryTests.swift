@@ -221,7 +221,7 @@ import Testing
         driver.core.telemetry.waitForInstanceID(1, until: driver.now + .seconds(10))
         try driver.run(for: .seconds(11)) { false }
         let late = driver.core.telemetry.takeAnswers()
-        #expect(late.first?.result == .failure(.timedOut("the client's instance id")))
+        #expect(late.first?.result == .failure(.timedOut("waiting for the client instance ID")))
         driver.core.telemetry.waitForInstanceID(2, until: driver.now + .seconds(30))
         driver.isUnreachable = false
         try driver.run(for: .seconds(20)) { false }
@@ -283,7 +283,7 @@ import Testing
         try driver.run(for: .seconds(400)) { false }
         #expect(telemetry.asked.count == 1 && telemetry.pushes.isEmpty)
         let error = ClientError.malformedResponse(
-            "GetTelemetrySubscriptions gives no instance id")
+            "the GetTelemetrySubscriptions response contains no client instance ID")
         #expect(driver.core.telemetry.takeAnswers().map(\.result) == [.failure(error)])
     }
 

@@ -42,12 +42,12 @@ import Testing
     func lengthsOutOfRangeEndTheConnection(length: Int32) async throws {
         let bytes = (0..<4).map { UInt8(truncatingIfNeeded: length >> (24 - 8 * $0)) }
         let told = try await complaint(bytes + [0, 0, 0, 1])
-        #expect(told.contains("a frame of \(length) bytes, the limit is 1048576"), "\(told)")
+        #expect(told.contains("size of \(length) bytes; the limit is 1048576"), "\(told)")
     }
 
     @Test func nonsenseIsToldToBeNonsense() async throws {
         let told = try await complaint([0, 0, 0, 5, 9, 9, 9, 9, 9])
-        #expect(told.contains("what was not asked"), "\(told)")
+        #expect(told.contains("matches no request"), "\(told)")
     }
 
     /// Each iteration costs an HMAC: billions of them would keep a core busy for hours.

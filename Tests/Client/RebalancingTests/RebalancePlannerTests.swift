@@ -58,7 +58,7 @@ import Testing
         #expect(plan.changes.allSatisfy { $0.added.isEmpty })
         #expect(
             plan.problems.sorted() == [
-                "t-0 stays on broker 2: no other broker can take it.",
+                "t-0 stays on broker 2: no other broker can accept it.",
                 "t-7 stays on broker 2: its topic is excluded.",
             ])
     }

@@ -82,13 +82,13 @@ import Testing
         #expect(try works(store))
         #expect(
             reason { _ = try KeyStore(node, password: "sesame", keyPassword: nil) }
-                .contains("ssl.key.password does not open"))
+                .contains("ssl.key.password does not decrypt"))
         for name in ["node.jks", "trusted.jks", "trusted.p12"] {
             let source = Self.golden(name)
             #expect(try TrustStore(source, password: "sesame").certificates == store.chain)
             #expect(
                 reason { _ = try TrustStore(source, password: "open") }
-                    .contains("the password does not open"))
+                    .contains("the password is wrong"))
         }
         // Without a password Java does not check the digest either.
         #expect(
@@ -111,10 +111,10 @@ import Testing
             reason { _ = try keyStore("trusted.p12", password: "sesame") }.contains("private key"))
         try Data([0xFE, 0xED, 0xFE, 0xED, 0, 0, 0, 2]).write(
             to: URL(fileURLWithPath: files.path("old.jks")))
-        #expect(reason { _ = try keyStore("old.jks") }.contains("ends early"))
+        #expect(reason { _ = try keyStore("old.jks") }.contains("is truncated"))
         #expect(
             reason { _ = try TrustStore(.text("secret"), password: nil) }
-                == "the text is neither PEM (-----BEGIN CERTIFICATE-----) nor a PKCS12 or JKS store"
+                == "the inline value is neither PEM " + "(-----BEGIN CERTIFICATE-----) nor a PKCS12 or JKS store"
         )
     }
 

@@ -81,7 +81,7 @@ import Testing
         let error = #expect(throws: StateStorageError.self) {
             try storage.write(changes([("a", "1"), (String(repeating: "k", count: 512), "2")]))
         }
-        #expect(try #require(error).description.contains("512 bytes is too long"))
+        #expect(try #require(error).description.contains("512 bytes exceeds the limit"))
         #expect(try all(storage) == [])
         storage.close()
     }

@@ -87,7 +87,7 @@ import Testing
         try await write(keys)
         try await eventually { try sum(application) == 40 }
         application.addWorker()
-        try await eventually { log.contain("gave up tasks") }
+        try await eventually { log.contain("released tasks") }
         try await write(keys)
         try await eventually { try sum(application) == 80 }
         #expect(application.workers == 2 && application.removeWorker())
@@ -138,7 +138,7 @@ import Testing
         let error = await #expect(throws: ClientError.self) {
             try await application(state: "others").run()
         }
-        #expect(error?.description.contains("the group app has a topology with other") == true)
+        #expect(error?.description.contains("the group app runs a topology with different") == true)
         old.stop()
         try await work.value
         let new = try application(state: "others")

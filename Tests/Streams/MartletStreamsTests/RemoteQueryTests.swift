@@ -91,7 +91,7 @@ import Testing
             _ = try await PeerCall(address: away, secret: nil).ask(
                 .value(key: []), in: "counts", of: TaskID(part: 0, partition: 0), staleness: nil)
         }
-        #expect(error?.description.hasPrefix("the instance at \(away) is away") == true)
+        #expect(error?.description.hasPrefix("the instance at \(away) is unreachable") == true)
         for key in keys {
             try await eventually {
                 try await settled {
@@ -125,7 +125,7 @@ import Testing
             }
         }
         #expect(
-            refused == .refused(other, reason: "the secret of this instance is another one"))
+            refused == .refused(other, reason: "the bearer token does not match this instance's secret"))
         for application in [first, second] { application.stop() }
         for task in work { try await task.value }
         try await martlet.stop()

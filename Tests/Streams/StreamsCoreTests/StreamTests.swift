@@ -262,9 +262,9 @@ import Testing
         }
         let problems = try #require(error).problems
         #expect(problems.count == 3)
-        #expect(problems.contains { $0.contains("two steps have the name n") })
-        #expect(problems.contains { $0.contains("n has no windows") })
-        #expect(problems.contains { $0.contains("by-length sends values without a format") })
+        #expect(problems.contains { $0.contains("two operators are named n") })
+        #expect(problems.contains { $0.contains("n is not windowed") })
+        #expect(problems.contains { $0.contains("by-length repartitions values that have no format") })
     }
 
     @Test(arguments: [FaultDecision.stop, .skip, .send(to: "letters")])

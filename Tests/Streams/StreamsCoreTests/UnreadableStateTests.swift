@@ -45,6 +45,6 @@ import Testing
             try process([UInt8](repeating: 0, count: 4), try task(kind, narrow, storage))
         }
         let text = try #require(error).description
-        #expect(text.contains("the state n has an entry of another format: 8 bytes are no integer"))
+        #expect(text.contains("entry of the state store n: expected an integer of"))
     }
 }

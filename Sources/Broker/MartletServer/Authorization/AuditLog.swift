@@ -30,7 +30,7 @@ final class AuditLog: @unchecked Sendable {
         do {
             try append(Data())
         } catch {
-            throw NodeError("martlet.audit.log: \(path) cannot be written to: \(reason(error))")
+            throw NodeError("cannot write to the audit log \(path) (martlet.audit.log): \(reason(error))")
         }
     }
 

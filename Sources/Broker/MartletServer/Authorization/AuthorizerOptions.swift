@@ -16,9 +16,10 @@ extension Authorizer.Settings {
         guard let name = config.text("authorizer.class.name"), !name.isEmpty else { return nil }
         guard name == Self.className else {
             throw NodeError(
-                "authorizer.class.name is set to \(name), which this version does not run: users "
-                    + "could do what it is there to forbid. Set it to \(Self.className) for access "
-                    + "rules, or take authorizer.class.name out to start without any")
+                "authorizer.class.name is set to \(name), but custom authorizers are not "
+                    + "supported, so its rules would not be enforced. Set it to "
+                    + "\(Self.className) to use ACLs, or remove authorizer.class.name to start "
+                    + "without authorization")
         }
         self.init()
         let texts = config.staticConfigs.texts
@@ -28,8 +29,8 @@ extension Authorizer.Settings {
             guard !text.isEmpty else { continue }
             guard let user = Principal(text) else {
                 throw NodeError(
-                    "super.users has '\(text)', which has no type: write User:\(text), and "
-                        + "semicolons between users")
+                    "super.users contains '\(text)', which has no principal type: write "
+                        + "User:\(text), and separate principals with semicolons")
             }
             superUsers.insert(user)
         }
@@ -37,7 +38,7 @@ extension Authorizer.Settings {
         switch (texts[key] ?? "").trimmingCharacters(in: .whitespaces).lowercased() {
         case "true": allowsWithoutRules = true
         case "false", "": allowsWithoutRules = false
-        default: throw NodeError("\(key) is '\(texts[key] ?? "")'; it is true or false")
+        default: throw NodeError("\(key) must be true or false, not '\(texts[key] ?? "")'")
         }
     }
 }

@@ -21,8 +21,8 @@ public struct OTLPSettings: Sendable {
         guard let text = config.text("martlet.otlp.endpoint"), !text.isEmpty else { return nil }
         guard let endpoint = HTTPEndpoint(text) else {
             throw NodeError(
-                "martlet.otlp.endpoint is \(text): it should be http://host:port/v1/metrics; for a "
-                    + "collector that wants TLS run one beside the node")
+                "martlet.otlp.endpoint is '\(text)', which is not a valid URL: expected "
+                    + "http://host:port/v1/metrics")
         }
         self.init(endpoint: endpoint)
         interval = .milliseconds(config.number("martlet.otlp.interval.ms"))

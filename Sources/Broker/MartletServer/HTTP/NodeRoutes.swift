@@ -60,7 +60,7 @@ struct NodeRoutes: Sendable {
                 status: .badRequest, headers: [.contentType: "text/plain; charset=utf-8"],
                 body: .init(
                     byteBuffer: ByteBuffer(
-                        string: "names=\(names) is not known; there are: \(known)\n")))
+                        string: "unknown naming scheme names=\(names); valid values: \(known)\n")))
         }
         let format = MetricsFormat(accept: request.headers[.accept] ?? "")
         let text = MetricsText(families(scheme), format, scheme)

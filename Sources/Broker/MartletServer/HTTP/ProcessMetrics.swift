@@ -11,31 +11,31 @@ enum ProcessMetrics {
         let usage = Usage()
         let disk = fields(of: "/proc/self/io")
         add(
-            MetricName("process_cpu_seconds_total"), .counter, "Processor time, in seconds.",
+            MetricName("process_cpu_seconds_total"), .counter, "Total CPU time of the process, in seconds.",
             usage.cpuSeconds)
         add(
-            MetricName("process_resident_memory_bytes"), .gauge, "Memory in use, in bytes.",
+            MetricName("process_resident_memory_bytes"), .gauge, "Resident memory of the process, in bytes.",
             usage.residentBytes)
         add(
-            MetricName("process_virtual_memory_bytes"), .gauge, "Address space, in bytes.",
+            MetricName("process_virtual_memory_bytes"), .gauge, "Virtual memory of the process, in bytes.",
             usage.virtualBytes)
         add(
             MetricName("process_start_time_seconds"), .gauge,
-            "When the process was started, in seconds since 1970.", usage.startSeconds)
+            "Start time of the process, in seconds since the Unix epoch.", usage.startSeconds)
         add(
             MetricName("martlet_time_seconds"), .gauge,
-            "The clock of the node's machine, in seconds since 1970.",
+            "Current time on the node's machine, in seconds since the Unix epoch.",
             Date().timeIntervalSince1970)
-        add(MetricName("process_open_fds"), .gauge, "Open file descriptors.", openFiles)
+        add(MetricName("process_open_fds"), .gauge, "Number of open file descriptors.", openFiles)
         add(
-            MetricName("process_max_fds"), .gauge, "Most file descriptors that may be open.",
+            MetricName("process_max_fds"), .gauge, "Maximum number of open file descriptors.",
             mostFiles)
         add(
             MetricName("server", "KafkaServer", "linux-disk-read-bytes"), .gauge,
-            "Bytes read from disks.", disk["read_bytes"])
+            "Total bytes that the process has read from disk.", disk["read_bytes"])
         add(
             MetricName("server", "KafkaServer", "linux-disk-write-bytes"), .gauge,
-            "Bytes written to disks.", disk["write_bytes"])
+            "Total bytes that the process has written to disk.", disk["write_bytes"])
         return families
     }
 
@@ -53,7 +53,7 @@ enum ProcessMetrics {
         }
         return MetricFamily(
             MetricName("martlet_log_directory_device"), .gauge,
-            "The number of the device that a log directory is on: with the same one, two share it.",
+            "Device number of a log directory. Directories with the same number share a device.",
             labels, devices)
     }
 

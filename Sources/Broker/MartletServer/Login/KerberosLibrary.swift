@@ -76,12 +76,13 @@ struct KerberosLibrary: @unchecked Sendable {
     init() throws(NodeError) {
         guard let library = dlopen(Self.file, RTLD_NOW) else {
             throw NodeError(
-                "GSSAPI needs \(Self.file), which is not there: install libgssapi-krb5-2 (Debian) "
-                    + "or krb5-libs (Fedora), or take GSSAPI out of sasl.enabled.mechanisms")
+                "GSSAPI requires \(Self.file), which cannot be loaded: install libgssapi-krb5-2 "
+                    + "(Debian) or krb5-libs (Fedora), or remove GSSAPI from "
+                    + "sasl.enabled.mechanisms")
         }
         func function<Function>(_ name: String, _: Function.Type) throws(NodeError) -> Function {
             guard let symbol = dlsym(library, name) else {
-                throw NodeError("\(Self.file) has no \(name): it is not MIT's Kerberos 5")
+                throw NodeError("\(Self.file) lacks the function \(name): install the MIT Kerberos 5 library")
             }
             return unsafeBitCast(symbol, to: Function.self)
         }

@@ -70,12 +70,12 @@ final class LoginChecks: Sendable {
         switch evidence {
         case .bearerToken(let token, let identity):
             guard let verifier = state.tokens[listener]?.verifier else {
-                return then(.refused(reason: "the listener takes no tokens"))
+                return then(.refused(reason: "OAUTHBEARER is not enabled on this listener"))
             }
             Task { then(await verifier.check(token.text, identity: identity)) }
         case .kerberos(let message):
             guard let server = state.kerberosServer, let settings = state.kerberos[listener] else {
-                return then(.refused(reason: "the listener takes no tickets"))
+                return then(.refused(reason: "GSSAPI is not enabled on this listener"))
             }
             // This may block, because the replay cache of used tickets is a file.
             pool.submit { _ in then(server.check(message, of: connection, settings)) }

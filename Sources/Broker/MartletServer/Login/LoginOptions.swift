@@ -66,9 +66,9 @@ public struct LoginOptions: Sendable {
             let entry = try entry(mechanism, values)
             guard let entry else {
                 throw NodeError(
-                    "the listener \(listener) offers PLAIN, and has no users: set "
-                        + "\(prefix)plain.sasl.jaas.config=org.apache.kafka.common.security.plain."
-                        + "PlainLoginModule required user_NAME=\"PASSWORD\";")
+                    "the listener \(listener) enables PLAIN but defines no users: set "
+                        + "\(prefix)plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule "
+                        + "required user_NAME=\"PASSWORD\";")
             }
             for (option, value) in entry.options where option.hasBytePrefix("user_") {
                 let user = String(option.unicodeScalars.dropFirst("user_".count))
@@ -77,8 +77,8 @@ public struct LoginOptions: Sendable {
         }
         guard !rules.mechanisms.isEmpty else {
             throw NodeError(
-                "the listener \(listener) offers no SASL mechanism: set "
-                    + "\(prefix)sasl.enabled.mechanisms to \(offered)")
+                "the listener \(listener) enables no SASL mechanism: set "
+                    + "\(prefix)sasl.enabled.mechanisms to one or more of \(offered)")
         }
         rules.refusalDelayMs = config.number("connection.failed.authentication.delay.ms")
         return rules
@@ -98,8 +98,8 @@ public struct LoginOptions: Sendable {
         let options = try entry(mechanism.atServers, values)?.options ?? [:]
         guard let username = options["username"], let password = options["password"] else {
             throw NodeError(
-                "this node cannot log in at the listener \(listener) of others: give username and "
-                    + "password in \(values.prefix)sasl.jaas.config")
+                "this node has no credentials for the listener \(listener) of other nodes: set "
+                    + "username and password in \(values.prefix)sasl.jaas.config")
         }
         return PeerLogin(mechanism, username: username, password: Secret(password))
     }
@@ -117,8 +117,8 @@ public struct LoginOptions: Sendable {
         _ name: String, _ key: String, _ listener: String, _ offered: String
     ) -> NodeError {
         NodeError(
-            "\(key) of the listener \(listener) names \(name), which this version does not have: "
-                + "take one of \(offered)")
+            "\(key) of the listener \(listener) names the unsupported SASL mechanism \(name): "
+                + "use one of \(offered)")
     }
 
     /// Parses `MECHANISM.sasl.jaas.config`. The error omits the value, because it contains
@@ -130,9 +130,8 @@ public struct LoginOptions: Sendable {
         guard let text = values.text(key) else { return nil }
         guard let entry = JAASEntry(text), entry.isFor(mechanism) else {
             throw NodeError(
-                "\(values.prefix)\(key) cannot be read: it has to be "
-                    + "…\(mechanism.loginModule) required NAME=\"VALUE\" …; with a semicolon "
-                    + "at its end")
+                "\(values.prefix)\(key) is not valid: expected …\(mechanism.loginModule) "
+                    + "required NAME=\"VALUE\" …; including the final semicolon")
         }
         return entry
     }
@@ -151,9 +150,10 @@ struct KerberosSettings: Sendable {
             let at = principal.unicodeScalars.lastIndex(of: "@")
         else {
             throw NodeError(
-                "GSSAPI needs the service's key: set \(values.prefix)sasl.jaas.config="
-                    + "com.sun.security.auth.module.Krb5LoginModule required useKeyTab=true "
-                    + "storeKey=true keyTab=\"FILE\" principal=\"kafka/HOST@REALM\";")
+                "GSSAPI requires a keytab and a service principal: set "
+                    + "\(values.prefix)sasl.jaas.config=com.sun.security.auth.module.Krb5LoginModule "
+                    + "required useKeyTab=true storeKey=true keyTab=\"FILE\" "
+                    + "principal=\"kafka/HOST@REALM\";")
         }
         self.keytab = keytab
         names = try KerberosNames(

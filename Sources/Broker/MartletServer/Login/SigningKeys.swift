@@ -77,14 +77,15 @@ actor SigningKeys {
             let (found, count) = try await Self.parse(fetch())
             // A valid document without keys revokes the previous ones.
             keys = found
-            guard count > 0 else { throw InvalidDocument(description: "it has no signing key") }
+            guard count > 0 else { throw InvalidDocument(description: "the JSON Web Key Set contains no signing key") }
             (backoff, lastFailure) = (nil, nil)
             nextLoad = .now + schedule.refresh
         } catch {
             let delay = min(backoff.map { $0 * 2 } ?? schedule.backoff, schedule.maxBackoff)
-            (backoff, lastFailure) = (delay, "\(error)")
+            let reason = error is CocoaError ? error.localizedDescription : "\(error)"
+            (backoff, lastFailure) = (delay, reason)
             nextLoad = .now + delay
-            reportFailure("\(error)")
+            reportFailure(reason)
         }
     }
 
@@ -95,7 +96,7 @@ actor SigningKeys {
     private static func parse(_ json: Data) async throws -> (JWTKeyCollection, count: Int) {
         let set = try JSONSerialization.jsonObject(with: json) as? [String: Any]
         guard let entries = set?["keys"] as? [[String: Any]] else {
-            throw InvalidDocument(description: "it is not a JSON Web Key Set")
+            throw InvalidDocument(description: "the document is not a JSON Web Key Set")
         }
         let found = JWTKeyCollection()
         var count = 0

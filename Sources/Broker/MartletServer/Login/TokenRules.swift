@@ -51,31 +51,34 @@ struct TokenRules: Sendable, Equatable {
         let jwks = "sasl.oauthbearer.jwks.endpoint.url"
         guard let url = text(jwks) else {
             throw NodeError(
-                "the listener \(listener) offers OAUTHBEARER, and cannot check tokens: set \(jwks) "
-                    + "to the provider's keys, as https://…/jwks.json or file:///…")
+                "the listener \(listener) enables OAUTHBEARER but has no keys to verify tokens: "
+                    + "set \(jwks) to the identity provider's JWKS URL, such as "
+                    + "https://…/jwks.json or file:///…")
         }
         if url.hasPrefix("file://") {
             keys = .file(String(url.dropFirst("file://".count)))
         } else if let endpoint = HTTPEndpoint(url) {
             keys = .url(endpoint)
         } else {
-            throw NodeError("\(jwks) is '\(url)'; it begins with https://, http:// or file://")
+            throw NodeError("\(jwks) is '\(url)', but must be a URL that starts with https://, http:// or "
+                    + "file://")
         }
         let expected = "sasl.oauthbearer.expected."
         let allowed = "sasl.oauthbearer.allow.unverified."
         let audiences = UTF8Set(values.list(expected + "audience"))
         guard !audiences.isEmpty || values.flag(allowed + "audience") else {
             throw NodeError(
-                "\(expected)audience is empty: tokens that are for other services would let in "
-                    + "their holders. Set it to what the provider calls this cluster, or "
-                    + "\(allowed)audience=true")
+                "\(expected)audience is empty, so tokens issued for other services would be "
+                    + "accepted. Set it to this cluster's audience at the identity provider, or "
+                    + "set \(allowed)audience=true")
         }
         self.audiences = audiences.isEmpty ? nil : audiences
         issuer = text(expected + "issuer").map { UTF8Key($0) }
         guard issuer != nil || values.flag(allowed + "issuer") else {
             throw NodeError(
-                "\(expected)issuer is not set: tokens of any provider with the same keys would do. "
-                    + "Set it to the provider's name in its tokens, or \(allowed)issuer=true")
+                "\(expected)issuer is not set, so tokens of any issuer that shares the signing "
+                    + "keys would be accepted. Set it to the provider's iss claim, or set "
+                    + "\(allowed)issuer=true")
         }
         userClaim = text("sasl.oauthbearer.sub.claim.name") ?? "sub"
         clockSkewSeconds = Double(values.number("sasl.oauthbearer.clock.skew.seconds"))

@@ -1,6 +1,7 @@
 import Foundation
 import JWTKit
 import KafkaSecurity
+import KafkaTLS
 import KafkaText
 import NIOCore
 import SimpleHTTP
@@ -39,13 +40,13 @@ struct TokenVerifier: Sendable {
             let claims = try await verified(token)
             let client = try user(of: claims, now: Date())
             guard identity.isEmpty || identity.hasSameBytes(as: client.principal.name) else {
-                return .refused(reason: "the token is not of the user that the client names")
+                return .refused(reason: "the client's authorization ID does not match the user in its token")
             }
             return .accepted(client, [])
         } catch let fault as Fault {
             return .refused(reason: fault.reason)
         } catch {
-            return .refused(reason: "the token cannot be checked: \(error)")
+            return .refused(reason: "cannot verify the token: \(error.reason)")
         }
     }
 
@@ -59,49 +60,51 @@ struct TokenVerifier: Sendable {
         guard let known = await keys.current() else {
             let reason = await keys.lastFailure ?? "unknown error"
             throw Fault(
-                reason: "the provider's keys cannot be loaded from \(rules.keys): \(reason)")
+                reason: "cannot load the identity provider's signing keys from \(rules.keys): "
+                        + "\(reason)")
         }
         do {
             return try await known.verify(token, as: TokenClaims.self, iteratingKeys: true)
         } catch {
-            guard let fresh = await keys.reloaded(), fresh !== known else { throw invalid(error) }
+            guard let fresh = await keys.reloaded(), fresh !== known else { throw invalid }
             do {
                 return try await fresh.verify(token, as: TokenClaims.self, iteratingKeys: true)
-            } catch { throw invalid(error) }
+            } catch { throw invalid }
         }
     }
 
-    private func invalid(_ error: any Error) -> Fault {
-        Fault(reason: "the token is not signed by a key of \(rules.keys): \(error)")
+    private var invalid: Fault {
+        Fault(reason: "the token is malformed or is not signed by a key of \(rules.keys)")
     }
 
     // MARK: Claims
 
     private func user(of claims: TokenClaims, now: Date) throws(Fault) -> LoggedIn {
         let seconds = now.timeIntervalSince1970
-        guard let end = claims.numbers["exp"] else { throw Fault(reason: "the token has no end") }
+        guard let end = claims.numbers["exp"] else { throw Fault(reason: "the token has no expiration time (exp claim)") }
         guard seconds < end + rules.clockSkewSeconds else {
             throw Fault(reason: "the token has expired")
         }
         guard claims.numbers["iat"] != nil else {
-            throw Fault(reason: "the token does not say when it was issued")
+            throw Fault(reason: "the token has no issue time (iat claim)")
         }
         if let start = claims.numbers["nbf"], seconds < start - rules.clockSkewSeconds {
             throw Fault(reason: "the token is not valid yet")
         }
         if let issuer = rules.issuer, claims.texts["iss"]?.map({ UTF8Key($0) }) != [issuer] {
-            throw Fault(reason: "the token is not of the issuer \(issuer)")
+            throw Fault(reason: "the token was not issued by \(issuer)")
         }
         if let audiences = rules.audiences,
             !(claims.texts["aud"] ?? []).contains(where: { audiences.contains($0) })
         {
             throw Fault(
                 reason:
-                    "the token is not for \(audiences.sortedByBytes().joined(separator: " or "))")
+                    "the token's audience is not "
+                        + "\(audiences.sortedByBytes().joined(separator: " or "))")
         }
         let name = claims.texts[rules.userClaim]?.first?.javaTrimmed
         guard let name, !name.isEmpty else {
-            throw Fault(reason: "the token names no user in \(rules.userClaim)")
+            throw Fault(reason: "the token has no user name in its \(rules.userClaim) claim")
         }
         var client = LoggedIn(Principal(user: name))
         client.expiresAt = Int64(min(end, 1e12) * 1000)

@@ -32,8 +32,8 @@ struct KerberosNames: Sendable {
             }
             guard let rule = Self.rule(text) else {
                 throw NodeError(
-                    "sasl.kerberos.principal.to.local.rules has '\(text)', which is not DEFAULT nor "
-                        + "a rule such as RULE:[2:$1](kafka)s/kafka/broker/")
+                    "sasl.kerberos.principal.to.local.rules contains the invalid rule '\(text)': "
+                        + "expected DEFAULT or a rule such as RULE:[2:$1](kafka)s/kafka/broker/")
             }
             rules.append(rule)
         }

@@ -32,15 +32,16 @@ struct PrincipalRules: Sendable {
             } else {
                 guard let rule = Replacement(&rest) else {
                     throw NodeError(
-                        "\(key) has '\(remainder())', which is not DEFAULT nor a rule such as "
-                            + "RULE:^CN=(.*?),.*$/$1/L")
+                        "\(key) contains the invalid rule '\(remainder())': expected DEFAULT or "
+                            + "a rule such as RULE:^CN=(.*?),.*$/$1/L")
                 }
                 rules.append(.replacing(rule))
             }
             rest = rest.drop { $0 <= " " }
             guard rest.isEmpty || rest.first == "," else {
                 throw NodeError(
-                    "\(key) has '\(remainder())' after a rule; a comma stands between rules")
+                    "\(key) contains the unexpected text '\(remainder())' after a rule: separate "
+                        + "rules with commas")
             }
         }
     }

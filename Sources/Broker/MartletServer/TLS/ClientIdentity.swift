@@ -40,7 +40,7 @@ final class ClientIdentity: ChannelInboundHandler, RemovableChannelHandler {
                     try identify(CertificateSubject.name(of: certificate), context)
                 }
             } catch {
-                refuse("its certificate cannot be read: \(error)", context)
+                refuse("cannot parse the client's certificate", context)
             }
         }
         context.fireUserInboundEventTriggered(event)
@@ -48,7 +48,7 @@ final class ClientIdentity: ChannelInboundHandler, RemovableChannelHandler {
 
     private func identify(_ subject: String, _ context: ChannelHandlerContext) throws {
         guard let name = rules.name(of: subject) else {
-            return refuse("no rule of ssl.principal.mapping.rules fits \(subject)", context)
+            return refuse("no rule in ssl.principal.mapping.rules matches \(subject)", context)
         }
         context.fireUserInboundEventTriggered(Known(principal: Principal(user: name)))
     }

@@ -71,7 +71,7 @@ struct StoreRotation {
                 subject = try CertificateSubject.name(of: parsed.subject)
                 alternatives = try parsed.extensions.subjectAlternativeNames.map(Array.init) ?? []
             } catch {
-                throw NodeError("cannot parse the key store's certificate: \(error)")
+                throw NodeError("cannot parse the key store's certificate as X.509")
             }
         }
     }

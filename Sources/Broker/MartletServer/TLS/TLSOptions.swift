@@ -118,8 +118,8 @@ public struct TLSOptions: Sendable {
     func serverContext(_ contents: Contents) throws(NodeError) -> NIOSSLContext {
         guard let identity = contents.identity else {
             throw NodeError(
-                "the listener \(listener) needs a certificate: set ssl.keystore.location to a PEM "
-                    + "file or PKCS12 store with key and certificate")
+                "the listener \(listener) needs a certificate: set ssl.keystore.location to a "
+                    + "PEM file or PKCS12 store that contains a private key and its certificate")
         }
         return try context(
             .server(identity: identity, trusted: contents.trusted, clients: clientCertificates),
@@ -143,7 +143,7 @@ public struct TLSOptions: Sendable {
     ) throws(NodeError) -> NIOSSLContext {
         do { return try choice.makeContext(configuration) } catch {
             throw NodeError(
-                "the ssl.* keys of the listener \(listener) do not go together: "
+                "cannot set up TLS with the ssl.* configs of the listener \(listener): "
                     + error.reason)
         }
     }

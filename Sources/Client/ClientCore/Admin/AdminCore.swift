@@ -14,6 +14,17 @@ public enum AdminTarget: Sendable, Hashable {
     /// The coordinator of a transactional id.
     case transaction(String)
 
+    /// The target as named in messages.
+    var name: String {
+        switch self {
+        case .any: "any broker"
+        case .controller: "the controller"
+        case .broker(let id): "broker \(id)"
+        case .group(let id): "the coordinator of group \(id)"
+        case .transaction(let id): "the coordinator of transactional.id \(id)"
+        }
+    }
+
     /// Compares group ids and transactional ids by their UTF-8 bytes.
     public static func == (a: AdminTarget, b: AdminTarget) -> Bool {
         switch (a, b) {
@@ -51,7 +62,7 @@ public struct AdminSettings: Sendable {
         if let text = properties["bootstrap.controllers"] {
             guard properties["bootstrap.servers"] == nil else {
                 throw given.refuse(
-                    "bootstrap.controllers", "give either this or bootstrap.servers")
+                    "bootstrap.controllers", "set either bootstrap.controllers or bootstrap.servers, not both")
             }
             network.bootstrap = try BrokerAddress.list(text, of: "bootstrap.controllers")
             network.asksControllers = true
@@ -185,7 +196,7 @@ public struct AdminCore: ClientMachine {
     private mutating func advance(_ id: UInt64, _ now: ClientInstant) {
         guard let call = pending[id] else { return }
         guard call.deadline > now else {
-            let late = network.timedOut("\(call.key.name) of \(call.target)")
+            let late = network.timedOut("\(call.key.name) request to \(call.target.name)")
             return end(id, .failure(call.lastError ?? late))
         }
         guard !call.isInFlight, call.notBefore.map({ $0 <= now }) ?? true else { return }
@@ -260,7 +271,7 @@ public struct AdminCore: ClientMachine {
             let known = network.metadata.brokers.keys.sorted().map(\.description)
             let kind = settings.network.asksControllers ? "controller" : "broker"
             let message =
-                "\(kind) \(broker) is not in the cluster's metadata; \(kind)s are "
+                "\(kind) \(broker) is not in the cluster's metadata; the known \(kind)s are "
                 + known.joined(separator: ",")
             end(id, .failure(.broker(.brokerNotAvailable, message: message)))
         } else if pending[id]?.missedIn == nil {

@@ -113,7 +113,7 @@ public struct ConsumerCore: ClientMachine {
         _ wanted: [TopicPartition], now: ClientInstant
     ) throws(ClientError) {
         guard group?.subscription == nil else {
-            throw .invalidState("a consumer that has subscribed is assigned by its group")
+            throw .invalidState("cannot assign partitions manually to a consumer that has subscribed")
         }
         let fresh = Set(wanted).subtracting(order).sorted()
         replaceAssignment(Array(Set(wanted)))
@@ -173,7 +173,7 @@ public struct ConsumerCore: ClientMachine {
 
     private func assigned(_ id: TopicPartition) throws(ClientError) -> ConsumedPartition {
         guard let partition = partitions[id] else {
-            throw .invalidState("partition \(id) is not assigned")
+            throw .invalidState("partition \(id) is not assigned to this consumer")
         }
         return partition
     }

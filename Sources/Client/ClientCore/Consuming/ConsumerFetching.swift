@@ -225,7 +225,7 @@ extension ConsumerCore {
             partition.fetchOffset = next
         } catch {
             partition.state = .failed
-            tell(.corruptRecords("\(partition.id) at \(partition.fetchOffset): \(error)"))
+            tell(.corruptRecords("\(partition.id) at offset \(partition.fetchOffset): \(error)"))
         }
     }
 
@@ -241,7 +241,7 @@ extension ConsumerCore {
         // `UNKNOWN_SERVER_ERROR` may be transient too.
         guard error.isRetriable || error == .unknownServerError else {
             partition.state = .failed
-            return tell(.broker(error, message: "fetching \(partition.id)"))
+            return tell(.broker(error, message: "cannot fetch from \(partition.id)"))
         }
         let endpoint = answer.nodeEndpoints.first { $0.nodeID == part.currentLeader.leaderID }
         let isNews = network.metadata.adopt(
@@ -260,7 +260,7 @@ extension ConsumerCore {
     private mutating func outOfRange(_ partition: ConsumedPartition) {
         guard let search = settings.positionSearch else {
             partition.state = .failed
-            return tell(.offsetOutOfRange("\(partition.fetchOffset) of \(partition.id)"))
+            return tell(.offsetOutOfRange("offset \(partition.fetchOffset) of \(partition.id)"))
         }
         partition.lookUp(search, generation: takeGeneration())
     }

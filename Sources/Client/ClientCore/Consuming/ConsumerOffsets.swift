@@ -100,13 +100,13 @@ extension ConsumerCore {
             let part = answer.topics.first { $0.name.hasSameBytes(as: item.partition.topic) }?
                 .partitions.first { $0.partitionIndex == item.partition.partition }
             guard let part else {
-                let reason = "ListOffsets says nothing of \(item.partition)"
+                let reason = "the ListOffsets response omits \(item.partition)"
                 failed(item, .malformedResponse(reason), now)
                 continue
             }
             guard part.errorCode == 0 else {
                 let error = KafkaError(code: part.errorCode)
-                failed(item, .broker(error, message: "offsets of \(item.partition)"), now)
+                failed(item, .broker(error, message: "cannot list the offsets of \(item.partition)"), now)
                 continue
             }
             found(item, part, now)
@@ -204,7 +204,7 @@ extension ConsumerCore {
             return .failure(.broker(error, message: wait.topic))
         }
         if let refusal { return .failure(refusal) }
-        return wait.deadline <= now ? .failure(network.timedOut("metadata of \(wait.topic)")) : nil
+        return wait.deadline <= now ? .failure(network.timedOut("waiting for the metadata of topic \(wait.topic)")) : nil
     }
 
     // MARK: Leader epochs (KIP-320)
@@ -303,7 +303,8 @@ extension ConsumerCore {
             return validated(partition)
         }
         let place =
-            "\(partition.id) from \(part.endOffset), reading was at \(partition.fetchOffset)"
+            "\(partition.id) now ends at offset \(part.endOffset), but the consumer's position "
+                + "was \(partition.fetchOffset)"
         guard let search = settings.positionSearch else {
             partition.state = .failed
             return tell(.logTruncated(place))

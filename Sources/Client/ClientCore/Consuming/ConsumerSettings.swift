@@ -63,7 +63,7 @@ public struct ConsumerSettings: Sendable {
         case nil: break
         case "read_committed": isolation = .readCommitted
         case "read_uncommitted": isolation = .readUncommitted
-        default: throw given.refuse("isolation.level", "give read_committed or read_uncommitted")
+        default: throw given.refuse("isolation.level", "expected read_committed or read_uncommitted")
         }
         try applyOffsetReset(given)
         try given.take("fetch.min.bytes", into: &fetchMinBytes)
@@ -89,7 +89,7 @@ public struct ConsumerSettings: Sendable {
                 let age = Duration(iso8601: String(text.dropFirst(prefix.count))), age >= .zero
             else {
                 throw given.refuse(
-                    key, "give earliest, latest, none or by_duration:PnDTnHnMn.nS")
+                    key, "expected earliest, latest, none or by_duration:PnDTnHnMn.nS")
             }
             offsetResetAge = age
         }
@@ -98,15 +98,15 @@ public struct ConsumerSettings: Sendable {
     /// Records the properties that the Java consumer would reject or honor, but that have no effect
     /// here.
     private mutating func noteUnused(_ given: ClientProperties) {
-        var unused = ["max.poll.records": "records are read one by one, or as they were written"]
+        var unused = ["max.poll.records": "this client delivers single records or whole batches"]
         switch group?.groupProtocol {
-        case nil: unused["enable.auto.commit"] = "there is no group.id"
+        case nil: unused["enable.auto.commit"] = "group.id is not set"
         case .classic: unused["group.remote.assignor"] = "group.protocol is classic"
         case .consumer:
             for key in [
                 "heartbeat.interval.ms", "partition.assignment.strategy", "session.timeout.ms",
             ] {
-                unused[key] = "with group.protocol consumer the cluster decides"
+                unused[key] = "the broker controls this when group.protocol is consumer"
             }
         }
         for (key, reason) in unused {
@@ -132,6 +132,6 @@ public struct ConsumerSettings: Sendable {
         else { return }
         throw .invalidSetting(
             key: "heartbeat.interval.ms", value: "\(group.heartbeatInterval)",
-            reason: "must be less than session.timeout.ms, \(group.sessionTimeout)")
+            reason: "must be less than session.timeout.ms (\(group.sessionTimeout))")
     }
 }

@@ -107,7 +107,8 @@ public struct ChunkReader: Sendable {
             let room = limit - (isPlain ? 0 : payload.byteCount)
             guard cursor.remainingCount <= room / MemoryLayout<RecordPlace>.stride else {
                 throw .invalid(
-                    "\(cursor.remainingCount) records of a batch take more than \(limit) bytes")
+                    "decoding the batch's \(cursor.remainingCount) records would need more than "
+                        + "\(limit) bytes")
             }
             places.reserveCapacity(cursor.remainingCount)
             while let fields = try cursor.next() {

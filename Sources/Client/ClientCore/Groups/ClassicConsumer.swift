@@ -86,7 +86,7 @@ extension ConsumerCore {
                 return .init(name: assignor.rawValue, metadata: try told.encoded(for: assignor))
             }
         } catch {
-            throw .invalidState("the subscription cannot be written: \(error)")
+            throw .invalidState("cannot encode the subscription: \(error)")
         }
     }
 
@@ -103,7 +103,7 @@ extension ConsumerCore {
                     for: assignor)
             }
         } catch {
-            failGroup(.malformedResponse("a member's subscription: \(error)"))
+            failGroup(.malformedResponse("cannot decode a group member's subscription: \(error)"))
         }
     }
 
@@ -121,7 +121,7 @@ extension ConsumerCore {
                     assignments.append((member, try MemberAssignment.encoded(part)))
                 }
             } catch {
-                throw .invalidState("the assignment cannot be written: \(error)")
+                throw .invalidState("cannot encode the assignment: \(error)")
             }
         }
         guard let node = group?.member.readyCoordinator(&network, now) else { return }
@@ -148,7 +148,7 @@ extension ConsumerCore {
     mutating func follow(_ assignment: [UInt8], _ now: ClientInstant) {
         let assigned: Set<TopicPartition>
         do throws(WireError) { assigned = Set(try MemberAssignment.decoded(assignment)) } catch {
-            return failGroup(.malformedResponse("the assignment: \(error)"))
+            return failGroup(.malformedResponse("cannot decode the assignment: \(error)"))
         }
         if let began = group?.rebalancing.take() { network.measures.noteRebalance(now - began) }
         let generation = group?.member.epoch ?? -1

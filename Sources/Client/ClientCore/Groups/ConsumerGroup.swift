@@ -87,7 +87,7 @@ extension ConsumerCore {
     public mutating func subscribe(
         _ subscription: Subscription, now: ClientInstant
     ) throws(ClientError) {
-        guard group != nil else { throw .invalidState("subscribing needs a group.id") }
+        guard group != nil else { throw .invalidState("subscribing requires a group.id") }
         group?.subscription = subscription
         group?.member.mustRejoin = true
         if case .pattern = subscription {
@@ -242,7 +242,7 @@ extension ConsumerCore {
         lose(order)
         group?.revocation = nil
         // Other members may own the partitions by now and have committed later offsets.
-        dropCommits(.broker(.unknownMemberID, message: "put out of the group"))
+        dropCommits(.broker(.unknownMemberID, message: "the consumer was removed from the group"))
         group?.step()
     }
 

@@ -48,7 +48,8 @@ extension ConsumerCore {
             if case .pattern(let text, _) = group.subscription {
                 guard version >= 1 else {
                     throw .invalidState(
-                        "the coordinator does not know patterns: subscribe to names")
+                        "the group coordinator does not support pattern subscriptions; subscribe "
+                            + "to topic names")
                 }
                 request.subscribedTopicRegex = text
             } else {

@@ -26,7 +26,7 @@ extension ConsumerCore {
     public mutating func commit(
         _ offsets: [TopicPartition: CommittedOffset]?, waiter: UInt64?, now: ClientInstant
     ) throws(ClientError) {
-        guard let group else { throw .invalidState("committing needs a group.id") }
+        guard let group else { throw .invalidState("committing offsets requires a group.id") }
         let offsets = offsets ?? positions
         if group.subscription != nil,
             let foreign = offsets.keys.filter({ partitions[$0] == nil }).min()
@@ -44,7 +44,7 @@ extension ConsumerCore {
     public mutating func fetchCommitted(
         _ ids: [TopicPartition], waiter: UInt64, now: ClientInstant
     ) throws(ClientError) {
-        guard group != nil else { throw .invalidState("committed offsets need a group.id") }
+        guard group != nil else { throw .invalidState("fetching committed offsets requires a group.id") }
         for id in ids { network.refresh.add(id.topic) }
         group?.member.fetchOffsets(of: ids, waiter: waiter, deadline: now + settings.apiTimeout)
     }
@@ -126,7 +126,7 @@ extension ConsumerCore {
             partition.state = .unknown(search)
         } else {
             partition.state = .failed
-            tell(.offsetOutOfRange("the group has no offset for \(id)"))
+            tell(.offsetOutOfRange("the group has no committed offset for \(id), and auto.offset.reset is none"))
         }
     }
 

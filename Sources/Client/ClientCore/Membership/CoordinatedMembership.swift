@@ -112,8 +112,8 @@ extension GroupMember {
             backOff(&network, now)
             // The other member may have crashed, in which case it is evicted eventually.
             let message =
-                "another member has the group.instance.id \(settings.instanceID ?? ""); this one "
-                + "goes on trying to join"
+                "another member is using group.instance.id \(settings.instanceID ?? ""); this "
+                    + "member keeps trying to join"
             return .retrying(.broker(.unreleasedInstanceID, message: message))
         case .fencedInstanceID: return .fatal(.fencedMember)
         default:

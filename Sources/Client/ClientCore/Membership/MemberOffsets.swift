@@ -70,7 +70,7 @@ extension GroupMember {
         commits.removeAll { !$0.isInFlight && $0.deadline <= now }
         offsetFetches.removeAll { !$0.isInFlight && $0.deadline <= now }
         return lateCommits.map { .committed($0, .timedOut("committing offsets")) }
-            + lateFetches.map { .fetched($0, .failure(.timedOut("looking up offsets"))) }
+            + lateFetches.map { .fetched($0, .failure(.timedOut("fetching committed offsets"))) }
     }
 
     /// Sends the next commit, and all offset fetches that are due.
@@ -248,7 +248,7 @@ extension OffsetFetchResponse {
             return found
         }
         guard let group = groups.first else {
-            throw .malformedResponse("OffsetFetch names no group")
+            throw .malformedResponse("the OffsetFetch response contains no group")
         }
         try ClientError.check(group.errorCode)
         for topic in group.topics {

@@ -95,7 +95,7 @@ extension Network {
         } catch let error as ClientError {
             refuse(key, error, now: now)
         } catch {
-            preconditionFailure("no other error is thrown: \(error)")
+            preconditionFailure("unexpected error while starting SASL authentication: \(error)")
         }
     }
 
@@ -159,7 +159,7 @@ extension ClientError {
             case .mechanismRefused(let ours, let theirs):
                 .broker(
                     .unsupportedSaslMechanism,
-                    message: "\(key) does not offer \(ours.rawValue); it offers "
+                    message: "\(key) does not enable the SASL mechanism \(ours.rawValue); it enables "
                         + theirs.joined(separator: ", "))
             case .login(let error): ClientError(error)
             }

@@ -22,7 +22,7 @@ package struct Completion<Tag> {
                 from: &reader, version: R.apiKey.responseHeaderVersion(for: version))
             return try R.Response(from: &reader, version: version)
         } catch {
-            throw .malformedResponse("\(R.apiKey.name) v\(version) of \(node): \(error)")
+            throw .malformedResponse("cannot decode \(R.apiKey.name) v\(version) from \(node): \(error)")
         }
     }
 }

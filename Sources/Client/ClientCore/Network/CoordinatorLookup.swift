@@ -78,7 +78,7 @@ struct CoordinatorLookup: Sendable {
         var found = (node: answer.nodeID, host: answer.host, port: answer.port)
         if version >= 4 {
             guard let one = answer.coordinators.first else {
-                throw .malformedResponse("FindCoordinator names none")
+                throw .malformedResponse("the FindCoordinator response contains no coordinator")
             }
             try ClientError.check(one.errorCode, one.errorMessage)
             found = (one.nodeID, one.host, one.port)

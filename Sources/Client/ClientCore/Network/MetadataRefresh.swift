@@ -107,7 +107,7 @@ extension Network {
                 deadline: now + settings.requestTimeout, now: now)
             refresh.isInFlight = true
         } catch {
-            fail(key, reason: "Metadata: \(error)", now: now)
+            fail(key, reason: "the Metadata request failed: \(error)", now: now)
         }
     }
 
@@ -152,7 +152,7 @@ extension Network {
                 purpose: .controllers, deadline: now + settings.requestTimeout, now: now)
             refresh.isInFlight = true
         } catch {
-            fail(key, reason: "DescribeCluster: \(error)", now: now)
+            fail(key, reason: "the DescribeCluster request failed: \(error)", now: now)
         }
     }
 

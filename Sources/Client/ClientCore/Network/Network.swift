@@ -66,11 +66,11 @@ package struct Network<Tag> {
         for key in nodes.keys.sorted() {
             guard let node = nodes[key] else { continue }
             switch key {
-            case .bootstrap: if node.inFlight.isEmpty { remove(key, "not needed", now) }
+            case .bootstrap: if node.inFlight.isEmpty { remove(key, "the connection is no longer needed", now) }
             case .coordinator: break
             case .broker(let id):
                 if metadata.brokers[id]?.address != node.address {
-                    remove(key, "not in the metadata", now)
+                    remove(key, "the broker is no longer in the cluster's metadata", now)
                 }
             }
         }
@@ -328,7 +328,7 @@ package struct Network<Tag> {
     private mutating func received(_ frame: [UInt8], from key: NodeKey, _ now: ClientInstant) {
         guard let first = nodes[key]?.inFlight.first, frame.count >= 4,
             frame[0..<4].reduce(Int32(0), { $0 << 8 | Int32($1) }) == first.correlationID
-        else { return fail(key, reason: "\(key) answered what was not asked", now: now) }
+        else { return fail(key, reason: "\(key) sent a response that matches no request", now: now) }
         _ = nodes[key]?.dialogue?.takeAnswered()
         measures.receivedBytes += 4 + frame.count
         measures.note(
@@ -407,12 +407,12 @@ package struct Network<Tag> {
             if let end = idleEnd(of: node), end <= now { idle.append(key) }
         }
         for key in idle.sorted() {
-            end(key, reason: "connections.max.idle.ms is over", now: now)
+            end(key, reason: "the connection was idle for connections.max.idle.ms", now: now)
             measures.connectionsLost += 1
         }
         for key in late.sorted() {
-            let what = nodes[key]?.inFlight.first.map { "\($0.apiKey.name) timed out" }
-            fail(key, reason: what ?? "connecting timed out", now: now)
+            let what = nodes[key]?.inFlight.first.map { "the \($0.apiKey.name) request timed out" }
+            fail(key, reason: what ?? "the connection attempt timed out", now: now)
         }
         renewSessions(now)
         askMetadata(now)
@@ -456,7 +456,7 @@ package struct Network<Tag> {
 
     /// Discards all brokers and restarts from the bootstrap servers (KIP-1102).
     mutating func bootstrapAgain(now: ClientInstant) {
-        for key in nodes.keys.sorted() { remove(key, "begins anew", now) }
+        for key in nodes.keys.sorted() { remove(key, "the client is reconnecting to its bootstrap servers", now) }
         addBootstrapNodes()
     }
 }

@@ -112,7 +112,7 @@ final class PartitionQueue {
 
     /// Moves `batch`, which must be the first waiting one, to `unacknowledged`.
     func begin(_ batch: ProducerBatch) {
-        precondition(waiting.first === batch, "batches are sent in order")
+        precondition(waiting.first === batch, "a partition's batches must be sent in order")
         waiting.removeFirst()
         batch.place = begun
         begun += 1

@@ -40,7 +40,7 @@ extension ProducerCore {
                 completion.version >= 13 ? $0.topicID == queue.topicID : $0.name == queue.topic
             }?.partitionResponses.first { $0.index == queue.partition }
             guard let part else {
-                let error = ClientError.malformedResponse("Produce says nothing of \(queue.id)")
+                let error = ClientError.malformedResponse("the Produce response omits \(queue.id)")
                 refused(batch, of: queue, error, now)
                 continue
             }
@@ -70,7 +70,7 @@ extension ProducerCore {
         if isNews { network.adoptBrokers(now: now) } else { network.refresh.request() }
         var message = part.errorMessage
         if let record = part.recordErrors.first, let reason = record.batchIndexErrorMessage {
-            message = "record \(record.batchIndex) of its batch: \(reason)"
+            message = "record \(record.batchIndex) of the batch was rejected: \(reason)"
         }
         refused(batch, of: queue, .broker(error, message: message), now)
     }
@@ -178,7 +178,7 @@ extension ProducerCore {
             guard let oldest, oldest.created + settings.deliveryTimeout <= now else { continue }
             for batch in queue.all where !batch.isDone {
                 guard batch.created + settings.deliveryTimeout <= now else { break }
-                var reason = "delivery.timeout.ms is over for \(batch.count) records of \(queue.id)"
+                var reason = "delivery.timeout.ms expired for \(batch.count) records of \(queue.id)"
                 if let refusal = network.refusal { reason += "; \(refusal)" }
                 end(batch, of: queue, .failure(.timedOut(reason)))
                 // A batch in flight stays in the queue until its request completes.

@@ -132,7 +132,7 @@ public struct ProducerCore: ClientMachine {
             let queue = topic.queue(for: record, settings, using: &network.random)
         else {
             return .refused(
-                .invalidRecord("\(record.topic) has no partition \(record.partition ?? -1)"))
+                .invalidRecord("topic \(record.topic) has no partition \(record.partition ?? -1)"))
         }
         return add(record, size, to: queue, of: topic, handler, timestamp, now)
     }

@@ -13,7 +13,7 @@ extension PartitionQueue {
 
     /// Restarts the sequence in a new epoch, and renumbers all unacknowledged batches in order.
     func begin(_ id: ProducerID, epoch: Int16) {
-        precondition(!hasInFlight, "a batch in flight keeps its sequence")
+        precondition(!hasInFlight, "cannot renumber sequences while a batch is in flight")
         producerID = id
         producerEpoch = epoch
         nextSequence = 0
@@ -87,7 +87,8 @@ extension ProducerCore {
         for batch in queue.unacknowledged where batch.mayBeWritten {
             queue.remove(batch)
             guard !batch.isDone else { continue }
-            let reason = "the broker has lost track of the producer; it may have been written"
+            let reason = "the broker no longer knows this producer ID; the batch may or may not have been "
+                    + "written"
             end(batch, of: queue, .failure(.broker(.unknownProducerID, message: reason)))
         }
     }

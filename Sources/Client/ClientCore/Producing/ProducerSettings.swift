@@ -89,12 +89,12 @@ public struct ProducerSettings: Sendable {
         if deliveryTimeout < linger + network.requestTimeout {
             throw refuse(
                 "delivery.timeout.ms", deliveryTimeout,
-                "must be at least linger.ms + request.timeout.ms, "
-                    + "\(linger) + \(network.requestTimeout)")
+                "must be at least linger.ms + request.timeout.ms (\(linger) + "
+                    + "\(network.requestTimeout))")
         }
         if let compressionLevel, !compression.accepts(level: compressionLevel) {
             throw refuse(
-                "compression.\(compression.name).level", compressionLevel, "no such level")
+                "compression.\(compression.name).level", compressionLevel, "is not a valid level for this compression type")
         }
     }
 

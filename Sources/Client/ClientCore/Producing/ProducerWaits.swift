@@ -57,7 +57,7 @@ struct ProducerWaits {
         }
         room.removeAll { wait in
             guard wait.deadline <= now else { return false }
-            outputs.append(.resumed(wait.waiter, .timedOut("waiting for room in buffer.memory")))
+            outputs.append(.resumed(wait.waiter, .timedOut("waiting for free space in buffer.memory")))
             return true
         }
         topics.removeAll { wait in
@@ -89,7 +89,7 @@ struct ProducerWaits {
         guard wait.deadline <= now else { return nil }
         if let error = topic?.error { return (.broker(error, message: wait.topic), ()) }
         let why = trouble.map { "; \($0)" } ?? ""
-        return (.timedOut("metadata of topic \(wait.topic)\(why)"), ())
+        return (.timedOut("waiting for the metadata of topic \(wait.topic)\(why)"), ())
     }
 
     /// Ends all waits.

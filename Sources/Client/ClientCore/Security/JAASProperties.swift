@@ -7,7 +7,7 @@ extension JAASEntry {
     init?(_ given: ClientProperties) throws(ClientError) {
         guard let text = given[Self.key] else { return nil }
         guard let entry = JAASEntry(text) else {
-            throw Self.refuse("it is not: module required name=\"value\" …;")
+            throw Self.refuse("expected the form: LoginModule required name=\"value\" …;")
         }
         self = entry
     }
@@ -21,10 +21,10 @@ extension JAASEntry {
         _ given: ClientProperties, for mechanism: SaslMechanism
     ) throws(ClientError) -> (String, Secret) {
         guard isFor(mechanism) else {
-            throw Self.refuse("\(mechanism.rawValue) takes \(mechanism.loginModule), not \(module)")
+            throw Self.refuse("\(mechanism.rawValue) requires \(mechanism.loginModule), not \(module)")
         }
         guard let username = options["username"], let password = options["password"] else {
-            throw Self.refuse("give username and password")
+            throw Self.refuse("the options username and password are required")
         }
         return (username, Secret(password))
     }

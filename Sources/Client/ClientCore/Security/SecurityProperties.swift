@@ -12,7 +12,7 @@ extension NetworkSettings {
         guard let name else { return }
         guard let kind = SecurityProtocol(rawValue: name) else {
             throw given.refuse(
-                "security.protocol", "give PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL")
+                "security.protocol", "expected PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL")
         }
         tls = kind.isEncrypted ? try TLSSettings(given, base: tls ?? TLSSettings()) : nil
         sasl = kind.isAuthenticated ? try SaslSettings(given, known: sasl) : nil
@@ -52,7 +52,7 @@ extension TLSSettings {
         case "": verifiesHostName = false
         default:
             throw given.refuse(
-                "ssl.endpoint.identification.algorithm", "give https, or nothing for no check")
+                "ssl.endpoint.identification.algorithm", "expected https, or an empty value to disable host name verification")
         }
         try readHandshake(given)
     }
@@ -65,7 +65,7 @@ extension TLSSettings {
             allowsTLS12 = names.contains("TLSv1.2")
             allowsTLS13 = names.contains("TLSv1.3")
             guard allowsTLS12 || allowsTLS13 else {
-                throw given.refuse("ssl.enabled.protocols", "give TLSv1.2, TLSv1.3 or both")
+                throw given.refuse("ssl.enabled.protocols", "expected TLSv1.2, TLSv1.3 or both")
             }
         }
         cipherSuites = list("ssl.cipher.suites") ?? cipherSuites
@@ -96,19 +96,20 @@ extension SaslSettings {
         guard let mechanism = SaslMechanism(rawValue: name.uppercased()) else {
             let isDefault = given["sasl.mechanism"] == nil
             let what = isDefault ? "GSSAPI (Kerberos), the default," : name
-            throw given.refuse("sasl.mechanism", "this client has no \(what); it has \(all)")
+            throw given.refuse("sasl.mechanism", "this client does not support \(what); it supports \(all)")
         }
         if mechanism == .oauthBearer {
             guard case .oauthBearer(let source) = known else {
                 throw given.refuse(
-                    "sasl.mechanism", "OAUTHBEARER takes its tokens from code: sasl = .oauthBearer")
+                    "sasl.mechanism", "OAUTHBEARER needs a token provider: set network.sasl to .oauthBearer in "
+                            + "code")
             }
             self = .oauthBearer(source)
             return
         }
         guard let login = try JAASEntry(given) else {
             guard let known, known.mechanism == mechanism else {
-                throw given.refuse("sasl.jaas.config", "give a login module with its username")
+                throw given.refuse("sasl.jaas.config", "SASL requires a login module with a username and a password")
             }
             self = known
             return

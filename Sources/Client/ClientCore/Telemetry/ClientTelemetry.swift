@@ -117,7 +117,7 @@ public struct ClientTelemetry: Sendable {
     mutating func endLateWaits(_ now: ClientInstant) {
         guard !waits.isEmpty else { return }
         for wait in waits where wait.deadline <= now {
-            answers.append((wait.id, .failure(.timedOut("the client's instance id"))))
+            answers.append((wait.id, .failure(.timedOut("waiting for the client instance ID"))))
         }
         waits.removeAll { $0.deadline <= now }
     }
@@ -163,7 +163,7 @@ public struct ClientTelemetry: Sendable {
         guard case .asking = state else { return }
         guard answer.errorCode == 0 else { return refuse(answer.errorCode, pause, now) }
         guard answer.clientInstanceID != .zero else {
-            return end(.malformedResponse("GetTelemetrySubscriptions gives no instance id"))
+            return end(.malformedResponse("the GetTelemetrySubscriptions response contains no client instance ID"))
         }
         let accepted = answer.acceptedCompressionTypes.compactMap { CompressionType(rawValue: $0) }
         let told = Duration.milliseconds(Int64(answer.pushIntervalMs))
@@ -220,7 +220,7 @@ public struct ClientTelemetry: Sendable {
             pauseOrEnd(pause, now)
         case .unknownSubscriptionID: pauseOrEnd(pause, now)
         case .telemetryTooLarge, .throttlingQuotaExceeded: pauseOrEnd(interval, now)
-        case let error: end(.broker(error, message: "the cluster refuses telemetry"))
+        case let error: end(.broker(error, message: "the cluster rejected the client's telemetry"))
         }
     }
 

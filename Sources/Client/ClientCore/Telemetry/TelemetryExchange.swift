@@ -28,7 +28,7 @@ extension Network {
             }
             telemetry.begin(due, to: key)
         } catch {
-            telemetry.end(.malformedResponse("telemetry cannot be written: \(error)"))
+            telemetry.end(.malformedResponse("cannot encode the telemetry request: \(error)"))
         }
     }
 
@@ -43,7 +43,7 @@ extension Network {
 
     private mutating func pushRequest(isLast: Bool, _ now: ClientInstant) -> PushTelemetryRequest {
         guard let subscription = telemetry.subscription, let id = telemetry.instanceID else {
-            preconditionFailure("a push without a subscription")
+            preconditionFailure("cannot push telemetry without a subscription")
         }
         telemetry.ledger.notePush(of: measures, now)
         var series = telemetry.ledger.series.filter { subscription.wants($0.name) }

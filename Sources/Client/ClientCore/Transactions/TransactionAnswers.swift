@@ -213,7 +213,7 @@ extension ProducerCore {
     private func fencing(_ error: ClientError) -> ClientError {
         guard error.kafkaError == .producerFenced else { return error }
         return .fenced(
-            "another producer has taken over \(settings.transactionalID ?? ""), "
-                + "or its transaction ran into transaction.timeout.ms")
+            "another producer is using transactional.id \(settings.transactionalID ?? ""), or "
+                + "the transaction exceeded transaction.timeout.ms")
     }
 }

@@ -17,7 +17,7 @@ extension ProducerCore {
     public mutating func beginTransaction(waiter: UInt64, now: ClientInstant) {
         guard let transaction = sound(waiter) else { return }
         if transaction.isOpen {
-            let error = ClientError.invalidState("\(transaction.id) has an open transaction")
+            let error = ClientError.invalidState("transactional.id \(transaction.id) already has an open transaction")
             return outputs.append(.transaction(waiter, error))
         }
         wait(transaction, waiter, opens: true, now)
@@ -62,7 +62,7 @@ extension ProducerCore {
             transaction.phase = .ending(commits: commits)
             transaction.ending = .init(waiter: waiter, deadline: now + settings.maxBlock)
         case .unprepared, .ready, .ending:
-            let error = ClientError.invalidState("\(transaction.id) has no open transaction")
+            let error = ClientError.invalidState("transactional.id \(transaction.id) has no open transaction")
             outputs.append(.transaction(waiter, error))
         }
     }
@@ -78,7 +78,7 @@ extension ProducerCore {
             return nil
         }
         if transaction == nil {
-            let error = ClientError.invalidState("transactions need a transactional.id")
+            let error = ClientError.invalidState("transactions require a transactional.id")
             outputs.append(.transaction(waiter, error))
         }
         return transaction

@@ -94,7 +94,7 @@ final class TransactionState {
         switch phase {
         case .open: nil
         case .doomed(let error): error
-        default: .invalidState("\(id) has no open transaction")
+        default: .invalidState("transactional.id \(id) has no open transaction")
         }
     }
 

@@ -39,19 +39,19 @@ extension ProducerCore {
         transaction.beginnings.removeAll { wait in
             let refusal = network.refusal(after: wait.refusals)
             guard refusal != nil || wait.deadline <= now else { return false }
-            let error = refusal ?? network.timedOut("preparing transactions")
+            let error = refusal ?? network.timedOut("initializing transactions")
             outputs.append(.transaction(wait.waiter, error))
             return true
         }
         for part in transaction.offsets where part.deadline <= now {
-            let error = ClientError.timedOut("sending offsets of \(part.group.groupID)")
+            let error = ClientError.timedOut("sending the offsets of group \(part.group.groupID) to the transaction")
             outputs.append(.transaction(part.waiter, error))
             transaction.doom(error)
         }
         transaction.offsets.removeAll { $0.deadline <= now }
         if let wait = transaction.ending, wait.deadline <= now {
             transaction.ending = nil
-            let error = ClientError.timedOut("ending a transaction, which may yet come about")
+            let error = ClientError.timedOut("ending a transaction; it may still complete")
             outputs.append(.transaction(wait.waiter, error))
         }
     }

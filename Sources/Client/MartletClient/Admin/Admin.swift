@@ -112,7 +112,7 @@ public final class Admin: Sendable {
             }
         }
         guard let value = try result.get() as? Value else {
-            preconditionFailure("a call's result is what its `read` gave")
+            preconditionFailure("an admin call's result has an unexpected type")
         }
         return value
     }
@@ -193,7 +193,7 @@ extension Dictionary {
     func one<Success>(_ key: Key) throws(ClientError) -> Success
     where Value == Result<Success, ClientError> {
         guard let result = self[key] else {
-            throw .malformedResponse("the answer says nothing of \(key)")
+            throw .malformedResponse("the response omits \(key)")
         }
         return try result.get()
     }

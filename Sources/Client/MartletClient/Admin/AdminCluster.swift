@@ -192,7 +192,7 @@ extension Admin {
         return try await call(.controller, request) { answer throws(ClientError) in
             try ClientError.check(code: answer.errorCode, answer.errorMessage)
             guard let part = answer.topics.first?.partitions.first else {
-                throw .malformedResponse("DescribeQuorum names no partition")
+                throw .malformedResponse("the DescribeQuorum response contains no partition")
             }
             try ClientError.check(code: part.errorCode, part.errorMessage)
             var endpoints: [BrokerID: [String: BrokerAddress]] = [:]

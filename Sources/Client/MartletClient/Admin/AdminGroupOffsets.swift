@@ -31,7 +31,7 @@ extension Admin {
             var found: [TopicPartition: CommittedOffset?] = [:]
             if version >= 8 {
                 guard let one = answer.groups.first else {
-                    throw .malformedResponse("OffsetFetch names no group")
+                    throw .malformedResponse("the OffsetFetch response contains no group")
                 }
                 try ClientError.check(code: one.errorCode)
                 for topic in one.topics {

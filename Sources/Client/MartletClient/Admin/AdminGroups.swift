@@ -124,7 +124,7 @@ extension Admin {
         let request = ConsumerGroupDescribeRequest(groupIDs: [id])
         return try await exchange(.group(id), { _ in request }) { answer throws(ClientError) in
             guard let group = answer.response.groups.first else {
-                throw .malformedResponse("ConsumerGroupDescribe names none")
+                throw .malformedResponse("the ConsumerGroupDescribe response contains no group")
             }
             try ClientError.check(code: group.errorCode, group.errorMessage)
             return GroupDescription(
@@ -161,7 +161,7 @@ extension Admin {
         let request = DescribeGroupsRequest(groups: [id])
         return try await exchange(.group(id), { _ in request }) { answer throws(ClientError) in
             guard let group = answer.response.groups.first else {
-                throw .malformedResponse("DescribeGroups names none")
+                throw .malformedResponse("the DescribeGroups response contains no group")
             }
             try ClientError.check(code: group.errorCode, group.errorMessage)
             return GroupDescription(
@@ -201,7 +201,7 @@ extension Admin {
             try await self.call(.group(id), DeleteGroupsRequest(groupsNames: [id])) {
                 answer throws(ClientError) in
                 guard let result = answer.results.first else {
-                    throw .malformedResponse("DeleteGroups names none")
+                    throw .malformedResponse("the DeleteGroups response contains no group")
                 }
                 try ClientError.check(code: result.errorCode, result.errorMessage)
             }

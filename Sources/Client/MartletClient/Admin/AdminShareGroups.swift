@@ -50,7 +50,7 @@ extension Admin {
             let request = ShareGroupDescribeRequest(groupIDs: [id])
             return try await self.call(.group(id), request) { answer throws(ClientError) in
                 guard let group = answer.groups.first else {
-                    throw .malformedResponse("ShareGroupDescribe names none")
+                    throw .malformedResponse("the ShareGroupDescribe response contains no group")
                 }
                 try ClientError.check(code: group.errorCode, group.errorMessage)
                 return ShareGroupDescription(
@@ -85,7 +85,7 @@ extension Admin {
         ])
         return try await call(.group(group), request) { answer throws(ClientError) in
             guard let one = answer.groups.first else {
-                throw .malformedResponse("DescribeShareGroupOffsets names no group")
+                throw .malformedResponse("the DescribeShareGroupOffsets response contains no group")
             }
             try ClientError.check(code: one.errorCode, one.errorMessage)
             for part in one.topics.flatMap(\.partitions) {

@@ -78,7 +78,7 @@ extension Admin {
             let request = StreamsGroupDescribeRequest(groupIDs: [id])
             return try await self.call(.group(id), request) { answer throws(ClientError) in
                 guard let group = answer.groups.first else {
-                    throw .malformedResponse("StreamsGroupDescribe names none")
+                    throw .malformedResponse("the StreamsGroupDescribe response contains no group")
                 }
                 try ClientError.check(code: group.errorCode, group.errorMessage)
                 return StreamsGroupDescription(

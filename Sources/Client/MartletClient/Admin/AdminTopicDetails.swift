@@ -66,7 +66,7 @@ extension Admin {
         ) { answer, _ throws(ClientError) in
             try ClientError.check(code: answer.errorCode)
             guard let topic = answer.topics.first else {
-                throw .malformedResponse("Metadata names no topic")
+                throw .malformedResponse("the Metadata response contains no topic")
             }
             try ClientError.check(code: topic.errorCode)
             return Self.description(topic)

@@ -84,7 +84,7 @@ extension Admin {
             return try await self.exchange(.transaction(id), { _ in request }) {
                 answer throws(ClientError) in
                 guard let state = answer.response.transactionStates.first else {
-                    throw .malformedResponse("DescribeTransactions names none")
+                    throw .malformedResponse("the DescribeTransactions response contains no transaction")
                 }
                 try ClientError.check(code: state.errorCode)
                 return TransactionDescription(
@@ -133,7 +133,7 @@ extension Admin {
         case .group(let id): (key, type) = (id, 0)
         case .transaction(let id): (key, type) = (id, 1)
         case .any, .controller, .broker:
-            throw .invalidState("\(target) has no coordinator")
+            throw .invalidState("only groups and transactional IDs have a coordinator")
         }
         return try await call(
             .any,

@@ -36,7 +36,7 @@ extension TLSSettings {
         let protocols = (allowsTLS12 ? ["TLSv1.2"] : []) + (allowsTLS13 ? ["TLSv1.3"] : [])
         guard !protocols.isEmpty else {
             throw .invalidSetting(
-                key: "ssl.enabled.protocols", value: "", reason: "allow TLS 1.2, TLS 1.3 or both")
+                key: "ssl.enabled.protocols", value: "", reason: "enable TLS 1.2, TLS 1.3 or both")
         }
         do throws(StoreError) {
             return try TLSChoice(

@@ -39,12 +39,12 @@ struct QueryResponder: HTTPResponder {
         if let secret {
             let given = request.headers[.authorization] ?? ""
             guard given.isSame(as: "Bearer \(secret.text)") else {
-                return Self.refusal(.unauthorized, "the secret of this instance is another one")
+                return Self.refusal(.unauthorized, "the bearer token does not match this instance's secret")
             }
         }
         guard request.method == .post, let path = QueryPath(request.uri.path) else {
             return Self.refusal(
-                .notFound, "there are POST /states/NAME/TASK and POST /checkpoints/TASK only")
+                .notFound, "unknown route; expected POST /states/NAME/TASK or POST /checkpoints/TASK")
         }
         do {
             let body = Array(
@@ -61,7 +61,7 @@ struct QueryResponder: HTTPResponder {
         } catch let error as StateStorageError {
             return Self.refusal(.notFound, error.description)
         } catch is NIOTooManyBytesError {
-            return Self.refusal(.contentTooLarge, "a key has \(Self.longestQuery) bytes at most")
+            return Self.refusal(.contentTooLarge, "the request body exceeds the limit of \(Self.longestQuery) bytes")
         }
     }
 
@@ -71,9 +71,9 @@ struct QueryResponder: HTTPResponder {
         guard let task = registry.task(id), task.isFresh(enough: staleness.map { .seconds($0) })
         else {
             let wanted =
-                staleness.map { "a copy of task \(id) that is at most \($0) s behind" }
+                staleness.map { "a replica of task \(id) that is at most \($0) s behind" }
                 ?? "task \(id)"
-            return Self.refusal(.misdirectedRequest, "\(wanted) is not here")
+            return Self.refusal(.misdirectedRequest, "this instance does not host \(wanted)")
         }
         return Self.response(try task.ask { try $0.answer(query, in: state) }.bytes)
     }
@@ -81,7 +81,7 @@ struct QueryResponder: HTTPResponder {
     private func checkpointPage(of id: TaskID, from key: [UInt8]) throws -> Response {
         guard let task = registry.task(id),
             let page = try task.use({ try $0.checkpointPage(from: key) })
-        else { return Self.refusal(.misdirectedRequest, "task \(id) has no states on disk here") }
+        else { return Self.refusal(.misdirectedRequest, "this instance has no on-disk state for task \(id)") }
         return Self.response(task.incarnation + page)
     }
 
@@ -116,7 +116,7 @@ extension StreamsApplication {
             listener = try HTTPListener(
                 host: server.interface ?? server.address.host, port: Int(server.address.port),
                 QueryResponder(registry: registry, secret: server.secret), logger: log
-            ) { request, error in log.error("\(request) failed: \(error)") }
+            ) { request, error in log.error("\(request) failed: \(error.reason)") }
         } catch {
             throw ClientError.invalidSetting(
                 key: "application.server", value: "\(server.address)", reason: error.reason)
@@ -127,6 +127,6 @@ extension StreamsApplication {
     }
 
     func close(_ listener: HTTPListener?) {
-        do { try listener?.close() } catch { log.warning("the port for queries: \(error)") }
+        do { try listener?.close() } catch { log.warning("cannot close the query listener: \(error.reason)") }
     }
 }

@@ -51,7 +51,7 @@ extension StreamsApplication {
         _ query: StateQuery, _ key: [UInt8], _ state: String, _ source: AnswerSource
     ) async throws -> StateAnswer {
         guard let part = topology.part(keeping: state) else {
-            throw StateStorageError("\(topology.name) has no step that keeps the state \(state)")
+            throw StateStorageError("topology \(topology.name) has no state store named \(state)")
         }
         let id = TaskID(part: part.number, partition: try peers.partition(of: key, in: part))
         if let task = registry.task(id), task.isFresh(enough: source.staleness) {

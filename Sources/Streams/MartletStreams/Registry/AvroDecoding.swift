@@ -62,7 +62,7 @@ struct AvroDecoding: Decoder {
         guard let leaf = Value.self as? any AvroLeaf.Type else { return try Value(from: self) }
         do {
             guard let value = try leaf.read(value, as: schema.scalars(of: type)) as? Value else {
-                throw FormatError("\(value) where the program has \(Value.self)")
+                throw FormatError("cannot decode \(value) as \(Value.self)")
             }
             return value
         } catch let error as FormatError {
@@ -96,7 +96,7 @@ struct AvroDecoding: Decoder {
     }
 
     func unkeyedContainer() throws -> any UnkeyedDecodingContainer {
-        guard let elements = value.array else { throw mismatch([Any].self, "a list") }
+        guard let elements = value.array else { throw mismatch([Any].self, "an array") }
         return Elements(place: self, elements: elements)
     }
 
@@ -105,7 +105,7 @@ struct AvroDecoding: Decoder {
     private func mismatch(_ type: Any.Type, _ wanted: String) -> DecodingError {
         .typeMismatch(
             type,
-            .init(codingPath: codingPath, debugDescription: "\(value.kind), not \(wanted)"))
+            .init(codingPath: codingPath, debugDescription: "expected \(wanted), got \(value.kind)"))
     }
 
     private struct Members<Key: CodingKey>: KeyedDecodingContainerProtocol {
@@ -118,7 +118,7 @@ struct AvroDecoding: Decoder {
         private func member(_ key: any CodingKey) throws -> AvroDecoding {
             guard let member = place.member(key) else {
                 throw DecodingError.keyNotFound(
-                    key, .init(codingPath: codingPath, debugDescription: "no such field"))
+                    key, .init(codingPath: codingPath, debugDescription: "the record has no such field"))
             }
             return member
         }
@@ -154,7 +154,7 @@ struct AvroDecoding: Decoder {
         private func current(_ type: Any.Type) throws -> AvroDecoding {
             guard !isAtEnd else {
                 throw DecodingError.valueNotFound(
-                    type, .init(codingPath: codingPath, debugDescription: "the list has ended"))
+                    type, .init(codingPath: codingPath, debugDescription: "the array has no more elements"))
             }
             let items = place.type.itemType ?? .primitive(.null, JSONObject())
             return place.below(
@@ -206,8 +206,9 @@ extension DecodingError {
     fileprivate var words: String {
         switch self {
         case .keyNotFound(let key, let context):
-            "\((context.codingPath + [key]).text): neither the data nor the schema's defaults have "
-                + "it; make it optional, or give the schema a default"
+            "\((context.codingPath + [key]).text): the field is missing from the record and has "
+                + "no default; make the property optional, or give the field a default in the "
+                + "schema"
         case .typeMismatch(_, let context), .valueNotFound(_, let context),
             .dataCorrupted(let context):
             "\(context.codingPath.text): \(context.debugDescription)"

@@ -109,9 +109,9 @@ final class AvroEncoding: Encoder {
         guard let only = candidates.first, candidates.count == 1 else {
             failure = FormatError(
                 candidates.isEmpty
-                    ? "\(codingPath.text): the schema has \(branches.names), not \(what)"
-                    : "\(codingPath.text): \(what) may be any of \(candidates.names); a union of "
-                        + "several is not supported")
+                    ? "\(codingPath.text): the schema expects \(branches.names), not \(what)"
+                    : "\(codingPath.text): \(what) matches several union branches "
+                            + "(\(candidates.names)), which is not supported")
             return
         }
         type = only
@@ -129,7 +129,7 @@ final class AvroEncoding: Encoder {
     func unkeyedContainer() -> any UnkeyedEncodingContainer {
         if case .nothing = content {
             content = .elements([])
-            open("a list") { $0.itemType != nil }
+            open("an array") { $0.itemType != nil }
         }
         return Elements(encoding: self)
     }
@@ -142,8 +142,9 @@ final class AvroEncoding: Encoder {
         guard let field = schema.fields(of: type)?.first(where: { $0.name == key.stringValue })
         else {
             throw FormatError(
-                "\(codingPath.text): \(type.name) of the schema has no field \(key.stringValue): "
-                    + "add it there, or leave it out by CodingKeys")
+                "\(codingPath.text): the schema's type \(type.name) has no field "
+                    + "\(key.stringValue): add the field to the schema, or omit the property "
+                    + "from CodingKeys")
         }
         return field.type
     }
@@ -179,7 +180,7 @@ final class AvroEncoding: Encoder {
     private func itemType() throws -> AvroType {
         if let failure { throw failure }
         guard let items = type.itemType else {
-            throw FormatError("\(codingPath.text): the schema has \(type.name), not a list")
+            throw FormatError("\(codingPath.text): the schema expects \(type.name), not an array")
         }
         return items
     }

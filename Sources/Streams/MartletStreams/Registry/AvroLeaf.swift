@@ -14,7 +14,7 @@ protocol AvroLeaf {
 }
 
 private func misfit(_ json: JSONValue, _ wanted: String) -> FormatError {
-    FormatError("\(json) where the program has \(wanted)")
+    FormatError("expected \(wanted), got \(json)")
 }
 
 extension AvroLeaf where Self: FixedWidthInteger {
@@ -151,7 +151,8 @@ extension Date: AvroLeaf {
             }
         }
         throw FormatError(
-            "a Date needs the type long with the logicalType timestamp-millis, or int with date")
+            "a Date requires the Avro type long with the logicalType timestamp-millis, or int "
+                + "with date")
     }
 
     func json(as types: [AvroScalar]) throws -> JSONValue {
@@ -162,7 +163,7 @@ extension Date: AvroLeaf {
         case .fractions(_, isWhole: false): return .number("\(timeIntervalSince1970)")
         }
         guard let number = Int64(exactly: value) else {
-            throw FormatError("\(self) is beyond what the schema has")
+            throw FormatError("the date \(self) is out of range for the schema's type")
         }
         return .integer(number)
     }
@@ -181,7 +182,7 @@ extension Decimal: AvroLeaf {
 
     private static func scale(_ types: [AvroScalar]) throws -> (places: Int, size: Int?) {
         guard let type = types.first(where: { $0.isBytes && $0.logicalType == "decimal" }) else {
-            throw FormatError("a Decimal needs the type bytes with the logicalType decimal")
+            throw FormatError("a Decimal requires the Avro type bytes with the logicalType decimal")
         }
         let places = type.properties["scale"]?.integer ?? 0
         if case .fixed(let size) = type.kind { return (places, size) }
@@ -192,7 +193,7 @@ extension Decimal: AvroLeaf {
         let (places, size) = try Self.scale(types)
         let scaled = self * Decimal(sign: .plus, exponent: places, significand: 1)
         guard let number = Int128("\(scaled)") else {
-            throw FormatError("\(self) has more than the \(places) decimal places of the schema")
+            throw FormatError("\(self) has more decimal places than the schema's scale of \(places)")
         }
         var bytes = (0..<16).reversed().map { UInt8(truncatingIfNeeded: number >> ($0 * 8)) }
         let sign: UInt8 = number < 0 ? 0xFF : 0
@@ -203,7 +204,7 @@ extension Decimal: AvroLeaf {
             bytes = Array(repeating: sign, count: size - bytes.count) + bytes
         }
         guard bytes.count == size ?? bytes.count else {
-            throw FormatError("\(self) does not fit into the \(bytes.count) bytes of the schema")
+            throw FormatError("\(self) does not fit in the schema's fixed size of \(bytes.count) bytes")
         }
         return .bytes(bytes)
     }
@@ -212,7 +213,7 @@ extension Decimal: AvroLeaf {
         let (places, _) = try scale(types)
         let bytes = try json.bytes("Decimal")
         guard (1...16).contains(bytes.count) else {
-            throw FormatError("a decimal of \(bytes.count) bytes, where 16 is the most")
+            throw FormatError("a decimal of \(bytes.count) bytes exceeds the limit of 16 bytes")
         }
         let first: Int128 = bytes[0] >> 7 == 1 ? -1 : 0
         let number = bytes.reduce(first) { $0 << 8 | Int128($1) }

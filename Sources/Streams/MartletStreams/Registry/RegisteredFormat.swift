@@ -56,7 +56,8 @@ extension Format where Value: Codable & SendableMetatype {
             read: { bytes in
                 let bytes = bytes.withUnsafeBufferPointer { Array($0) }
                 guard let (prefix, start) = MessagePrefix.read(bytes, hasIndexes: false) else {
-                    throw FormatError("\(bytes.count) bytes that name no schema of a registry")
+                    throw FormatError("the data (\(bytes.count) bytes) does not start with the schema "
+                            + "registry's magic byte and a schema ID")
                 }
                 let written = try schemas.schema(prefix.schemaID)
                 let json: JSONValue
@@ -81,7 +82,7 @@ struct RegisteredSchema: Sendable {
                 found.text,
                 imports: found.imports.map { SchemaImport(name: $0.name, text: $0.text) },
                 checks: .structure)
-        } catch { throw FormatError("schema \(found.id) is not Avro: \(error)") }
+        } catch { throw FormatError("schema \(found.id) is not a valid Avro schema: \(error)") }
         codec = AvroCodec(schema, namesBranches: true)
     }
 }
@@ -126,7 +127,7 @@ final class KnownSchemas: Sendable {
         switch entry {
         case .known(let schema): return schema
         case .refused(let reason): throw FormatError(reason)
-        case .asking: throw FormatPending("schema \(id) is being looked up")
+        case .asking: throw FormatPending("schema \(id) is being fetched from the schema registry")
         case .away(let reason, _): throw FormatPending(reason)
         }
     }
@@ -137,7 +138,7 @@ final class KnownSchemas: Sendable {
             entry = .known(
                 try await registry.ask { try RegisteredSchema(try await $0.schema(id: id)) })
         } catch let error as SchemaRegistryError where error.isRetriable {
-            Self.log.warning("records of schema \(id) wait: \(error)")
+            Self.log.warning("cannot fetch schema \(id); its records wait for a retry: \(error)")
             entry = .away("\(error)", retry: .now + Self.pause)
         } catch { entry = .refused("\(error)") }
         entries.withLock { $0[id] = entry }

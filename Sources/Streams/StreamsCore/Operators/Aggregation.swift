@@ -83,11 +83,12 @@ extension Stream where Key: Hashable {
         _ aggregation: Aggregation<Key, Value, Result>
     ) -> Table<Key, Result> {
         if emit == .onClose {
-            flow.report("\(name) has no windows that could close: emit each update, or on commit")
+            flow.report("\(name) is not windowed, so it cannot emit on window close: emit on every "
+                    + "update or on commit")
         }
         let stream = together
         guard let format else {
-            flow.report("\(name) keeps values without a format: name one with values(as:) before")
+            flow.report("\(name) stores values that have no format: call values(as:) before it")
             return Table.missing(stream, nil)
         }
         let (input, keys) = (stream.step, stream.key)

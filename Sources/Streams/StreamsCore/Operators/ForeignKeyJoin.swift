@@ -35,7 +35,7 @@ extension Table {
         isLeft: Bool, _ combine: @escaping @Sendable (Value, Other?) throws -> Joined?
     ) -> Table<Key, Joined> {
         guard let value, let otherValue = other.value else {
-            flow.report("\(name) joins values without a format: name one with mapValues(as:)")
+            flow.report("\(name) joins values that have no format: set one with mapValues(as:)")
             return Table<Key, Joined>(flow: flow, step: step, key: key, value: format, states: []) {
                 _ in { _, _ in nil }
             }

@@ -87,7 +87,7 @@ public final class StepContext<Key: Sendable, Value: Sendable> {
     @inlinable public subscript<StoreKey, Kept>(store: Store<StoreKey, Kept>) -> LiveStore<
         StoreKey, Kept
     > {
-        precondition(stores.contains(store.name), "process was not given the store \(store.name)")
+        precondition(stores.contains(store.name), "the store \(store.name) was not passed to process")
         return LiveStore(store.state(in: context), context)
     }
 
@@ -129,7 +129,7 @@ extension Stream {
         let stream = names.isEmpty ? self : together
         for store in stores { flow.declareShared(store.name, store.topicConfigs) }
         guard let format = key ?? (self.key as? Format<NewKey>) else {
-            preconditionFailure("\(name) sends other keys: say with key: how they are written")
+            preconditionFailure("\(name) changes the key type: pass the new key's format as key:")
         }
         let input = stream.step
         let number = flow.add(.step("process", name: name), inputs: [input], states: names) {

@@ -31,7 +31,7 @@ extension Table {
             }
         }
         if value == nil {
-            flow.report("\(name) sends values without a format: name one with mapValues(as:)")
+            flow.report("\(name) repartitions values that have no format: set one with mapValues(as:)")
         }
         let changes = Stream<NewKey, Change<Value>>(
             flow: flow, step: number, key: format, value: value.map(Format.change),
@@ -115,7 +115,7 @@ extension Format {
             },
             read: { bytes in
                 guard let kind = bytes.isEmpty ? nil : bytes[bytes.count - 1] else {
-                    throw FormatError("a change of nothing")
+                    throw FormatError("a table change record is empty")
                 }
                 let rest = bytes.extracting(0..<bytes.count - 1)
                 switch kind {
@@ -127,12 +127,13 @@ extension Format {
                     let length = Int(try reader.readVarint())
                     let start = reader.offset
                     guard length >= 0, start + length <= rest.count else {
-                        throw FormatError("a change whose new value has \(length) bytes")
+                        throw FormatError("a table change record declares an invalid value length of \(length) "
+                                + "bytes")
                     }
                     return Change(
                         new: try format.read(rest.extracting(start..<start + length)),
                         old: try format.read(rest.extracting(start + length..<rest.count)))
-                default: throw FormatError("a change of kind \(kind)")
+                default: throw FormatError("a table change record has the unknown type \(kind)")
                 }
             })
     }

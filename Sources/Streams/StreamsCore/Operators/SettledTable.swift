@@ -9,13 +9,13 @@ extension Table {
     @inlinable public func settled(_ name: String, after delay: Duration) -> Table {
         guard let value else {
             flow.report(
-                "\(name) keeps values without a format: name one with mapValues(as:) before")
+                "\(name) stores values that have no format: call mapValues(as:) before it")
             return self
         }
         if isVersioned {
             flow.report(
-                "\(name) cannot hold back changes of a versioned table: leave out its history, or "
-                    + "call settled on a table that has none")
+                "\(name) cannot suppress updates of a versioned table: remove the table's "
+                    + "history, or call settled on an unversioned table")
         }
         let (input, keys, delay) = (step, key, delay.milliseconds)
         flow.declare(name, StateTopic.tableConfigs)
@@ -54,7 +54,7 @@ extension Format {
                 try changes.write(held.change, &bytes)
             },
             read: { bytes in
-                guard bytes.count >= 8 else { throw FormatError("a held change without a time") }
+                guard bytes.count >= 8 else { throw FormatError("a suppressed update is too short to contain its timestamp") }
                 let change =
                     bytes.count == 8
                     ? Change(new: nil, old: nil) : try changes.read(bytes.extracting(8...))

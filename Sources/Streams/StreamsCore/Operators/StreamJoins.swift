@@ -45,7 +45,7 @@ extension Stream where Key: Hashable {
         _ combine: @escaping @Sendable (Value, Other) throws -> Joined
     ) -> Stream<Key, Joined> {
         join(name, other, window, format, left: false, right: false) { left, right in
-            guard let left, let right else { preconditionFailure("a record without a partner") }
+            guard let left, let right else { preconditionFailure("an inner join produced a result with one side missing") }
             return try combine(left, right)
         }
     }
@@ -58,7 +58,7 @@ extension Stream where Key: Hashable {
         _ combine: @escaping @Sendable (Value, Other?) throws -> Joined
     ) -> Stream<Key, Joined> {
         join(name, other, window, format, left: true, right: false) { left, right in
-            guard let left else { preconditionFailure("a record without a partner") }
+            guard let left else { preconditionFailure("a left join produced a result without a left-side record") }
             return try combine(left, right)
         }
     }
@@ -80,11 +80,11 @@ extension Stream where Key: Hashable {
         let (one, two) = (together, other.together)
         let names = ["\(name)-this-join-store", "\(name)-other-join-store"]
         guard let oneFormat = one.value, let twoFormat = two.value else {
-            flow.report("\(name) keeps values without a format: name one with values(as:) before")
+            flow.report("\(name) stores values that have no format: call values(as:) before it")
             return Stream<Key, Joined>(flow: flow, step: step, key: key, value: format)
         }
         if window.before < 0 || window.after < 0 || window.grace < 0 {
-            flow.report("\(name) has a window of less than nothing")
+            flow.report("\(name) has a negative join window or grace period")
         }
         for state in names {
             flow.declare(state, StateTopic.windowConfigs(retention: window.retention))

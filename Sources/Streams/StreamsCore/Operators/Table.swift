@@ -178,7 +178,7 @@ extension Stream where Key: Hashable {
     @inlinable public func table(_ name: String, history: Duration? = nil) -> Table<Key, Value> {
         let stream = together
         guard let format = stream.value else {
-            flow.report("\(name) keeps values without a format: name one with values(as:) before")
+            flow.report("\(name) stores values that have no format: call values(as:) before it")
             return Table.missing(stream, nil)
         }
         if let history {
@@ -207,7 +207,7 @@ extension Stream where Key: Hashable {
         _ name: String, _ format: Format<Value>, history: Int64
     ) -> Table<Key, Value> {
         let (input, keys) = (step, key)
-        if history < 0 { flow.report("the history of \(name) is \(history) ms: give it 0 or more") }
+        if history < 0 { flow.report("the history of \(name) is \(history) ms, but must not be negative") }
         flow.declare(name, StateTopic.versionedConfigs(history: history))
         let step = flow.add(.step("table", name: name), inputs: [input], states: [name]) {
             context, number in

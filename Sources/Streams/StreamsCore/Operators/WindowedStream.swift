@@ -54,13 +54,13 @@ public struct WindowedStream<Key: Hashable & Sendable, Value: Sendable> {
         let stream = stream.together
         let flow = stream.flow
         guard let format else {
-            flow.report("\(name) keeps values without a format: name one with values(as:) before")
+            flow.report("\(name) stores values that have no format: call values(as:) before it")
             return Table(flow: flow, step: stream.step, key: keys, value: nil, states: []) {
                 _ in { _, _ in nil }
             }
         }
         if case .sessions = windows.kind, aggregation.merge == nil {
-            flow.report("\(name) has sessions, which grow together: say with merge: how")
+            flow.report("\(name) uses session windows, which can merge: pass a merge: function")
         }
         let (input, key, windows) = (stream.step, stream.key, windows)
         let suffix: MomentSuffix =

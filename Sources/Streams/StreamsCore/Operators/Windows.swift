@@ -56,8 +56,8 @@ public struct Windows: Sendable {
             }
         guard isSound, grace >= 0 else {
             return
-                "windows need a length of a millisecond or more, a step no longer than that, and "
-                + "no negative grace"
+                "a window's size must be at least 1 ms, its advance must not exceed its size, "
+                    + "and its grace period must not be negative"
         }
         return nil
     }

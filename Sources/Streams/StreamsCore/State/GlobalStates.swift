@@ -22,7 +22,7 @@ public final class GlobalStates {
     /// The table with this name.
     @inlinable func table<Key: Hashable, Value>(_ name: String) -> KeyedState<Key, Value> {
         guard let table = object(name) as? KeyedState<Key, Value> else {
-            preconditionFailure("there is no global table \(name) of these types")
+            preconditionFailure("no global table named \(name) has the requested key and value types")
         }
         return table
     }

@@ -141,8 +141,8 @@
     private func wrapping(_ body: () throws -> Void) throws {
         do { try body() } catch let error as FormatPending { throw error } catch {
             throw StateStorageError(
-                "the state \(state) has an entry of another format: \(error); delete the task's "
-                    + "folder, and it is made anew from its changelog")
+                "cannot decode an entry of the state store \(state): \(error); delete the task's "
+                    + "directory to restore the store from its changelog")
         }
     }
 }

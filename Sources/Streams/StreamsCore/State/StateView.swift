@@ -70,8 +70,8 @@ extension StreamTask {
 
     private static func mismatch<Key, Value>(_ store: Store<Key, Value>) -> StateStorageError {
         StateStorageError(
-            "the state \(store.name) does not have \(Value.self) for \(Key.self): name the types "
-                + "of the step that keeps it, and ask for windows and earlier values where it has "
-                + "some")
+            "the state store \(store.name) does not map \(Key.self) to \(Value.self), or does "
+                + "not support this query: use the types of the operator that writes it; window "
+                + "and history queries need a windowed or versioned store")
     }
 }

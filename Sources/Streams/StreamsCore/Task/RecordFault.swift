@@ -50,6 +50,7 @@ extension FaultDecision: FaultRule {
 public struct TaskFailure: Error, Equatable, CustomStringConvertible {
     public let fault: RecordFault
     public var description: String {
-        "\(fault); correct the record's producer or the topology, or have such records left out"
+        "\(fault); fix the record's producer or the topology, or set a fault rule that skips "
+            + "such records"
     }
 }

@@ -26,7 +26,7 @@ package struct ResultLimits {
         }
         if let limit = ofTopics[result.topic], bytes > limit {
             throw ResultTooLarge(
-                topic: result.topic, bytes: bytes, key: "its max.message.bytes", limit: limit)
+                topic: result.topic, bytes: bytes, key: "the topic's max.message.bytes", limit: limit)
         }
     }
 }
@@ -39,6 +39,6 @@ struct ResultTooLarge: Error, CustomStringConvertible {
     let limit: Int
 
     var description: String {
-        "a record for \(topic) has \(bytes) bytes, and \(key) allows \(limit)"
+        "a record of \(bytes) bytes for topic \(topic) exceeds \(key) (\(limit))"
     }
 }

@@ -175,9 +175,10 @@ package struct StreamsMember: MemberMachine {
         else { return error }
         return .broker(
             .invalidRequest,
-            message: "the group \(topology.name) has a topology with other topics or states. "
-                + "Another application needs another name. A new version starts once all "
-                + "instances of the old one have left; on Apache Kafka, delete the group, too")
+            message: "the group \(topology.name) runs a topology with different topics or state "
+                    + "stores. Give a different application its own name. To deploy a new "
+                    + "version, stop all instances of the old one first; on Apache Kafka, also "
+                    + "delete the group")
     }
 
     private mutating func takeHeartbeat(

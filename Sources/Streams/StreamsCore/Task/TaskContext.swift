@@ -67,7 +67,7 @@ public enum SkipCause: String, Sendable, CaseIterable {
         Key, Value
     > {
         guard let outlet = outlets[node] as? Outlet<Key, Value> else {
-            preconditionFailure("step \(node) sends other types")
+            preconditionFailure("step \(node) emits different key or value types than requested")
         }
         return outlet
     }
@@ -105,7 +105,7 @@ public enum SkipCause: String, Sendable, CaseIterable {
     @inlinable func state<State: KeptState>(_ name: String, _ make: () -> State) -> State {
         if let known = states[name] {
             guard let state = known.object as? State else {
-                preconditionFailure("state \(name) is of another type")
+                preconditionFailure("the state store \(name) has a different type than requested")
             }
             return state
         }

@@ -19,7 +19,8 @@ public final class Flow {
     @inlinable public func stream<Key, Value>(_ topic: Topic<Key, Value>) -> Stream<Key, Value> {
         if let known = readers[topic.name] {
             if let stream = known as? Stream<Key, Value> { return stream }
-            report("\(topic.name) is read with two formats: read it once, then map its values")
+            report("topic \(topic.name) is read with two different formats: read it once, then map "
+                    + "its values")
         }
         let stream = source(topic, own: nil)
         readers[topic.name] = stream
@@ -71,9 +72,9 @@ public final class Flow {
     /// Declares a state store.
     @usableFromInline func declare(_ state: String, _ configs: [String: String]) {
         if states[state] != nil {
-            report("two steps have the name \(state): give one of them another")
+            report("two operators are named \(state): rename one of them")
         }
-        if state.isEmpty { report("a step that keeps state has no name") }
+        if state.isEmpty { report("a stateful operator has an empty name") }
         states[state] = StateTopic(
             topic: InternalTopic.changelog(of: state, in: name), configs: configs)
     }
@@ -87,7 +88,7 @@ public final class Flow {
     @usableFromInline func declareGlobal(
         _ name: String, _ make: @escaping @Sendable () -> GlobalState
     ) {
-        if globals[name] != nil { report("two global tables have the name \(name)") }
+        if globals[name] != nil { report("two global tables are named \(name)") }
         globals[name] = make
     }
 
@@ -101,13 +102,12 @@ public final class Flow {
                 return reader
             }
             report(
-                "\(name) needs two repartition topics: call repartition(\"\(name)\") once, "
-                    + "before the two uses")
+                "\(name) would need two repartition topics: call repartition(\"\(name)\") once, "
+                    + "before both uses")
         }
         guard let format = stream.value else {
             report(
-                "\(name) sends values without a format through a topic: name one with "
-                    + "values(as:) before")
+                "\(name) repartitions values that have no format: call values(as:) before it")
             return stream
         }
         let topic = Topic(
@@ -123,8 +123,8 @@ public final class Flow {
     @usableFromInline func report(_ problem: String) { problems.append(problem) }
 
     @usableFromInline func finished() throws(TopologyError) -> Topology {
-        if name.isEmpty { report("the topology has no name, which is its application.id") }
-        if steps.isEmpty { report("the topology reads nothing: begin with flow.stream(…)") }
+        if name.isEmpty { report("the topology needs a name, which is used as its application.id") }
+        if steps.isEmpty { report("the topology has no source: start with flow.stream(…)") }
         guard problems.isEmpty else { throw TopologyError(problems: problems) }
         return Topology(name, steps, states, globals)
     }

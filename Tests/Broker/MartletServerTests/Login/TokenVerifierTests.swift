@@ -106,12 +106,12 @@ import Testing
         defer { try? FileManager.default.removeItem(at: file) }
         #expect(try await reason(Claims()) == nil)
         let cases: [(Claims, String)] = [
-            (Claims(sub: nil), "names no user"), (Claims(sub: " "), "names no user"),
-            (Claims(iss: "https://fish"), "not of the issuer"),
-            (Claims(iss: nil), "not of the issuer"), (Claims(aud: ["other"]), "not for martlet"),
-            (Claims(aud: nil), "not for martlet"), (Claims(exp: nil), "has no end"),
+            (Claims(sub: nil), "has no user name"), (Claims(sub: " "), "has no user name"),
+            (Claims(iss: "https://fish"), "not issued by"),
+            (Claims(iss: nil), "not issued by"), (Claims(aud: ["other"]), "audience is not martlet"),
+            (Claims(aud: nil), "audience is not martlet"), (Claims(exp: nil), "no expiration time"),
             (Claims(exp: Claims.now - 86_400), "has expired"),
-            (Claims(iat: nil), "when it was issued"),
+            (Claims(iat: nil), "no issue time"),
             (Claims(nbf: Claims.now + 86_400), "not valid yet"),
         ]
         for (claims, words) in cases {
