@@ -228,7 +228,7 @@ def test_decisions_are_written_down(guarded, tmp_path):
 @pytest.mark.parametrize("settings, message", [
     ({"authorizer.class.name": "com.example.Guard"}, "authorizer.class.name is set to com.example.Guard"),
     ({"super.users": "admin"}, "write User:admin"),
-    ({"allow.everyone.if.no.acl.found": "maybe"}, "it is true or false"),
+    ({"allow.everyone.if.no.acl.found": "maybe"}, "must be true or false"),
 ])
 def test_configurations_that_make_no_sense(new_server, settings, message):
     node = new_server(**{"authorizer.class.name": AUTHORIZER} | settings)

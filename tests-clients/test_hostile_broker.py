@@ -86,11 +86,11 @@ ALL = {"produce", "consume", "list"}
 # Of each: what the broker does, to whom, what they must be told, and megabytes that they may need.
 ATTACKS = {
     "huge length": ({VERSIONS: lambda _: [Raw(b"\x7f\xff\xff\xff")]}, ALL,
-                    "a frame of 2147483647 bytes, the limit is", 80),
+                    "size of 2147483647 bytes; the limit is", 80),
     "negative length": ({METADATA: lambda _: [Raw(b"\xff\xff\xff\xff")]}, ALL,
-                        "a frame of -1 bytes", 80),
+                        "size of -1 bytes", 80),
     "endless answer": ({METADATA: endless}, ALL, "etadata", 450),
-    "unasked answers": ({METADATA: unasked}, ALL, "answered what was not asked", 120),
+    "unasked answers": ({METADATA: unasked}, ALL, "matches no request", 120),
     "silence": ({METADATA: silence}, ALL, "etadata", 80),
     "no greeting": ({VERSIONS: random_bytes}, ALL, "", 80),
     "random metadata": ({METADATA: random_bytes}, ALL, "", 80),

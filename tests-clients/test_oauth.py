@@ -137,8 +137,8 @@ def test_every_client_with_a_token(node, provider, authority, java, protocol):
 
 
 @pytest.mark.parametrize("claims, words", [
-    ({"exp": 1}, "the token has expired"), ({"aud": "other"}, "the token is not for martlet"),
-    ({"iss": "https://other.example"}, f"the token is not of the issuer {ISSUER}"),
+    ({"exp": 1}, "the token has expired"), ({"aud": "other"}, "audience is not martlet"),
+    ({"iss": "https://other.example"}, f"the token was not issued by {ISSUER}"),
 ])
 def test_other_tokens_do_not_let_in(node, provider, claims, words):
     token = provider.token("alice", **claims)
@@ -156,4 +156,4 @@ def test_a_token_signed_by_somebody_else(node, provider, tmp_path):
     errors = []
     producer = confluent_kafka.Producer(librdkafka(node, token) | {"error_cb": errors.append})
     wait_for(lambda: (producer.poll(0.1), errors)[1], "an error")
-    wait_for(lambda: "the token is not signed by a key of" in node.tail(), "a reason in the log")
+    wait_for(lambda: "is not signed by a key of" in node.tail(), "a reason in the log")

@@ -248,7 +248,7 @@ def test_rebalance_says_what_cannot_be(new_cluster):
     create(cluster, "full")
     at = ["--bootstrap-server", cluster.bootstrap]
     stuck = plan(*at, "--drain", 2, "--topics-include", "full", code=1)
-    assert stuck["problems"] == ["full-0 stays on broker 2: no other broker can take it."]
+    assert stuck["problems"] == ["full-0 stays on broker 2: no other broker can accept it."]
     unknown = subprocess.run(
         [BINARY, "rebalance", "plan", *at, "--drain", "9"], capture_output=True, text=True)
     assert unknown.returncode == 1

@@ -88,7 +88,7 @@ def test_no_secret_is_told(new_server, tmp_path):
     told.append(urllib.request.urlopen(f"http://127.0.0.1:{http}/metrics").read().decode())
     node.stop()
     told += [node.output.read_text(), audit.read_text()]
-    assert "a-client" in audit.read_text() and "wrong user name or password" in node.output.read_text()
+    assert "a-client" in audit.read_text() and "unknown user or wrong password" in node.output.read_text()
     text = "\n".join(told)
     for name, secret in (SECRETS | {"token": token}).items():
         for spelling in spellings(secret):

@@ -102,7 +102,9 @@ final class AcceptGate: ChannelDuplexHandler {
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
         let channel = unwrapInboundIn(data)
         guard connections.hasDescriptor(for: channel, on: listener) else {
-            log.refuse(channel, "the process is running out of file descriptors; raise the limit (LimitNOFILE=, "
+            log.refuse(
+                channel,
+                "the process is running out of file descriptors; raise the limit (LimitNOFILE=, "
                     + "ulimit -Hn)")
             // The descriptor is free only once the connection's event loop has closed it.
             isHandingOver = true

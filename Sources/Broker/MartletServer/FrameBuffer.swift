@@ -26,7 +26,8 @@ struct FrameBuffer: ~Copyable {
 
         var description: String {
             switch self {
-            case .badLength(let size, let limit): "invalid request size of \(size) bytes; the limit is \(limit)"
+            case .badLength(let size, let limit):
+                "invalid request size of \(size) bytes; the limit is \(limit)"
             }
         }
     }

@@ -161,7 +161,9 @@ final class LoopShell: @unchecked Sendable {
         case .resume(let id): execute { [self] in handlers[id]?.resume(.memory) }
         case .close(let id):
             execute { [self] in
-                log.connectionClosed(id, "the broker is low on memory, and the connection held buffers without making "
+                log.connectionClosed(
+                    id,
+                    "the broker is low on memory, and the connection held buffers without making "
                         + "progress")
                 handlers[id]?.close()
             }

@@ -51,7 +51,8 @@ public struct ServerConfiguration: Sendable {
         node: NodeOptions, bindings: [Binding], networkThreads: Int, ioThreads: Int = 8
     ) {
         precondition(
-            bindings.count == node.listeners.count, "every listener must have a bound and an advertised address")
+            bindings.count == node.listeners.count,
+            "every listener must have a bound and an advertised address")
         self.node = node
         self.bindings = bindings
         self.networkThreads = networkThreads

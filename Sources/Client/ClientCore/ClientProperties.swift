@@ -102,7 +102,8 @@ extension NetworkSettings {
             receiveBufferBytes = bytes < 0 ? nil : bytes
         }
         if given["client.dns.lookup"] == "resolve_canonical_bootstrap_servers_only" {
-            unusedProperties["client.dns.lookup"] = "the client always tries all addresses of a host name"
+            unusedProperties["client.dns.lookup"] =
+                "the client always tries all addresses of a host name"
         }
     }
 }

@@ -158,6 +158,7 @@ extension NetworkSettings {
     fileprivate func checkBootstrap() throws(ClientError) {
         guard bootstrap.isEmpty else { return }
         throw .invalidSetting(
-            key: "bootstrap.servers", value: "", reason: "expected a comma-separated list of broker addresses (HOST:PORT)")
+            key: "bootstrap.servers", value: "",
+            reason: "expected a comma-separated list of broker addresses (HOST:PORT)")
     }
 }

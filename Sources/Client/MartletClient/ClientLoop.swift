@@ -300,7 +300,9 @@ package final class ClientLoop<Machine: ClientMachine>: @unchecked Sendable {
             try await eventLoop.flatSubmit { self.pushLast() }.get()
             try await eventLoop.submit { self.end(last) }.get()
         } catch {
-            log.debug("the event loop shut down before the client closed", metadata: ["error": "\(error)"])
+            log.debug(
+                "the event loop shut down before the client closed", metadata: ["error": "\(error)"]
+            )
         }
     }
 

@@ -71,7 +71,9 @@ final class FrameHandler: ChannelInboundHandler {
         guard length > 0, length <= limit else {
             reason = "invalid response size of \(length) bytes; the limit is \(limit)"
             // A TLS alert record starts with content type 21 and major version 3.
-            if length >> 16 == 0x1503 { failure = .tls("the broker expects TLS; set security.protocol to SSL or SASL_SSL") }
+            if length >> 16 == 0x1503 {
+                failure = .tls("the broker expects TLS; set security.protocol to SSL or SASL_SSL")
+            }
             return false
         }
         missing = length

@@ -121,6 +121,6 @@ extension ClusterLayout {
             let broker = brokers.first(where: { goals.filled.contains($0.id) && !$0.takesReplicas })
         else { return nil }
         return "Broker \(broker.id) cannot accept replicas: it is offline, or its log directories "
-                + "are cordoned."
+            + "are cordoned."
     }
 }

@@ -36,7 +36,9 @@ public final class ListenerTLS: Sendable {
             do throws(ListenerTLSFailure) {
                 state.context = try keys.context()
                 log.info("the HTTPS listener reloaded its certificate")
-            } catch { log.error("cannot reload the HTTPS certificate; keeping the old one: \(error)") }
+            } catch {
+                log.error("cannot reload the HTTPS certificate; keeping the old one: \(error)")
+            }
             return state.context
         }
     }

@@ -155,7 +155,8 @@ package struct OutgoingConnection<Purpose> {
                 renewal = now.saturatingSum(part.saturatingProduct(1_000_000))
             }
             return .loggedIn
-        case nil: preconditionFailure("received a SASL response while no authentication is in progress")
+        case nil:
+            preconditionFailure("received a SASL response while no authentication is in progress")
         }
     }
 

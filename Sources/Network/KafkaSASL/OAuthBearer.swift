@@ -22,13 +22,15 @@ struct OAuthBearerClient: Sendable {
 
     func first() throws(SaslError) -> [UInt8] {
         guard !token.token.text.isEmpty, Self.isPrintable(token.token.text) else {
-            throw .unusableCredentials("the OAuth token is empty or contains characters other than printable ASCII")
+            throw .unusableCredentials(
+                "the OAuth token is empty or contains characters other than printable ASCII")
         }
         var message = "n,,\u{1}auth=Bearer \(token.token.text)\u{1}"
         for (name, value) in token.extensions.sorted(by: { $0.key < $1.key }) {
             let isName = !name.isEmpty && name.utf8.allSatisfy { Self.isLetter($0) }
             guard isName, name != "auth", Self.isPrintable(value) else {
-                throw .unusableCredentials("the SASL extension \(name) has an invalid name or value")
+                throw .unusableCredentials(
+                    "the SASL extension \(name) has an invalid name or value")
             }
             message += "\(name)=\(value)\u{1}"
         }

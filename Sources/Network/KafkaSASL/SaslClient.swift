@@ -43,7 +43,8 @@ extension SaslError: CustomStringConvertible {
         case .unusableCredentials(let reason): "invalid SASL credentials: \(reason)"
         case .refused(let reason): "the server rejected the credentials: \(reason)"
         case .unacceptableChallenge(let reason): "invalid SASL challenge from the server: \(reason)"
-        case .serverNotProven: "the server's SCRAM signature is wrong, so it does not know the password"
+        case .serverNotProven:
+            "the server's SCRAM signature is wrong, so it does not know the password"
         }
     }
 }
@@ -93,7 +94,8 @@ public struct SaslClient: Sendable {
         switch exchange {
         case .plain(let username, let password):
             guard !username.isEmpty, !(username + password.text).utf8.contains(0) else {
-                throw .unusableCredentials("the username must not be empty, and neither it nor the password may contain "
+                throw .unusableCredentials(
+                    "the username must not be empty, and neither it nor the password may contain "
                         + "a NUL byte")
             }
             return Array("\0\(username)\0\(password.text)".utf8)
@@ -107,7 +109,8 @@ public struct SaslClient: Sendable {
     /// - Throws: `SaslError` if the authentication fails; no further message is sent.
     public mutating func take(_ challenge: [UInt8]) throws(SaslError) -> Step {
         guard challenge.count <= Self.challengeLimit else {
-            throw .unacceptableChallenge("its size of \(challenge.count) bytes exceeds the limit of \(Self.challengeLimit)")
+            throw .unacceptableChallenge(
+                "its size of \(challenge.count) bytes exceeds the limit of \(Self.challengeLimit)")
         }
         switch exchange {
         case .plain:

@@ -62,7 +62,8 @@ struct ScramClient: Sendable {
             guard areEqual(verifier, serverSignature) else { throw .serverNotProven }
             state = .done
             return .done
-        case .done: throw .unacceptableChallenge("a message arrived after the SCRAM exchange was complete")
+        case .done:
+            throw .unacceptableChallenge("a message arrived after the SCRAM exchange was complete")
         }
     }
 
@@ -75,7 +76,9 @@ struct ScramClient: Sendable {
             throw .unacceptableChallenge("the SCRAM message requires an unsupported extension")
         }
         guard let all = attributes["r"], all.hasBytePrefix(nonce), all.utf8.count > nonce.utf8.count
-        else { throw .unacceptableChallenge("the server's SCRAM nonce does not extend the client's") }
+        else {
+            throw .unacceptableChallenge("the server's SCRAM nonce does not extend the client's")
+        }
         guard let salt = attributes["s"].flatMap({ Base64.decode($0) }), !salt.isEmpty else {
             throw .unacceptableChallenge("the SCRAM message has no salt")
         }

@@ -31,7 +31,8 @@ extension SaslRefusal: CustomStringConvertible {
         switch self {
         case .malformed(let reason): "malformed SASL message: \(reason)"
         case .wrongCredentials(let user): "unknown user or wrong password for \(Self.quoted(user))"
-        case .otherIdentity(let user): "\(Self.quoted(user)) requested the authorization ID of another user"
+        case .otherIdentity(let user):
+            "\(Self.quoted(user)) requested the authorization ID of another user"
         case .evidence(let reason): reason
         }
     }
@@ -96,7 +97,8 @@ public struct SaslServer: Sendable {
             exchange = .scram(server)
             return step
         case .bearer(let server): return try server.take(text)
-        case .kerberos: preconditionFailure("GSSAPI messages are binary and must not be decoded as text")
+        case .kerberos:
+            preconditionFailure("GSSAPI messages are binary and must not be decoded as text")
         }
     }
 

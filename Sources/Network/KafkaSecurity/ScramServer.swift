@@ -55,7 +55,8 @@ struct ScramServer: Sendable {
         let parts = text.splitScalars(
             separator: ",", maxSplits: 2, omittingEmptySubsequences: false)
         guard parts.count == 3, ["n", "y"].contains(parts[0]) else {
-            throw .malformed("the SCRAM header is invalid or requests channel binding, which is not supported")
+            throw .malformed(
+                "the SCRAM header is invalid or requests channel binding, which is not supported")
         }
         let attributes = ScramAttributes(String(parts[2]))
         guard let name = attributes["n"].flatMap(Self.name), !name.isEmpty,
@@ -91,7 +92,10 @@ struct ScramServer: Sendable {
         guard
             attributes["r"]?.utf8.reversed().starts(with: challenge.nonce.utf8.reversed()) == true,
             attributes["c"].map(String.init) == Base64.encode(Array(challenge.header.utf8))
-        else { throw .malformed("the final SCRAM message does not match the challenge's nonce or header") }
+        else {
+            throw .malformed(
+                "the final SCRAM message does not match the challenge's nonce or header")
+        }
         let message = Array("\(challenge.messages),\(attributes.withoutLast)".utf8)
         guard let credential = challenge.credential,
             let signature = hash.check(proof, of: credential, message: message)

@@ -63,7 +63,9 @@ struct JavaStore {
         let name: String
 
         mutating func bytes(_ count: Int) throws(StoreError) -> [UInt8] {
-            guard count <= rest.count else { throw StoreError("the JKS store \(name) is truncated") }
+            guard count <= rest.count else {
+                throw StoreError("the JKS store \(name) is truncated")
+            }
             defer { rest = rest.dropFirst(count) }
             return Array(rest.prefix(count))
         }

@@ -32,11 +32,13 @@ public struct KeyStore: Sendable {
                     chain: try entry.certificates.map { try .init(bytes: $0, format: .der) },
                     privateKey: try .init(bytes: key, format: .der))
             } catch {
-                throw StoreError("the private key or a certificate in \(certificates.name) is corrupt")
+                throw StoreError(
+                    "the private key or a certificate in \(certificates.name) is corrupt")
             }
         case .pem(let pem):
             guard case .pem(let keyPEM) = try key.map(StoreContents.init) ?? .pem(pem) else {
-                throw StoreError("a private key that is separate from its certificate must be in PEM format")
+                throw StoreError(
+                    "a private key that is separate from its certificate must be in PEM format")
             }
             self.init(
                 chain: try Self.certificates(in: pem, certificates),

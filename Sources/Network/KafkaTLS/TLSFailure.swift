@@ -76,7 +76,10 @@ package enum TLSFailure {
             "the client's certificate has expired or is not signed by an authority in "
                 + "ssl.truststore"
         ),
-        ("WRONG_VERSION_NUMBER", "the client does not use TLS: it needs security.protocol=SSL or SASL_SSL"),
+        (
+            "WRONG_VERSION_NUMBER",
+            "the client does not use TLS: it needs security.protocol=SSL or SASL_SSL"
+        ),
         ("HTTP_REQUEST", "the client sent a plain HTTP request"),
         ("UNSUPPORTED_PROTOCOL", "the client supports no TLS version in ssl.enabled.protocols"),
         ("NO_SHARED_CIPHER", "the client supports no cipher suite in ssl.cipher.suites"),

@@ -27,7 +27,8 @@ final class CheckpointFetch: @unchecked Sendable {
         (self.id, self.copy, self.storage, self.log) = (id, copy, storage, log)
         work = Task { [self] in
             do { try await fetch(from: sources) } catch {
-                log.notice("cannot copy task \(id) from a peer; restoring from changelogs: \(error)")
+                log.notice(
+                    "cannot copy task \(id) from a peer; restoring from changelogs: \(error)")
             }
             done.store(true, ordering: .releasing)
         }
@@ -49,7 +50,8 @@ final class CheckpointFetch: @unchecked Sendable {
         var nextProgress = ContinuousClock.now + StateFollower.progressInterval
         while true {
             guard incarnation.count == 8, page.starts(with: incarnation) else {
-                throw QueryError.refused(source.address, reason: "the task was reopened during the copy")
+                throw QueryError.refused(
+                    source.address, reason: "the task was reopened during the copy")
             }
             try copy.take(page.dropFirst(8))
             guard let next = copy.next else { break }

@@ -76,7 +76,8 @@ extension StreamsWorker {
                 }
             }
         } catch {
-            log.notice("""
+            log.notice(
+                """
                 cannot read max.message.bytes of the output topics, so an oversized result would \
                 stop the application: \(error)
                 """)

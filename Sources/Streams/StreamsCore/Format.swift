@@ -123,7 +123,9 @@ extension Format where Value == String {
                         ? unsafe String(decoding: bytes, as: UTF8.self)
                         : unsafe String(validating: bytes, as: UTF8.self)
                 }
-                guard let text else { throw FormatError("the data (\(bytes.count) bytes) is not valid UTF-8") }
+                guard let text else {
+                    throw FormatError("the data (\(bytes.count) bytes) is not valid UTF-8")
+                }
                 return text
             })
     }

@@ -61,7 +61,10 @@ extension Format {
                 try Format<Int64>.bigEndian.write(value.window.start, &bytes)
             },
             read: { bytes in
-                guard bytes.count >= 8 else { throw FormatError("a windowed key is too short to contain the window's start time") }
+                guard bytes.count >= 8 else {
+                    throw FormatError(
+                        "a windowed key is too short to contain the window's start time")
+                }
                 let start: Int64 = bytes.integer(at: bytes.count - 8)
                 return Windowed(
                     try key.read(bytes.extracting(0..<bytes.count - 8)),
@@ -80,7 +83,10 @@ extension Format {
                 try Format<Int64>.bigEndian.write(value.window.start, &bytes)
             },
             read: { bytes in
-                guard bytes.count >= 16 else { throw FormatError("a session key is too short to contain the session's start and end times") }
+                guard bytes.count >= 16 else {
+                    throw FormatError(
+                        "a session key is too short to contain the session's start and end times")
+                }
                 return Windowed(
                     try key.read(bytes.extracting(0..<bytes.count - 16)),
                     Window(

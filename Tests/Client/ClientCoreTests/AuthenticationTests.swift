@@ -113,14 +113,18 @@ import Testing
     static let troubles: [Trouble] = [
         Trouble(
             testDescription: "no username", sasl: .plain(username: "", password: "sesame"),
-            error: .security(.noCredentials("the username must not be empty, and neither it nor the password may " + "contain a NUL byte"))),
+            error: .security(
+                .noCredentials(
+                    "the username must not be empty, and neither it nor the password may "
+                        + "contain a NUL byte"))),
         Trouble(
             testDescription: "another's nonce",
             sasl: .scram(.sha256, username: "alice", password: "sesame"),
             challenges: ["r=other,s=c2FsdA==,i=4096"],
             error: .security(
                 .brokerNotProven(
-                    "\(SaslError.unacceptableChallenge("the server's SCRAM nonce does not extend the client's"))"))),
+                    "\(SaslError.unacceptableChallenge("the server's SCRAM nonce does not extend the client's"))"
+                ))),
         Trouble(
             testDescription: "an unknown user",
             sasl: .scram(.sha256, username: "alice", password: "sesame"),

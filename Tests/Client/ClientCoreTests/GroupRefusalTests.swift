@@ -144,7 +144,11 @@ private let coordination: [KafkaError] = [
             JoinGroupResponse(generationID: 1, protocolName: "guess", leader: "me", memberID: "me")
         }
         let driver = try member()
-        #expect(try driver.error() == .malformedResponse("the JoinGroup response selected the protocol 'guess', which this member " + "did not offer"))
+        #expect(
+            try driver.error()
+                == .malformedResponse(
+                    "the JoinGroup response selected the protocol 'guess', which this member "
+                        + "did not offer"))
         try expectEnd(driver)
     }
 
@@ -173,7 +177,9 @@ private let coordination: [KafkaError] = [
     @Test func anAnswerWithoutTheCoordinatorIsTold() throws {
         cluster.on(FindCoordinatorRequest.self) { _, _ in FindCoordinatorResponse() }
         let driver = try member()
-        #expect(try driver.error() == .malformedResponse("the FindCoordinator response contains no coordinator"))
+        #expect(
+            try driver.error()
+                == .malformedResponse("the FindCoordinator response contains no coordinator"))
         try expectEnd(driver)
     }
 
@@ -193,7 +199,8 @@ private let coordination: [KafkaError] = [
     @Test func anAnswerWithoutTheGroupIsTold() throws {
         cluster.on(OffsetFetchRequest.self) { _, _ in OffsetFetchResponse() }
         let driver = try member()
-        #expect(try driver.error() == .malformedResponse("the OffsetFetch response contains no group"))
+        #expect(
+            try driver.error() == .malformedResponse("the OffsetFetch response contains no group"))
         try expectEnd(driver)
     }
 
@@ -306,7 +313,9 @@ private let coordination: [KafkaError] = [
         let driver = try member(.consumer, .pattern("t.*") { $0.hasPrefix("t") })
         #expect(
             try driver.error()
-                == .invalidState("the group coordinator does not support pattern subscriptions; " + "subscribe to topic names"))
+                == .invalidState(
+                    "the group coordinator does not support pattern subscriptions; "
+                        + "subscribe to topic names"))
         try expectEnd(driver)
     }
 

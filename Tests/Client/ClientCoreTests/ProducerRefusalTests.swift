@@ -287,7 +287,8 @@ import Testing
         }
         #expect(
             try send()
-                == .broker(.invalidRecord, message: "record 3 of the batch was rejected: it has no key"))
+                == .broker(
+                    .invalidRecord, message: "record 3 of the batch was rejected: it has no key"))
         answer { _ in
             .init(
                 errorCode: KafkaError.invalidRecord.code,

@@ -96,14 +96,20 @@ import Testing
     func anEndWithoutASignatureIsNone(final: String) throws {
         var client = scram()
         _ = try take(&client, Self.serverFirst)
-        #expect(throws: SaslError.unacceptableChallenge("the final SCRAM message has no server signature")) {
+        #expect(
+            throws: SaslError.unacceptableChallenge(
+                "the final SCRAM message has no server signature")
+        ) {
             try take(&client, final)
         }
     }
 
     @Test(arguments: ["", "a\0"]) func aNameThatCannotBeSentIsNot(name: String) {
         let client = SaslClient(.scram(.sha512, username: name, password: "x", nonce: "n"))
-        #expect(throws: SaslError.unusableCredentials("the username must not be empty or contain a NUL byte")) {
+        #expect(
+            throws: SaslError.unusableCredentials(
+                "the username must not be empty or contain a NUL byte")
+        ) {
             try client.begin()
         }
     }

@@ -114,7 +114,8 @@ import Testing
         #expect(reason { _ = try keyStore("old.jks") }.contains("is truncated"))
         #expect(
             reason { _ = try TrustStore(.text("secret"), password: nil) }
-                == "the inline value is neither PEM " + "(-----BEGIN CERTIFICATE-----) nor a PKCS12 or JKS store"
+                == "the inline value is neither PEM "
+                + "(-----BEGIN CERTIFICATE-----) nor a PKCS12 or JKS store"
         )
     }
 

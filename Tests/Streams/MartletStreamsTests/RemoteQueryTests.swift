@@ -125,7 +125,9 @@ import Testing
             }
         }
         #expect(
-            refused == .refused(other, reason: "the bearer token does not match this instance's secret"))
+            refused
+                == .refused(other, reason: "the bearer token does not match this instance's secret")
+        )
         for application in [first, second] { application.stop() }
         for task in work { try await task.value }
         try await martlet.stop()

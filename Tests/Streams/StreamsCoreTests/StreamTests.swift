@@ -264,7 +264,8 @@ import Testing
         #expect(problems.count == 3)
         #expect(problems.contains { $0.contains("two operators are named n") })
         #expect(problems.contains { $0.contains("n is not windowed") })
-        #expect(problems.contains { $0.contains("by-length repartitions values that have no format") })
+        #expect(
+            problems.contains { $0.contains("by-length repartitions values that have no format") })
     }
 
     @Test(arguments: [FaultDecision.stop, .skip, .send(to: "letters")])

@@ -84,10 +84,10 @@ import ToolTestSupport
             return answer
         }
         defer { wrong.stop() }
-        #expect(failure(wrong.address)?.contains("answered what was not asked") == true)
+        #expect(failure(wrong.address)?.contains("matches no request") == true)
         let empty = try FakeBroker { _ in [] }
         defer { empty.stop() }
-        #expect(failure(empty.address)?.contains("a frame of 0 bytes") == true)
+        #expect(failure(empty.address)?.contains("size of 0 bytes") == true)
     }
 
     @Test func nobodyWaitsLongerThanAsked() throws {

@@ -30,7 +30,8 @@ final class AuditLog: @unchecked Sendable {
         do {
             try append(Data())
         } catch {
-            throw NodeError("cannot write to the audit log \(path) (martlet.audit.log): \(reason(error))")
+            throw NodeError(
+                "cannot write to the audit log \(path) (martlet.audit.log): \(reason(error))")
         }
     }
 

@@ -11,13 +11,16 @@ enum ProcessMetrics {
         let usage = Usage()
         let disk = fields(of: "/proc/self/io")
         add(
-            MetricName("process_cpu_seconds_total"), .counter, "Total CPU time of the process, in seconds.",
+            MetricName("process_cpu_seconds_total"), .counter,
+            "Total CPU time of the process, in seconds.",
             usage.cpuSeconds)
         add(
-            MetricName("process_resident_memory_bytes"), .gauge, "Resident memory of the process, in bytes.",
+            MetricName("process_resident_memory_bytes"), .gauge,
+            "Resident memory of the process, in bytes.",
             usage.residentBytes)
         add(
-            MetricName("process_virtual_memory_bytes"), .gauge, "Virtual memory of the process, in bytes.",
+            MetricName("process_virtual_memory_bytes"), .gauge,
+            "Virtual memory of the process, in bytes.",
             usage.virtualBytes)
         add(
             MetricName("process_start_time_seconds"), .gauge,

@@ -82,7 +82,8 @@ struct KerberosLibrary: @unchecked Sendable {
         }
         func function<Function>(_ name: String, _: Function.Type) throws(NodeError) -> Function {
             guard let symbol = dlsym(library, name) else {
-                throw NodeError("\(Self.file) lacks the function \(name): install the MIT Kerberos 5 library")
+                throw NodeError(
+                    "\(Self.file) lacks the function \(name): install the MIT Kerberos 5 library")
             }
             return unsafeBitCast(symbol, to: Function.self)
         }

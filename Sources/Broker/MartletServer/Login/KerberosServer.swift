@@ -83,7 +83,8 @@ final class KerberosServer: @unchecked Sendable {
             if source != nil { _ = library.releaseName(&ignored, &source) }
         }
         guard major <= Self.continues else {
-            return .refused(reason: "the Kerberos ticket was rejected: \(library.reason(major, minor))")
+            return .refused(
+                reason: "the Kerberos ticket was rejected: \(library.reason(major, minor))")
         }
         if major == Self.continues { return .challenge(answer) }
         let (_, name) = library.receiving { library.displayName(&minor, source, $0, nil) }
@@ -114,15 +115,19 @@ final class KerberosServer: @unchecked Sendable {
             }
         }
         guard major == 0, choice.count >= 4, choice[0] == Self.offer[0] else {
-            return .refused(reason: "the client requested a SASL security layer that this broker does not offer")
+            return .refused(
+                reason: "the client requested a SASL security layer that this broker does not offer"
+            )
         }
         let identity = String(decoding: choice.dropFirst(4), as: UTF8.self)
         guard identity.isEmpty || identity.hasSameBytes(as: exchange.client) else {
-            return .refused(reason: "\(exchange.client) requested the authorization ID of another user")
+            return .refused(
+                reason: "\(exchange.client) requested the authorization ID of another user")
         }
         guard let user = rules.user(of: exchange.client) else {
             return .refused(
-                reason: "no rule in sasl.kerberos.principal.to.local.rules matches \(exchange.client)")
+                reason:
+                    "no rule in sasl.kerberos.principal.to.local.rules matches \(exchange.client)")
         }
         return .accepted(LoggedIn(Principal(user: user)), [])
     }

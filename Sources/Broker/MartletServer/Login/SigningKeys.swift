@@ -77,7 +77,9 @@ actor SigningKeys {
             let (found, count) = try await Self.parse(fetch())
             // A valid document without keys revokes the previous ones.
             keys = found
-            guard count > 0 else { throw InvalidDocument(description: "the JSON Web Key Set contains no signing key") }
+            guard count > 0 else {
+                throw InvalidDocument(description: "the JSON Web Key Set contains no signing key")
+            }
             (backoff, lastFailure) = (nil, nil)
             nextLoad = .now + schedule.refresh
         } catch {

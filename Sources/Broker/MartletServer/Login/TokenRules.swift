@@ -60,7 +60,8 @@ struct TokenRules: Sendable, Equatable {
         } else if let endpoint = HTTPEndpoint(url) {
             keys = .url(endpoint)
         } else {
-            throw NodeError("\(jwks) is '\(url)', but must be a URL that starts with https://, http:// or "
+            throw NodeError(
+                "\(jwks) is '\(url)', but must be a URL that starts with https://, http:// or "
                     + "file://")
         }
         let expected = "sasl.oauthbearer.expected."

@@ -40,7 +40,8 @@ struct TokenVerifier: Sendable {
             let claims = try await verified(token)
             let client = try user(of: claims, now: Date())
             guard identity.isEmpty || identity.hasSameBytes(as: client.principal.name) else {
-                return .refused(reason: "the client's authorization ID does not match the user in its token")
+                return .refused(
+                    reason: "the client's authorization ID does not match the user in its token")
             }
             return .accepted(client, [])
         } catch let fault as Fault {
@@ -61,7 +62,7 @@ struct TokenVerifier: Sendable {
             let reason = await keys.lastFailure ?? "unknown error"
             throw Fault(
                 reason: "cannot load the identity provider's signing keys from \(rules.keys): "
-                        + "\(reason)")
+                    + "\(reason)")
         }
         do {
             return try await known.verify(token, as: TokenClaims.self, iteratingKeys: true)
@@ -81,7 +82,9 @@ struct TokenVerifier: Sendable {
 
     private func user(of claims: TokenClaims, now: Date) throws(Fault) -> LoggedIn {
         let seconds = now.timeIntervalSince1970
-        guard let end = claims.numbers["exp"] else { throw Fault(reason: "the token has no expiration time (exp claim)") }
+        guard let end = claims.numbers["exp"] else {
+            throw Fault(reason: "the token has no expiration time (exp claim)")
+        }
         guard seconds < end + rules.clockSkewSeconds else {
             throw Fault(reason: "the token has expired")
         }
@@ -100,7 +103,7 @@ struct TokenVerifier: Sendable {
             throw Fault(
                 reason:
                     "the token's audience is not "
-                        + "\(audiences.sortedByBytes().joined(separator: " or "))")
+                    + "\(audiences.sortedByBytes().joined(separator: " or "))")
         }
         let name = claims.texts[rules.userClaim]?.first?.javaTrimmed
         guard let name, !name.isEmpty else {

@@ -62,7 +62,8 @@ public struct AdminSettings: Sendable {
         if let text = properties["bootstrap.controllers"] {
             guard properties["bootstrap.servers"] == nil else {
                 throw given.refuse(
-                    "bootstrap.controllers", "set either bootstrap.controllers or bootstrap.servers, not both")
+                    "bootstrap.controllers",
+                    "set either bootstrap.controllers or bootstrap.servers, not both")
             }
             network.bootstrap = try BrokerAddress.list(text, of: "bootstrap.controllers")
             network.asksControllers = true

@@ -113,7 +113,8 @@ public struct ConsumerCore: ClientMachine {
         _ wanted: [TopicPartition], now: ClientInstant
     ) throws(ClientError) {
         guard group?.subscription == nil else {
-            throw .invalidState("cannot assign partitions manually to a consumer that has subscribed")
+            throw .invalidState(
+                "cannot assign partitions manually to a consumer that has subscribed")
         }
         let fresh = Set(wanted).subtracting(order).sorted()
         replaceAssignment(Array(Set(wanted)))

@@ -106,7 +106,9 @@ extension ConsumerCore {
             }
             guard part.errorCode == 0 else {
                 let error = KafkaError(code: part.errorCode)
-                failed(item, .broker(error, message: "cannot list the offsets of \(item.partition)"), now)
+                failed(
+                    item, .broker(error, message: "cannot list the offsets of \(item.partition)"),
+                    now)
                 continue
             }
             found(item, part, now)
@@ -204,7 +206,8 @@ extension ConsumerCore {
             return .failure(.broker(error, message: wait.topic))
         }
         if let refusal { return .failure(refusal) }
-        return wait.deadline <= now ? .failure(network.timedOut("waiting for the metadata of topic \(wait.topic)")) : nil
+        return wait.deadline <= now
+            ? .failure(network.timedOut("waiting for the metadata of topic \(wait.topic)")) : nil
     }
 
     // MARK: Leader epochs (KIP-320)
@@ -304,7 +307,7 @@ extension ConsumerCore {
         }
         let place =
             "\(partition.id) now ends at offset \(part.endOffset), but the consumer's position "
-                + "was \(partition.fetchOffset)"
+            + "was \(partition.fetchOffset)"
         guard let search = settings.positionSearch else {
             partition.state = .failed
             return tell(.logTruncated(place))

@@ -38,7 +38,10 @@ public struct ConsumerRecord: Sendable {
                 // Safe because `UInt8` has no padding.
                 try RecordCursor.headers(unsafe span.bytes, count: Int(place.headerCount))
             }
-        } catch { preconditionFailure("cannot decode record headers that were already validated: \(error)") }
+        } catch {
+            preconditionFailure(
+                "cannot decode record headers that were already validated: \(error)")
+        }
     }
 
     /// The key's size in bytes; `nil` for a null key.

@@ -63,7 +63,8 @@ public struct ConsumerSettings: Sendable {
         case nil: break
         case "read_committed": isolation = .readCommitted
         case "read_uncommitted": isolation = .readUncommitted
-        default: throw given.refuse("isolation.level", "expected read_committed or read_uncommitted")
+        default:
+            throw given.refuse("isolation.level", "expected read_committed or read_uncommitted")
         }
         try applyOffsetReset(given)
         try given.take("fetch.min.bytes", into: &fetchMinBytes)

@@ -44,7 +44,9 @@ extension ConsumerCore {
     public mutating func fetchCommitted(
         _ ids: [TopicPartition], waiter: UInt64, now: ClientInstant
     ) throws(ClientError) {
-        guard group != nil else { throw .invalidState("fetching committed offsets requires a group.id") }
+        guard group != nil else {
+            throw .invalidState("fetching committed offsets requires a group.id")
+        }
         for id in ids { network.refresh.add(id.topic) }
         group?.member.fetchOffsets(of: ids, waiter: waiter, deadline: now + settings.apiTimeout)
     }
@@ -126,7 +128,9 @@ extension ConsumerCore {
             partition.state = .unknown(search)
         } else {
             partition.state = .failed
-            tell(.offsetOutOfRange("the group has no committed offset for \(id), and auto.offset.reset is none"))
+            tell(
+                .offsetOutOfRange(
+                    "the group has no committed offset for \(id), and auto.offset.reset is none"))
         }
     }
 

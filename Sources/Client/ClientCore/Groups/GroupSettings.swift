@@ -62,7 +62,9 @@ public struct GroupSettings: Sendable {
         let given = ClientProperties(values: properties)
         if let text = given["group.id"] { id = text }
         if let text = given["group.instance.id"] {
-            guard !text.isEmpty else { throw given.refuse("group.instance.id", "must not be empty") }
+            guard !text.isEmpty else {
+                throw given.refuse("group.instance.id", "must not be empty")
+            }
             instanceID = text
         }
         if let text = given["group.remote.assignor"] { remoteAssignor = text.isEmpty ? nil : text }
@@ -77,7 +79,8 @@ public struct GroupSettings: Sendable {
             assignors = []
             for name in text.split(separator: ",") {
                 guard let assignor = Assignor(className: String(name)) else {
-                    throw given.refuse(key, "expected range, roundrobin, sticky or cooperative-sticky")
+                    throw given.refuse(
+                        key, "expected range, roundrobin, sticky or cooperative-sticky")
                 }
                 assignors.append(assignor)
             }

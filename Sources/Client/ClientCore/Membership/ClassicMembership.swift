@@ -75,7 +75,8 @@ extension GroupMember {
             try ClientError.check(answer.errorCode)
             let name = answer.protocolName ?? ""
             guard offers.contains(name) else {
-                throw .malformedResponse("the JoinGroup response selected the protocol '\(name)', which this member "
+                throw .malformedResponse(
+                    "the JoinGroup response selected the protocol '\(name)', which this member "
                         + "did not offer")
             }
             memberID = answer.memberID

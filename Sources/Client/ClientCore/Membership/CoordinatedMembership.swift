@@ -113,7 +113,7 @@ extension GroupMember {
             // The other member may have crashed, in which case it is evicted eventually.
             let message =
                 "another member is using group.instance.id \(settings.instanceID ?? ""); this "
-                    + "member keeps trying to join"
+                + "member keeps trying to join"
             return .retrying(.broker(.unreleasedInstanceID, message: message))
         case .fencedInstanceID: return .fatal(.fencedMember)
         default:

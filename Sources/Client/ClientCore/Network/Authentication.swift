@@ -159,7 +159,8 @@ extension ClientError {
             case .mechanismRefused(let ours, let theirs):
                 .broker(
                     .unsupportedSaslMechanism,
-                    message: "\(key) does not enable the SASL mechanism \(ours.rawValue); it enables "
+                    message:
+                        "\(key) does not enable the SASL mechanism \(ours.rawValue); it enables "
                         + theirs.joined(separator: ", "))
             case .login(let error): ClientError(error)
             }

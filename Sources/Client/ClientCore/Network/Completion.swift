@@ -22,7 +22,8 @@ package struct Completion<Tag> {
                 from: &reader, version: R.apiKey.responseHeaderVersion(for: version))
             return try R.Response(from: &reader, version: version)
         } catch {
-            throw .malformedResponse("cannot decode \(R.apiKey.name) v\(version) from \(node): \(error)")
+            throw .malformedResponse(
+                "cannot decode \(R.apiKey.name) v\(version) from \(node): \(error)")
         }
     }
 }

@@ -66,7 +66,8 @@ package struct Network<Tag> {
         for key in nodes.keys.sorted() {
             guard let node = nodes[key] else { continue }
             switch key {
-            case .bootstrap: if node.inFlight.isEmpty { remove(key, "the connection is no longer needed", now) }
+            case .bootstrap:
+                if node.inFlight.isEmpty { remove(key, "the connection is no longer needed", now) }
             case .coordinator: break
             case .broker(let id):
                 if metadata.brokers[id]?.address != node.address {
@@ -328,7 +329,9 @@ package struct Network<Tag> {
     private mutating func received(_ frame: [UInt8], from key: NodeKey, _ now: ClientInstant) {
         guard let first = nodes[key]?.inFlight.first, frame.count >= 4,
             frame[0..<4].reduce(Int32(0), { $0 << 8 | Int32($1) }) == first.correlationID
-        else { return fail(key, reason: "\(key) sent a response that matches no request", now: now) }
+        else {
+            return fail(key, reason: "\(key) sent a response that matches no request", now: now)
+        }
         _ = nodes[key]?.dialogue?.takeAnswered()
         measures.receivedBytes += 4 + frame.count
         measures.note(
@@ -456,7 +459,9 @@ package struct Network<Tag> {
 
     /// Discards all brokers and restarts from the bootstrap servers (KIP-1102).
     mutating func bootstrapAgain(now: ClientInstant) {
-        for key in nodes.keys.sorted() { remove(key, "the client is reconnecting to its bootstrap servers", now) }
+        for key in nodes.keys.sorted() {
+            remove(key, "the client is reconnecting to its bootstrap servers", now)
+        }
         addBootstrapNodes()
     }
 }

@@ -87,8 +87,9 @@ extension ProducerCore {
         for batch in queue.unacknowledged where batch.mayBeWritten {
             queue.remove(batch)
             guard !batch.isDone else { continue }
-            let reason = "the broker no longer knows this producer ID; the batch may or may not have been "
-                    + "written"
+            let reason =
+                "the broker no longer knows this producer ID; the batch may or may not have been "
+                + "written"
             end(batch, of: queue, .failure(.broker(.unknownProducerID, message: reason)))
         }
     }

@@ -94,7 +94,8 @@ public struct ProducerSettings: Sendable {
         }
         if let compressionLevel, !compression.accepts(level: compressionLevel) {
             throw refuse(
-                "compression.\(compression.name).level", compressionLevel, "is not a valid level for this compression type")
+                "compression.\(compression.name).level", compressionLevel,
+                "is not a valid level for this compression type")
         }
     }
 

@@ -57,7 +57,8 @@ struct ProducerWaits {
         }
         room.removeAll { wait in
             guard wait.deadline <= now else { return false }
-            outputs.append(.resumed(wait.waiter, .timedOut("waiting for free space in buffer.memory")))
+            outputs.append(
+                .resumed(wait.waiter, .timedOut("waiting for free space in buffer.memory")))
             return true
         }
         topics.removeAll { wait in

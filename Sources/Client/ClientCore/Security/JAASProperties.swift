@@ -21,7 +21,8 @@ extension JAASEntry {
         _ given: ClientProperties, for mechanism: SaslMechanism
     ) throws(ClientError) -> (String, Secret) {
         guard isFor(mechanism) else {
-            throw Self.refuse("\(mechanism.rawValue) requires \(mechanism.loginModule), not \(module)")
+            throw Self.refuse(
+                "\(mechanism.rawValue) requires \(mechanism.loginModule), not \(module)")
         }
         guard let username = options["username"], let password = options["password"] else {
             throw Self.refuse("the options username and password are required")

@@ -47,7 +47,8 @@ extension SecurityFailure: CustomStringConvertible {
     public var description: String {
         switch self {
         case .untrustedCertificate(let reason): "the broker's certificate is not trusted: \(reason)"
-        case .wrongHostName(let reason): "the broker's certificate does not match its host name: \(reason)"
+        case .wrongHostName(let reason):
+            "the broker's certificate does not match its host name: \(reason)"
         case .tls(let reason): "TLS: \(reason)"
         case .brokerNotProven(let reason): reason
         case .noCredentials(let reason): "no usable SASL credentials: \(reason)"

@@ -52,7 +52,8 @@ extension TLSSettings {
         case "": verifiesHostName = false
         default:
             throw given.refuse(
-                "ssl.endpoint.identification.algorithm", "expected https, or an empty value to disable host name verification")
+                "ssl.endpoint.identification.algorithm",
+                "expected https, or an empty value to disable host name verification")
         }
         try readHandshake(given)
     }
@@ -96,20 +97,24 @@ extension SaslSettings {
         guard let mechanism = SaslMechanism(rawValue: name.uppercased()) else {
             let isDefault = given["sasl.mechanism"] == nil
             let what = isDefault ? "GSSAPI (Kerberos), the default," : name
-            throw given.refuse("sasl.mechanism", "this client does not support \(what); it supports \(all)")
+            throw given.refuse(
+                "sasl.mechanism", "this client does not support \(what); it supports \(all)")
         }
         if mechanism == .oauthBearer {
             guard case .oauthBearer(let source) = known else {
                 throw given.refuse(
-                    "sasl.mechanism", "OAUTHBEARER needs a token provider: set network.sasl to .oauthBearer in "
-                            + "code")
+                    "sasl.mechanism",
+                    "OAUTHBEARER needs a token provider: set network.sasl to .oauthBearer in "
+                        + "code")
             }
             self = .oauthBearer(source)
             return
         }
         guard let login = try JAASEntry(given) else {
             guard let known, known.mechanism == mechanism else {
-                throw given.refuse("sasl.jaas.config", "SASL requires a login module with a username and a password")
+                throw given.refuse(
+                    "sasl.jaas.config",
+                    "SASL requires a login module with a username and a password")
             }
             self = known
             return

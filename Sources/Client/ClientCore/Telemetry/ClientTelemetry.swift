@@ -163,7 +163,9 @@ public struct ClientTelemetry: Sendable {
         guard case .asking = state else { return }
         guard answer.errorCode == 0 else { return refuse(answer.errorCode, pause, now) }
         guard answer.clientInstanceID != .zero else {
-            return end(.malformedResponse("the GetTelemetrySubscriptions response contains no client instance ID"))
+            return end(
+                .malformedResponse(
+                    "the GetTelemetrySubscriptions response contains no client instance ID"))
         }
         let accepted = answer.acceptedCompressionTypes.compactMap { CompressionType(rawValue: $0) }
         let told = Duration.milliseconds(Int64(answer.pushIntervalMs))

@@ -17,7 +17,8 @@ extension ProducerCore {
     public mutating func beginTransaction(waiter: UInt64, now: ClientInstant) {
         guard let transaction = sound(waiter) else { return }
         if transaction.isOpen {
-            let error = ClientError.invalidState("transactional.id \(transaction.id) already has an open transaction")
+            let error = ClientError.invalidState(
+                "transactional.id \(transaction.id) already has an open transaction")
             return outputs.append(.transaction(waiter, error))
         }
         wait(transaction, waiter, opens: true, now)
@@ -62,7 +63,8 @@ extension ProducerCore {
             transaction.phase = .ending(commits: commits)
             transaction.ending = .init(waiter: waiter, deadline: now + settings.maxBlock)
         case .unprepared, .ready, .ending:
-            let error = ClientError.invalidState("transactional.id \(transaction.id) has no open transaction")
+            let error = ClientError.invalidState(
+                "transactional.id \(transaction.id) has no open transaction")
             outputs.append(.transaction(waiter, error))
         }
     }

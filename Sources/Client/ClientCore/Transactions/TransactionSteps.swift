@@ -44,7 +44,8 @@ extension ProducerCore {
             return true
         }
         for part in transaction.offsets where part.deadline <= now {
-            let error = ClientError.timedOut("sending the offsets of group \(part.group.groupID) to the transaction")
+            let error = ClientError.timedOut(
+                "sending the offsets of group \(part.group.groupID) to the transaction")
             outputs.append(.transaction(part.waiter, error))
             transaction.doom(error)
         }

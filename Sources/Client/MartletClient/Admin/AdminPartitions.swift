@@ -203,7 +203,8 @@ extension Admin {
                 for id in leaders[broker] ?? [] {
                     switch result {
                     case .success(let answer):
-                        let missing = ClientError.malformedResponse("the response omits partition \(id)")
+                        let missing = ClientError.malformedResponse(
+                            "the response omits partition \(id)")
                         results[id] = answer[id] ?? .failure(missing)
                     case .failure(let error): results[id] = .failure(error)
                     }

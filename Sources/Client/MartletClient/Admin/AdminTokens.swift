@@ -145,7 +145,8 @@ extension Admin {
         let parts = text.splitScalars(
             separator: ":", maxSplits: 1, omittingEmptySubsequences: false)
         guard parts.count == 2, !parts[0].isEmpty else {
-            throw .invalidSetting(key: "principal", value: text, reason: "expected TYPE:NAME, such as User:alice")
+            throw .invalidSetting(
+                key: "principal", value: text, reason: "expected TYPE:NAME, such as User:alice")
         }
         return (String(parts[0]), String(parts[1]))
     }

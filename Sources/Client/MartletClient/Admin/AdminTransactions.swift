@@ -84,7 +84,8 @@ extension Admin {
             return try await self.exchange(.transaction(id), { _ in request }) {
                 answer throws(ClientError) in
                 guard let state = answer.response.transactionStates.first else {
-                    throw .malformedResponse("the DescribeTransactions response contains no transaction")
+                    throw .malformedResponse(
+                        "the DescribeTransactions response contains no transaction")
                 }
                 try ClientError.check(code: state.errorCode)
                 return TransactionDescription(

@@ -39,12 +39,14 @@ struct QueryResponder: HTTPResponder {
         if let secret {
             let given = request.headers[.authorization] ?? ""
             guard given.isSame(as: "Bearer \(secret.text)") else {
-                return Self.refusal(.unauthorized, "the bearer token does not match this instance's secret")
+                return Self.refusal(
+                    .unauthorized, "the bearer token does not match this instance's secret")
             }
         }
         guard request.method == .post, let path = QueryPath(request.uri.path) else {
             return Self.refusal(
-                .notFound, "unknown route; expected POST /states/NAME/TASK or POST /checkpoints/TASK")
+                .notFound,
+                "unknown route; expected POST /states/NAME/TASK or POST /checkpoints/TASK")
         }
         do {
             let body = Array(
@@ -61,7 +63,9 @@ struct QueryResponder: HTTPResponder {
         } catch let error as StateStorageError {
             return Self.refusal(.notFound, error.description)
         } catch is NIOTooManyBytesError {
-            return Self.refusal(.contentTooLarge, "the request body exceeds the limit of \(Self.longestQuery) bytes")
+            return Self.refusal(
+                .contentTooLarge, "the request body exceeds the limit of \(Self.longestQuery) bytes"
+            )
         }
     }
 
@@ -81,7 +85,10 @@ struct QueryResponder: HTTPResponder {
     private func checkpointPage(of id: TaskID, from key: [UInt8]) throws -> Response {
         guard let task = registry.task(id),
             let page = try task.use({ try $0.checkpointPage(from: key) })
-        else { return Self.refusal(.misdirectedRequest, "this instance has no on-disk state for task \(id)") }
+        else {
+            return Self.refusal(
+                .misdirectedRequest, "this instance has no on-disk state for task \(id)")
+        }
         return Self.response(task.incarnation + page)
     }
 
@@ -127,6 +134,8 @@ extension StreamsApplication {
     }
 
     func close(_ listener: HTTPListener?) {
-        do { try listener?.close() } catch { log.warning("cannot close the query listener: \(error.reason)") }
+        do { try listener?.close() } catch {
+            log.warning("cannot close the query listener: \(error.reason)")
+        }
     }
 }

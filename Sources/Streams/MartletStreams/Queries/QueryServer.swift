@@ -52,11 +52,13 @@ public enum QueryError: Error, Equatable, CustomStringConvertible {
     public var description: String {
         switch self {
         case .away(let address, let reason): "the instance at \(address) is unreachable: \(reason)"
-        case .refused(let address, let reason): "the instance at \(address) rejected the query: \(reason)"
+        case .refused(let address, let reason):
+            "the instance at \(address) rejected the query: \(reason)"
         case .unassigned(let task):
             "no queryable instance owns task \(task): the task is being reassigned, or its "
                 + "instance has no `server` in its settings"
-        case .notReady: "the application has not joined its group yet; start it before querying other "
+        case .notReady:
+            "the application has not joined its group yet; start it before querying other "
                 + "instances"
         }
     }

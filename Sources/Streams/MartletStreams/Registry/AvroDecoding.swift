@@ -105,7 +105,8 @@ struct AvroDecoding: Decoder {
     private func mismatch(_ type: Any.Type, _ wanted: String) -> DecodingError {
         .typeMismatch(
             type,
-            .init(codingPath: codingPath, debugDescription: "expected \(wanted), got \(value.kind)"))
+            .init(codingPath: codingPath, debugDescription: "expected \(wanted), got \(value.kind)")
+        )
     }
 
     private struct Members<Key: CodingKey>: KeyedDecodingContainerProtocol {
@@ -118,7 +119,8 @@ struct AvroDecoding: Decoder {
         private func member(_ key: any CodingKey) throws -> AvroDecoding {
             guard let member = place.member(key) else {
                 throw DecodingError.keyNotFound(
-                    key, .init(codingPath: codingPath, debugDescription: "the record has no such field"))
+                    key,
+                    .init(codingPath: codingPath, debugDescription: "the record has no such field"))
             }
             return member
         }
@@ -154,7 +156,9 @@ struct AvroDecoding: Decoder {
         private func current(_ type: Any.Type) throws -> AvroDecoding {
             guard !isAtEnd else {
                 throw DecodingError.valueNotFound(
-                    type, .init(codingPath: codingPath, debugDescription: "the array has no more elements"))
+                    type,
+                    .init(
+                        codingPath: codingPath, debugDescription: "the array has no more elements"))
             }
             let items = place.type.itemType ?? .primitive(.null, JSONObject())
             return place.below(

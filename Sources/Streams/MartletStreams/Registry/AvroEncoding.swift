@@ -111,7 +111,7 @@ final class AvroEncoding: Encoder {
                 candidates.isEmpty
                     ? "\(codingPath.text): the schema expects \(branches.names), not \(what)"
                     : "\(codingPath.text): \(what) matches several union branches "
-                            + "(\(candidates.names)), which is not supported")
+                        + "(\(candidates.names)), which is not supported")
             return
         }
         type = only

@@ -193,7 +193,8 @@ extension Decimal: AvroLeaf {
         let (places, size) = try Self.scale(types)
         let scaled = self * Decimal(sign: .plus, exponent: places, significand: 1)
         guard let number = Int128("\(scaled)") else {
-            throw FormatError("\(self) has more decimal places than the schema's scale of \(places)")
+            throw FormatError(
+                "\(self) has more decimal places than the schema's scale of \(places)")
         }
         var bytes = (0..<16).reversed().map { UInt8(truncatingIfNeeded: number >> ($0 * 8)) }
         let sign: UInt8 = number < 0 ? 0xFF : 0
@@ -204,7 +205,8 @@ extension Decimal: AvroLeaf {
             bytes = Array(repeating: sign, count: size - bytes.count) + bytes
         }
         guard bytes.count == size ?? bytes.count else {
-            throw FormatError("\(self) does not fit in the schema's fixed size of \(bytes.count) bytes")
+            throw FormatError(
+                "\(self) does not fit in the schema's fixed size of \(bytes.count) bytes")
         }
         return .bytes(bytes)
     }

@@ -56,7 +56,8 @@ extension Format where Value: Codable & SendableMetatype {
             read: { bytes in
                 let bytes = bytes.withUnsafeBufferPointer { Array($0) }
                 guard let (prefix, start) = MessagePrefix.read(bytes, hasIndexes: false) else {
-                    throw FormatError("the data (\(bytes.count) bytes) does not start with the schema "
+                    throw FormatError(
+                        "the data (\(bytes.count) bytes) does not start with the schema "
                             + "registry's magic byte and a schema ID")
                 }
                 let written = try schemas.schema(prefix.schemaID)

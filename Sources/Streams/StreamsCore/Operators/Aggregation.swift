@@ -83,7 +83,8 @@ extension Stream where Key: Hashable {
         _ aggregation: Aggregation<Key, Value, Result>
     ) -> Table<Key, Result> {
         if emit == .onClose {
-            flow.report("\(name) is not windowed, so it cannot emit on window close: emit on every "
+            flow.report(
+                "\(name) is not windowed, so it cannot emit on window close: emit on every "
                     + "update or on commit")
         }
         let stream = together

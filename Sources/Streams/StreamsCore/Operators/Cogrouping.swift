@@ -42,7 +42,9 @@ extension Flow {
     ) -> Table<Key, Result> {
         let group = Cogroup<Key, Result>(name, initial)
         build(group)
-        if group.inputs.isEmpty { report("the cogroup \(name) has no input streams: add at least one") }
+        if group.inputs.isEmpty {
+            report("the cogroup \(name) has no input streams: add at least one")
+        }
         declare(name, StateTopic.tableConfigs)
         let installs = group.installs
         let step = add(

@@ -87,7 +87,8 @@ public final class StepContext<Key: Sendable, Value: Sendable> {
     @inlinable public subscript<StoreKey, Kept>(store: Store<StoreKey, Kept>) -> LiveStore<
         StoreKey, Kept
     > {
-        precondition(stores.contains(store.name), "the store \(store.name) was not passed to process")
+        precondition(
+            stores.contains(store.name), "the store \(store.name) was not passed to process")
         return LiveStore(store.state(in: context), context)
     }
 

@@ -31,7 +31,8 @@ extension Table {
             }
         }
         if value == nil {
-            flow.report("\(name) repartitions values that have no format: set one with mapValues(as:)")
+            flow.report(
+                "\(name) repartitions values that have no format: set one with mapValues(as:)")
         }
         let changes = Stream<NewKey, Change<Value>>(
             flow: flow, step: number, key: format, value: value.map(Format.change),
@@ -127,7 +128,8 @@ extension Format {
                     let length = Int(try reader.readVarint())
                     let start = reader.offset
                     guard length >= 0, start + length <= rest.count else {
-                        throw FormatError("a table change record declares an invalid value length of \(length) "
+                        throw FormatError(
+                            "a table change record declares an invalid value length of \(length) "
                                 + "bytes")
                     }
                     return Change(

@@ -54,7 +54,9 @@ extension Format {
                 try changes.write(held.change, &bytes)
             },
             read: { bytes in
-                guard bytes.count >= 8 else { throw FormatError("a suppressed update is too short to contain its timestamp") }
+                guard bytes.count >= 8 else {
+                    throw FormatError("a suppressed update is too short to contain its timestamp")
+                }
                 let change =
                     bytes.count == 8
                     ? Change(new: nil, old: nil) : try changes.read(bytes.extracting(8...))

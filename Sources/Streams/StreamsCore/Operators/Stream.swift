@@ -178,7 +178,8 @@ public struct Stream<Key: Sendable, Value: Sendable> {
         value: Format<Value>? = nil, _ topic: @escaping @Sendable (Record<Key, Value>) -> String
     ) {
         guard let value = value ?? self.value else {
-            return flow.report("cannot write values that have no format to a topic: pass one as value:")
+            return flow.report(
+                "cannot write values that have no format to a topic: pass one as value:")
         }
         send(to: nil, key, value) { message in message.record.map(topic) }
     }

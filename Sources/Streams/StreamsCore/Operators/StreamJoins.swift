@@ -45,7 +45,9 @@ extension Stream where Key: Hashable {
         _ combine: @escaping @Sendable (Value, Other) throws -> Joined
     ) -> Stream<Key, Joined> {
         join(name, other, window, format, left: false, right: false) { left, right in
-            guard let left, let right else { preconditionFailure("an inner join produced a result with one side missing") }
+            guard let left, let right else {
+                preconditionFailure("an inner join produced a result with one side missing")
+            }
             return try combine(left, right)
         }
     }
@@ -58,7 +60,9 @@ extension Stream where Key: Hashable {
         _ combine: @escaping @Sendable (Value, Other?) throws -> Joined
     ) -> Stream<Key, Joined> {
         join(name, other, window, format, left: true, right: false) { left, right in
-            guard let left else { preconditionFailure("a left join produced a result without a left-side record") }
+            guard let left else {
+                preconditionFailure("a left join produced a result without a left-side record")
+            }
             return try combine(left, right)
         }
     }

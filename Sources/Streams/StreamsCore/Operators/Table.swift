@@ -207,7 +207,9 @@ extension Stream where Key: Hashable {
         _ name: String, _ format: Format<Value>, history: Int64
     ) -> Table<Key, Value> {
         let (input, keys) = (step, key)
-        if history < 0 { flow.report("the history of \(name) is \(history) ms, but must not be negative") }
+        if history < 0 {
+            flow.report("the history of \(name) is \(history) ms, but must not be negative")
+        }
         flow.declare(name, StateTopic.versionedConfigs(history: history))
         let step = flow.add(.step("table", name: name), inputs: [input], states: [name]) {
             context, number in

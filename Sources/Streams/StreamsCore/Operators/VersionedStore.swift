@@ -72,7 +72,8 @@ extension StepContext {
     public subscript<StoreKey, Kept>(
         store: VersionedStore<StoreKey, Kept>
     ) -> LiveVersionedStore<StoreKey, Kept> {
-        precondition(stores.contains(store.name), "the store \(store.name) was not passed to process")
+        precondition(
+            stores.contains(store.name), "the store \(store.name) was not passed to process")
         return LiveVersionedStore(store.state(in: context))
     }
 }

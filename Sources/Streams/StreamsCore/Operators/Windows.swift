@@ -57,7 +57,7 @@ public struct Windows: Sendable {
         guard isSound, grace >= 0 else {
             return
                 "a window's size must be at least 1 ms, its advance must not exceed its size, "
-                    + "and its grace period must not be negative"
+                + "and its grace period must not be negative"
         }
         return nil
     }

@@ -22,7 +22,8 @@ public final class GlobalStates {
     /// The table with this name.
     @inlinable func table<Key: Hashable, Value>(_ name: String) -> KeyedState<Key, Value> {
         guard let table = object(name) as? KeyedState<Key, Value> else {
-            preconditionFailure("no global table named \(name) has the requested key and value types")
+            preconditionFailure(
+                "no global table named \(name) has the requested key and value types")
         }
         return table
     }

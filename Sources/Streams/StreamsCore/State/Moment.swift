@@ -33,7 +33,8 @@
     /// - Throws: `FormatError` for a key that is too short.
     @usableFromInline func moment(of key: Span<UInt8>) throws -> Moment {
         guard key.count >= size else {
-            throw FormatError("a changelog key of \(key.count) bytes is too short for a windowed store")
+            throw FormatError(
+                "a changelog key of \(key.count) bytes is too short for a windowed store")
         }
         let first = key.count - size
         let rank: Int64 =

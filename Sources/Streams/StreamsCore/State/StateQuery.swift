@@ -21,13 +21,17 @@ package enum StateQuery: Equatable, Sendable {
 
     /// - Throws: `FormatError` for a malformed query.
     package init(_ bytes: [UInt8]) throws(FormatError) {
-        guard bytes.count >= 9 else { throw FormatError("a state query of \(bytes.count) bytes is too short") }
+        guard bytes.count >= 9 else {
+            throw FormatError("a state query of \(bytes.count) bytes is too short")
+        }
         let key = Array(bytes[9...])
         switch bytes[0] {
         case 0: self = .value(key: key)
         case 1: self = .earlier(key: key, time: bytes.span.integer(at: 1))
         case 2: self = .windows(key: key)
-        default: throw FormatError("unknown state query type \(bytes[0]); the querying instance runs a newer version")
+        default:
+            throw FormatError(
+                "unknown state query type \(bytes[0]); the querying instance runs a newer version")
         }
     }
 }
@@ -61,14 +65,17 @@ package struct StateAnswer: Equatable, Sendable {
     package init(_ bytes: [UInt8]) throws(FormatError) {
         var position = 0
         while position < bytes.count {
-            guard bytes.count - position >= 20 else { throw FormatError("the response to a state query is truncated") }
+            guard bytes.count - position >= 20 else {
+                throw FormatError("the response to a state query is truncated")
+            }
             let span = bytes.span
             let window = Window(
                 start: span.integer(at: position), end: span.integer(at: position + 8))
             let size = Int(span.integer(at: position + 16) as Int32)
             position += 20
             guard size >= 0, size <= bytes.count - position else {
-                throw FormatError("the response to a state query declares an invalid value size of \(size) "
+                throw FormatError(
+                    "the response to a state query declares an invalid value size of \(size) "
                         + "bytes")
             }
             entries.append(

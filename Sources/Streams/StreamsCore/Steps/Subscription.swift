@@ -60,8 +60,11 @@ extension Format {
                 let start = bytes.isEmpty || bytes[0] & 0x80 != 0 ? 2 : 18
                 guard bytes.count >= start + 4, bytes[0] & 0x7f == 1,
                     let instruction = Subscription<Primary>.Instruction(rawValue: bytes[1])
-                else { throw FormatError("the data (\(bytes.count) bytes) is not a version 1 foreign-key join "
-                        + "subscription") }
+                else {
+                    throw FormatError(
+                        "the data (\(bytes.count) bytes) is not a version 1 foreign-key join "
+                            + "subscription")
+                }
                 return Subscription(
                     hash: start == 2 ? nil : Murmur3(bytes, at: 2), instruction: instruction,
                     primary: try primary.read(bytes.extracting(start..<bytes.count - 4)),
@@ -82,7 +85,8 @@ extension Format {
             read: { bytes in
                 let start = bytes.isEmpty || bytes[0] & 0x80 != 0 ? 1 : 17
                 guard bytes.count >= start, bytes[0] & 0x7f == 0 else {
-                    throw FormatError("the data (\(bytes.count) bytes) is not a foreign-key join subscription "
+                    throw FormatError(
+                        "the data (\(bytes.count) bytes) is not a foreign-key join subscription "
                             + "response")
                 }
                 return SubscriptionAnswer(

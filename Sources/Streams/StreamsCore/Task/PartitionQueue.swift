@@ -94,7 +94,8 @@ final class PartitionQueue {
             do {
                 let time = try source.load(record)
                 guard time >= 0 else {
-                    try leaveOut(record, .negativeTime, FormatError("the record's timestamp is \(time)"))
+                    try leaveOut(
+                        record, .negativeTime, FormatError("the record's timestamp is \(time)"))
                     continue
                 }
                 headTime = time

@@ -26,7 +26,8 @@ package struct ResultLimits {
         }
         if let limit = ofTopics[result.topic], bytes > limit {
             throw ResultTooLarge(
-                topic: result.topic, bytes: bytes, key: "the topic's max.message.bytes", limit: limit)
+                topic: result.topic, bytes: bytes, key: "the topic's max.message.bytes",
+                limit: limit)
         }
     }
 }

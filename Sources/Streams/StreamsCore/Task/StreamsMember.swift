@@ -176,9 +176,9 @@ package struct StreamsMember: MemberMachine {
         return .broker(
             .invalidRequest,
             message: "the group \(topology.name) runs a topology with different topics or state "
-                    + "stores. Give a different application its own name. To deploy a new "
-                    + "version, stop all instances of the old one first; on Apache Kafka, also "
-                    + "delete the group")
+                + "stores. Give a different application its own name. To deploy a new "
+                + "version, stop all instances of the old one first; on Apache Kafka, also "
+                + "delete the group")
     }
 
     private mutating func takeHeartbeat(

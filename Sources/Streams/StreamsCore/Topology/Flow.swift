@@ -19,7 +19,8 @@ public final class Flow {
     @inlinable public func stream<Key, Value>(_ topic: Topic<Key, Value>) -> Stream<Key, Value> {
         if let known = readers[topic.name] {
             if let stream = known as? Stream<Key, Value> { return stream }
-            report("topic \(topic.name) is read with two different formats: read it once, then map "
+            report(
+                "topic \(topic.name) is read with two different formats: read it once, then map "
                     + "its values")
         }
         let stream = source(topic, own: nil)

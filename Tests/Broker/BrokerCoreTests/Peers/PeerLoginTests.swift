@@ -75,6 +75,7 @@ import Testing
         var peer = ScriptedPeer(settings)
         peer.submit(1)
         peer.answerVersions(try peer.connect(), [.metadata: 0...9])
-        #expect("\(try #require(peer.failures[1]))".contains("no version of SaslHandshake"))
+        #expect(
+            "\(try #require(peer.failures[1]))".contains("no compatible version of SaslHandshake"))
     }
 }

@@ -108,7 +108,8 @@ import Testing
         let cases: [(Claims, String)] = [
             (Claims(sub: nil), "has no user name"), (Claims(sub: " "), "has no user name"),
             (Claims(iss: "https://fish"), "not issued by"),
-            (Claims(iss: nil), "not issued by"), (Claims(aud: ["other"]), "audience is not martlet"),
+            (Claims(iss: nil), "not issued by"),
+            (Claims(aud: ["other"]), "audience is not martlet"),
             (Claims(aud: nil), "audience is not martlet"), (Claims(exp: nil), "no expiration time"),
             (Claims(exp: Claims.now - 86_400), "has expired"),
             (Claims(iat: nil), "no issue time"),

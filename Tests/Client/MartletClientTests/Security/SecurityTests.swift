@@ -143,7 +143,9 @@ import Testing
             #expect(
                 try await error()
                     == .security(
-                        .brokerNotProven("the server's SCRAM signature is wrong, so it does not know the password")))
+                        .brokerNotProven(
+                            "the server's SCRAM signature is wrong, so it does not know the password"
+                        )))
             for iterations in [4095, 2_000_000_000] {
                 listener.change { $0.iterations = iterations }
                 guard case .security(.brokerNotProven(let reason)) = try await error() else {
