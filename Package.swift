@@ -242,6 +242,7 @@ let programs: [Target] = [
     program("fraud-alerts", "Examples/FraudAlerts", ["MartletStreams"]),
     program("machine-load", "Examples/MachineLoad", ["MartletConnect"]),
     program("newcomer", "Examples/Newcomer", ["MartletClient"]),
+    program("order-totals", "Examples/OrderTotals", ["MartletStreams"]),
     program("record-pipe", "Examples/RecordPipe", ["MartletClient"]),
     program("sensor-averages", "Examples/SensorAverages", ["MartletStreams"]),
     program("shop-visits", "Examples/ShopVisits", ["MartletStreams"]),
