@@ -208,15 +208,15 @@ let swiftTargets: [Target] = [
         "Tools/Supervision",
         [
             "CProcessCalls", "CThreadCalls", "ConnectWorkerCore", "HTTPServer", "KafkaConfig",
-            "KafkaText", "Logging", "NIOCore", "ProcessSignals", "ToolSupport",
+            "KafkaTLS", "KafkaText", "Logging", "NIOCore", "ProcessSignals", "ToolSupport",
         ]),
-    shell("Tools/ToolSupport", ["ClientCore", "KafkaConfig", "KafkaText", "MartletClient"]),
+    shell("Tools/ToolSupport", ["KafkaConfig", "KafkaTLS", "KafkaText", "MartletClient"]),
     executable(
         "Tools/martlet",
         [
             "AdminTools", "BrokerCore", "CProcessCalls", "ClientCore", "ContainerImages", "Doctor",
             "ElasticsearchConnector", "FileTools", "HTTPConnector", "HTTPServer", "JMSConnector",
-            "KafkaConfig", "KafkaText", "Logging", "MQTTConnector", "MartletConnect",
+            "KafkaConfig", "KafkaTLS", "KafkaText", "Logging", "MQTTConnector", "MartletConnect",
             "MartletGateway", "MartletServer", "PosixFiles", "PostgresConnector", "ProcessSignals",
             "RESTCore", "RecordTools", "S3Connector", "Supervision", "ToolSupport",
         ]),

@@ -160,11 +160,11 @@ def test_rules_by_kafkas_tool(guarded):
 
 
 @pytest.mark.parametrize("arguments, message", [
-    (["--add", "--topic", "t"], "Say who: --allow-principal or --deny-principal"),
-    (["--add", "--allow-principal", "alice", "--topic", "t"], "write User:alice"),
-    (["--add", "--allow-principal", "User:a", "--topic", "t", "--operation", "Reed"], "'Reed' is not one of"),
-    (["--add", "--allow-principal", "User:a", "--group", "g", "--operation", "Write"], "no Write on GROUP"),
-    (["--add", "--allow-principal", "User:a"], "Name at least one resource"),
+    (["--add", "--topic", "t"], "Specify a principal with --allow-principal or --deny-principal"),
+    (["--add", "--allow-principal", "alice", "--topic", "t"], "Use User:alice"),
+    (["--add", "--allow-principal", "User:a", "--topic", "t", "--operation", "Reed"], "Invalid --operation 'Reed'"),
+    (["--add", "--allow-principal", "User:a", "--group", "g", "--operation", "Write"], "Write does not apply to resource type GROUP"),
+    (["--add", "--allow-principal", "User:a"], "Specify at least one resource"),
     (["--add", "--list", "--topic", "t"], "--add"),
 ])
 def test_mistakes_are_named(arguments, message):

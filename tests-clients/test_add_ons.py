@@ -213,5 +213,5 @@ def test_node_runs_without_a_gateway_whose_port_is_in_use(new_server):
     with socket.create_server(("127.0.0.1", 0)) as other:
         node = new_server(martlet_gateway_listener=f"http://127.0.0.1:{other.getsockname()[1]}")
         node.start()
-        wait_for(lambda: "no REST API: The gateway cannot listen" in node.tail(), "error")
+        wait_for(lambda: "the REST API is unavailable: The gateway cannot listen" in node.tail(), "error")
     node.stop()

@@ -231,4 +231,4 @@ def test_who_cannot_look_says_so(tmp_path):
     done = subprocess.run(
         [planted.BINARY, "doctor", "--bootstrap-server", f"127.0.0.1:{free_port()}"],
         check=False, capture_output=True, text=True, timeout=60)
-    assert done.returncode == 2 and "Is a Kafka node running" in done.stderr and not done.stdout
+    assert done.returncode == 2 and "a Kafka node is running" in done.stderr and not done.stdout

@@ -84,7 +84,7 @@ def test_a_node_whose_only_disk_is_full_ends_with_a_reason(new_server, small_dis
     stored, errors = produce_until_refused(server, "filling", 1, 100 * MiB)
     assert errors, "the disk never filled"
     assert server.process.wait(30) == 1, server.tail()
-    assert "the node stops" in server.tail() and f"{small_disk}/data" in server.tail()
+    assert "shutting down the node after a fatal error" in server.tail() and f"{small_disk}/data" in server.tail()
 
     subprocess.run(["mount", "-o", "remount,size=200m", str(small_disk)], check=True)
     server.start()

@@ -194,7 +194,7 @@ def test_rebalance_fills_a_new_broker_and_drains_an_old_one(new_cluster, tmp_pat
     output = run(*execute[1:])
     assert f"{count} of {count} partitions done." in output
     agreed(cluster)
-    assert f"{count} of {count} partitions done, 0 under way." in run(
+    assert f"{count} of {count} partitions done, 0 in progress." in run(
         "rebalance", "verify", *at, "--plan-file", file)
     assert all(3 not in shown[1] for shown in wire.metadata(cluster.nodes[0].port)[1].values())
     leaders = [one[0] for one in replicas(cluster, "load")]
@@ -220,20 +220,20 @@ def test_rebalance_is_stopped_on_its_way(new_cluster, tmp_path):
     execute = [BINARY, "rebalance", "execute", *at, "--plan-file", file, "--throttle", "20000"]
     working = subprocess.Popen(list(map(str, execute)), stdout=subprocess.DEVNULL)
     verify = ["rebalance", "verify", *at, "--plan-file", file]
-    wait_for(lambda: ", 0 under way" not in run(*verify, code=None), "move under way")
+    wait_for(lambda: ", 0 in progress" not in run(*verify, code=None), "move under way")
     working.send_signal(signal.SIGKILL)
     working.wait()
     stopped = run("rebalance", "cancel", *at, "--plan-file", file)
-    assert re.match(r"Stopped [1-9]\d* partitions?\.\n", stopped), stopped
+    assert re.match(r"Cancelled the reassignment of [1-9]\d* partitions?\.\n", stopped), stopped
     agreed(cluster)
-    assert ", 0 under way" in run(*verify, code=1)
+    assert ", 0 in progress" in run(*verify, code=1)
     # What had moved has moved, all else is where it was, and nothing is throttled.
     done = {tuple(one) for one in replicas(cluster, "bulk")}
     assert any(tuple(one) in done for one in before)
     assert all(len(one) == 3 for one in done)
     unthrottled(cluster)
     cluster.healed()
-    assert run("rebalance", "cancel", *at, "--plan-file", file).startswith("Stopped 0 partitions.")
+    assert run("rebalance", "cancel", *at, "--plan-file", file).startswith("Cancelled the reassignment of 0 partitions.")
     output = run(*execute[1:-2])
     assert re.search(r"(\d+) of \1 partitions done\.", output), output
     cluster.healed()

@@ -70,7 +70,8 @@ struct BitnamiImage {
             {
                 // Each controller would otherwise elect itself in a quorum of its own.
                 throw Failure(
-                    "KAFKA_CFG_CONTROLLER_QUORUM_BOOTSTRAP_SERVERS names several controllers.",
+                    "KAFKA_CFG_CONTROLLER_QUORUM_BOOTSTRAP_SERVERS lists several controllers, "
+                        + "so the initial voters are unknown.",
                     remedy: "Set KAFKA_INITIAL_CONTROLLERS too.")
             } else {
                 options = ["--standalone"]
@@ -140,7 +141,8 @@ struct BitnamiImage {
         else {
             // The node would otherwise accept the client certificates of every public CA.
             throw Failure(
-                "A TLS listener needs kafka.truststore.\(type.lowercased()).",
+                "A TLS listener requires the trust store kafka.truststore.\(type.lowercased()), "
+                    + "which was not found.",
                 remedy: "Mount it in /opt/bitnami/kafka/config/certs, or set "
                     + "KAFKA_TLS_TRUSTSTORE_FILE.")
         }

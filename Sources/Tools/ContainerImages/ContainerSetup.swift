@@ -45,7 +45,8 @@ package struct ContainerSetup {
         if let path = bitnamiFile ?? container.firstExisting([ApacheImage.mountedConfig]) {
             guard isImageFile else {
                 throw Failure(
-                    "\(path) exists, and the file of --config is not the image's default.",
+                    "Found two config files: \(path), and the one given with --config, which "
+                        + "differs from the image's default.",
                     remedy: "Keep all settings in one of the two files.")
             }
             base = try TextFile.properties(path)

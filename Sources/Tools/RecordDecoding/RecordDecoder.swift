@@ -83,7 +83,7 @@ package struct RecordDecoder {
         _ type: RecordSchema.FieldType, _ reader: inout WireReader
     ) throws(WireError) -> JSONValue {
         switch type {
-        case .array: throw .badValue("an array of arrays")
+        case .array: throw .badValue("nested arrays are not supported")
         case .structure(let name): return try object(schema.structs[name] ?? [], &reader)
         case .scalar(let name):
             switch name {

@@ -48,7 +48,7 @@ package enum RecordText {
         do {
             var reader = WireReader(bytes.span.bytes)
             if hasFrameVersion, try reader.readUnsignedVarint() != 1 {
-                throw WireError.badValue("an unknown frame version")
+                throw WireError.badValue("unknown frame version")
             }
             let type = Int(try reader.readUnsignedVarint())
             let version = Int(try reader.readUnsignedVarint())
@@ -110,7 +110,7 @@ package enum RecordText {
             var valueReader = WireReader(value.span.bytes)
             let version = Int(try valueReader.readInt16())
             guard let valueSchema = known.first(where: { $0.kind == .value(type) }) else {
-                throw WireError.badValue("no value of type \(type)")
+                throw WireError.badValue("key type \(type) has no value schema")
             }
             var content = try RecordDecoder.decode(valueSchema, version, from: &valueReader)
             adjust(&content, valueSchema)
@@ -211,7 +211,7 @@ extension RecordText {
                 var peek = WireReader(value.span.bytes)
                 let version = Int(try peek.readInt16())
                 return
-                    " \(title) \(try RecordDecoder.decode(schema, version, from: &reader).description)"
+                    " \(title) \(try RecordDecoder.decode(schema, version, from: &reader))"
             default: return " controlType: UNKNOWN(\(type))"
             }
         } catch {

@@ -3,6 +3,7 @@ import CThreadCalls
 import Foundation
 import HTTPServer
 import KafkaConfig
+import KafkaTLS
 import Logging
 import NIOCore
 import ProcessSignals
@@ -61,7 +62,9 @@ extension AddOn {
             input = try JSONDecoder().decode(
                 ChildInput<Self>.self, from: try channel.readToEnd() ?? Data())
         } catch {
-            console.error("'martlet \(command)' is started by a node. Run 'martlet server'.")
+            console.error(
+                "'martlet \(command)' is an internal command that only a node can start. Run "
+                    + "'martlet server' instead.")
             return 1
         }
         guard mt_exit_with_parent(input.parent, label) == 0 else {
@@ -81,7 +84,7 @@ extension AddOn {
             blocking { await stop() }
             return 0
         } catch {
-            log.error("\(name) failed to start: \(error)")
+            log.error("\(name) failed to start: \(error.reason)")
             return 1
         }
     }

@@ -37,7 +37,7 @@ import ToolSupport
         do {
             try OpenFileLimit.raiseToHardLimit()
         } catch {
-            console.error("Cannot raise the limit of open files: \(error)")
+            console.error("Cannot raise the limit on open files: \(error)")
         }
         exit(tools.run(CommandLine.arguments, console))
     }

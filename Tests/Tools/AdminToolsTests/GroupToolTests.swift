@@ -180,7 +180,7 @@ import ToolTestSupport
         let dead = older.run("--describe", "--group", "nobody")
         #expect(dead == (1, "", "\nError: Consumer group 'nobody' does not exist.\n"))
         let other = groups.run("--describe", "--group", "connect-cluster")
-        #expect(other.code == 1 && other.errors.contains("not of consumers but of 'connect'"))
+        #expect(other.code == 1 && other.errors.contains("its protocol type is 'connect'"))
     }
 
     @Test func deletesGroups() throws {

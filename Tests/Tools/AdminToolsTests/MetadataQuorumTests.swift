@@ -128,7 +128,7 @@ import ToolTestSupport
     @Test func saysWhatCannotBeDescribed() throws {
         let node = try node(Record(), Self.description(77))
         defer { node.stop() }
-        #expect(run(node, "describe", "--status").errors.contains("leader 77 is not among"))
+        #expect(run(node, "describe", "--status").errors.contains("leader 77 is not in the"))
         #expect(run(node, "describe").errors.hasPrefix("One of --status or --replication"))
         #expect(run(node, "describe", "--st", "--re").errors.hasPrefix("Only one of"))
         #expect(run(node, "describe", "--status", "--human-readable").code == 1)

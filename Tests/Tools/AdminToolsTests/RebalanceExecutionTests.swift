@@ -55,7 +55,8 @@ import ToolSupport
             ])
         #expect(
             console.output
-                == "0 of 2 partitions done, 2 under way, 1.0 MB of 6.0 MB that were started.\n")
+                == "0 of 2 partitions done, 2 in progress, 1.0 MB of 6.0 MB copied in the moves "
+                + "started so far.\n")
         display.end(
             RebalanceExecution.Progress(plan, [partition(0): [1, 4], partition(1): [4, 2]], [:]))
         #expect(console.output.hasSuffix("\n2 of 2 partitions done.\n"))
@@ -74,7 +75,7 @@ import ToolSupport
             brokers: [LayoutBroker(id: 1, rack: "a"), LayoutBroker(id: 2, takesReplicas: false)],
             partitions: [LayoutPartition(id: partition(0), replicas: [1, 2], size: 5000)])
         let nothing = RebalanceReport(layout: layout, plan: RebalancePlan())
-        #expect(nothing.text.hasSuffix("\nNothing to do: all is where it should be.\n"))
+        #expect(nothing.text.hasSuffix("\nNothing to do: the cluster already meets the goals.\n"))
         let change = RebalancePlan.Change(
             partition: partition(0), from: [1, 2], to: [2, 1], size: 5000)
         let report = RebalanceReport(layout: layout, plan: RebalancePlan(changes: [change]))

@@ -272,6 +272,6 @@ import ToolTestSupport
             run(broker, "forceTerminateTransaction", "--transactionalId", "tx-a") == (0, "", ""))
         #expect(record.terminated.withLock { $0 } == ["tx-a"])
         #expect(run(broker, "forceTerminateTransaction").code == 1)
-        #expect(run(broker).errors.contains("Choose a command"))
+        #expect(run(broker).errors.contains("Specify a command"))
     }
 }

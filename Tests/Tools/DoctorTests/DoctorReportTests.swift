@@ -26,16 +26,16 @@ import ToolSupport
                   remedy: do this
                     martlet x
 
-                not checked: shared-disk, file-descriptors, clocks-apart, cleaner of broker 2, \
-                since it hung up
+                not checked: shared-disk, file-descriptors, clocks-apart, cleaner of broker 2: \
+                it hung up
                 1 finding in 0 brokers, 0 topics, 0 groups.
 
                 """)
     }
 
     @Test func manyAlikeAreCounted() {
-        #expect(!report(DoctorReport.shown).text.contains("more like these"))
-        #expect(report(DoctorReport.shown + 1).text.contains("a-check: 1 more like these"))
+        #expect(!report(DoctorReport.shown).text.contains("more similar findings"))
+        #expect(report(DoctorReport.shown + 1).text.contains("a-check: 1 more similar findings"))
         #expect(
             report(DoctorReport.shown + 1).json["findings"]?.array?.count
                 == DoctorReport.shown + 1)

@@ -57,10 +57,10 @@ import ToolTestSupport
 
     @Test func aLineThatIsNoneIsNamed() throws {
         for (line, reason) in [
-            ("{", "not a valid JSON"), ("{}", "a 'type'"), ("{\"type\":\"x\"}", "no type 'x'"),
-            ("{\"type\":\"acked\",\"value\":\"a\"}", "needs 'partition'"),
+            ("{", "not a valid JSON"), ("{}", "a 'type'"), ("{\"type\":\"x\"}", "event type 'x'"),
+            ("{\"type\":\"acked\",\"value\":\"a\"}", "the field 'partition'"),
             ("{\"type\":\"failed\",\"value\":\"a\"}", "was not sent"),
-            ("{\"type\":\"failed\",\"value\":7}", "not a string"),
+            ("{\"type\":\"failed\",\"value\":7}", "must be a string"),
         ] {
             let (code, console) = try run("\n" + line)
             #expect(code == 1)

@@ -176,7 +176,7 @@ import ToolTestSupport
         let old = tools.capture(
             "storage", "format", "-t", "c", "-c", file, "-r", "3.4", "--add-scram",
             "SCRAM-SHA-256=[name=a,password=b]")
-        #expect(old.code == 1 && old.errors.contains("does not have SCRAM yet"))
+        #expect(old.code == 1 && old.errors.contains("SCRAM requires metadata.version"))
         let unknown = tools.capture(
             "storage", "format", "-t", "c", "-c", file, "-r", "9.9")
         #expect(unknown.code == 1 && unknown.errors.contains("Unknown metadata.version '9.9'"))

@@ -85,18 +85,18 @@ import Testing
     @Test func textSaysWhatIsKnownAndWhatIsNot() {
         let text = TraceReport(trace: trace).text
         for line in [
-            "orders-3 at offset 7: it is there",
-            "  appended    1970-01-01T00:00:01Z by its producer's clock (CreateTime); the leader's is "
-                + "not kept",
-            "  synced      yes, on every replica that was in sync (martlet.durability=flushed)",
-            "  replicated  broker 1, leader: has it",
-            "              broker 2, out of sync: does not have it yet",
+            "orders-3 at offset 7: present",
+            "  appended    1970-01-01T00:00:01Z by the producer's clock (CreateTime); the append "
+                + "time is not recorded",
+            "  synced      yes, on all in-sync replicas (martlet.durability=flushed)",
+            "  replicated  broker 1, leader: has the record",
+            "              broker 2, out of sync: does not have the record yet",
             "  read by     group done: committed at 1970-01-01T00:00:02Z, app-1 reads the partition",
-            "              group late: not yet, it has committed 7",
+            "              group late: not yet, its committed offset is 7",
         ] {
             #expect(text.split(separator: "\n").contains { $0 == line }, "\(line)")
         }
-        #expect(text.contains("no node watched the log then") && text.contains("  not known   "))
+        #expect(text.contains("no node was sampling") && text.contains("  unknown     "))
     }
 
     @Test func aRecordThatIsNotThereHasNoStory() {
@@ -104,8 +104,8 @@ import Testing
         trace.state = .deleted(start: 100)
         #expect(
             TraceReport(trace: trace).text
-                == "orders-3 at offset 7: deleted, by retention or by hand: the log begins at "
-                + "offset 100. Nothing else is known of it\n")
+                == "orders-3 at offset 7: deleted by retention or a DeleteRecords request; the "
+                + "log starts at offset 100. No other information is available\n")
         #expect(TraceReport(trace: trace).json["state"] == .string("deleted"))
         trace.state = .unwritten(end: 7)
         #expect(TraceReport(trace: trace).text.contains("not written yet"))

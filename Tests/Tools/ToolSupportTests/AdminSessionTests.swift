@@ -71,7 +71,7 @@ import ToolTestSupport
         gone.stop()
         let refused = failure(gone.address)
         #expect(refused?.contains(gone.address) == true)
-        #expect(refused?.contains("Is a Kafka node running") == true)
+        #expect(refused?.contains("a Kafka node is running") == true)
     }
 
     @Test func nodesThatSpeakSomethingElse() throws {

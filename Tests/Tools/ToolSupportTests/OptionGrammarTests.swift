@@ -44,8 +44,8 @@ import Testing
         for (arguments, part) in [
             (["--topc", "a"], "--topc is not a recognized option"),
             (["--top", "a"], "--top is not a recognized option"),
-            (["--topic"], "requires an argument"), (["--list=1"], "takes no value"),
-            (["stray"], "'stray' belongs to no option"),
+            (["--topic"], "requires an argument"), (["--list=1"], "does not take a value"),
+            (["stray"], "Unexpected argument 'stray'"),
         ] {
             let failure = #expect(throws: Failure.self) {
                 try ParsedOptions(arguments, specs: Self.specs)

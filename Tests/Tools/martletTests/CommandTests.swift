@@ -20,7 +20,8 @@ import ToolTestSupport
         let console = Console(captures: true)
         #expect(tools.run(["bin/connect-plugin-path.sh", "list"], console) == 1)
         #expect(console.capturedErrors.contains("/connector-plugins"))
-        #expect(tools.capture("connect-plugin-path", "list").errors.contains("no connect-plugin"))
+        #expect(
+            tools.capture("connect-plugin-path", "list").errors.contains("provide connect-plugin"))
         for name in MissingTools.linkNames { #expect(tools.named(name) == nil, "\(name)") }
     }
 

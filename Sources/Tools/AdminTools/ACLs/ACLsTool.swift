@@ -6,7 +6,7 @@ import ToolSupport
 enum ACLsTool: Tool {
     static let name = "acls"
     static let kafkaNames = ["kafka-acls"]
-    static let summary = "Show and change who may do what (access control lists)."
+    static let summary = "List, add and remove access control lists (ACLs)."
     static let options: [OptionSpec] =
         [.bootstrapServer, .bootstrapController, .commandConfig] + RuleOptions.specs + [.json]
 
@@ -76,7 +76,9 @@ enum ACLsTool: Tool {
         console.print(question)
         console.flush()
         guard case .line(let bytes) = try answers.next(milliseconds: -1) else {
-            throw Failure("Nobody answered.", remedy: "Add --force to remove without a question.")
+            throw Failure(
+                "Standard input ended before the removal was confirmed.",
+                remedy: "Add --force to remove ACLs without confirmation.")
         }
         return String(decoding: bytes, as: UTF8.self).lowercased() == "y"
     }

@@ -18,64 +18,74 @@ struct RuleOptions {
     private static let cluster = AccessRule(.cluster, ACLResource.clusterName)
 
     static let specs: [OptionSpec] = [
-        .flag("--add", help: "Add rules."),
-        .flag("--remove", help: "Remove rules."),
-        .flag("--list", help: "List rules: all, or those of the resources that are named."),
+        .flag("--add", help: "Add ACLs."),
+        .flag("--remove", help: "Remove ACLs."),
+        .flag("--list", help: "List all ACLs, or those of the specified resources."),
         .value(
-            "--topic", label: "topic", help: "Rules for a topic; '*' for all.", isRepeatable: true),
+            "--topic", label: "topic",
+            help: "The topic that the ACLs apply to; '*' matches all topics.", isRepeatable: true),
         .value(
-            "--group", label: "group", help: "Rules for a consumer group; '*' for all.",
+            "--group", label: "group",
+            help: "The group that the ACLs apply to; '*' matches all groups.",
             isRepeatable: true),
-        .flag("--cluster", help: "Rules for the cluster."),
+        .flag("--cluster", help: "Apply the ACLs to the cluster resource."),
         .value(
-            "--transactional-id", label: "id", help: "Rules for a transactional id; '*' for all.",
+            "--transactional-id", label: "id",
+            help: "The transactional ID that the ACLs apply to; '*' matches all IDs.",
             isRepeatable: true),
         .value(
-            "--delegation-token", label: "id", help: "Rules for a delegation token; '*' for all.",
+            "--delegation-token", label: "id",
+            help: "The delegation token that the ACLs apply to; '*' matches all tokens.",
             isRepeatable: true),
         .value(
             "--user-principal", label: "principal",
-            help: "Rules for a user: who may make or see tokens for User:alice.",
+            help: "The user resource that the ACLs apply to, such as User:alice. It controls "
+                + "who may create or describe delegation tokens for that user.",
             isRepeatable: true),
         .value(
             "--resource-pattern-type", label: "literal|prefixed|any|match",
-            help: "How the names of resources are meant: whole, or how they begin. To list or "
-                + "remove also 'any', for rules with that very name, and 'match', for all that "
-                + "apply to it.", default: "literal"),
+            help: "How resource names are matched: 'literal' for the exact name, 'prefixed' for "
+                + "a prefix. --list and --remove also accept 'any' (ACLs with this name and "
+                + "either pattern type) and 'match' (all ACLs that apply to the resource).",
+            default: "literal"),
         .value(
             "--operation", label: "operation",
-            help: "What is allowed or denied: "
+            help: "The operation to allow or deny: "
                 + ACLOperation.allCases.map(\.pascalName).joined(separator: ", ") + ".",
             default: "All", isRepeatable: true),
         .value(
             "--allow-principal", label: "principal",
-            help: "Who may, as User:alice; 'User:*' is everybody.", isRepeatable: true),
-        .value(
-            "--deny-principal", label: "principal",
-            help: "Who may not, whatever else is allowed.", isRepeatable: true),
-        .value(
-            "--allow-host", label: "host",
-            help: "From where those may who are named by --allow-principal: an address, a range "
-                + "as 10.1.0.0/16, or '*', the default.", isRepeatable: true),
-        .value(
-            "--deny-host", label: "host",
-            help: "From where those may not who are named by --deny-principal.",
+            help: "The principal to allow, such as User:alice; 'User:*' matches all users.",
             isRepeatable: true),
         .value(
-            "--principal", label: "principal", help: "With --list: whose rules.",
+            "--deny-principal", label: "principal",
+            help: "The principal to deny. Deny ACLs take precedence over allow ACLs.",
+            isRepeatable: true),
+        .value(
+            "--allow-host", label: "host",
+            help: "The host from which --allow-principal is allowed: an IP address, a CIDR "
+                + "range such as 10.1.0.0/16, or '*' (the default).", isRepeatable: true),
+        .value(
+            "--deny-host", label: "host",
+            help: "The host from which --deny-principal is denied.",
+            isRepeatable: true),
+        .value(
+            "--principal", label: "principal",
+            help: "With --list: show only the ACLs of this principal.",
             isRepeatable: true),
         .flag(
             "--producer",
-            help: "All that a producer needs: Write, Describe and Create on the topic, Write and "
-                + "Describe on the transactional id."),
+            help: "Select the ACLs that a producer needs: Write, Describe and Create on the "
+                + "topic, and Write and Describe on the transactional ID."),
         .flag(
             "--consumer",
-            help: "All that a consumer needs: Read and Describe on the topic, Read on the group."),
+            help: "Select the ACLs that a consumer needs: Read and Describe on the topic, and "
+                + "Read on the group."),
         .flag(
             "--idempotent",
-            help: "With --producer: IdempotentWrite on the cluster, which clusters before 2.8 ask "
-                + "for."),
-        .flag("--force", help: "Remove without asking."),
+            help: "With --producer: also IdempotentWrite on the cluster, which Kafka required "
+                + "before 2.8."),
+        .flag("--force", help: "Remove ACLs without asking for confirmation."),
     ]
 
     /// - Throws: `Failure` for incompatible options and unknown names.
@@ -96,12 +106,12 @@ struct RuleOptions {
         guard action != "--list" else { return }
         guard !resources.isEmpty else {
             throw .usage(
-                "Name at least one resource: --topic, --group, --cluster, --transactional-id, "
-                    + "--delegation-token or --user-principal.")
+                "Specify at least one resource: --topic, --group, --cluster, "
+                    + "--transactional-id, --delegation-token or --user-principal.")
         }
         try readRules(options)
         if action == "--add", rules.contains(where: \.rules.isEmpty) {
-            throw .usage("Say who: --allow-principal or --deny-principal.")
+            throw .usage("Specify a principal with --allow-principal or --deny-principal.")
         }
     }
 
@@ -118,13 +128,13 @@ struct RuleOptions {
         }
         for role in ["--producer", "--consumer"] where options.has(role) {
             try options.forbid(role, with: ["--operation", "--deny-principal", "--deny-host"])
-            if !options.has("--topic") { throw .usage("\(role) needs a --topic.") }
+            if !options.has("--topic") { throw .usage("\(role) requires --topic.") }
         }
         if options.has("--idempotent"), !options.has("--producer") {
-            throw .usage("--idempotent goes with --producer.")
+            throw .usage("--idempotent requires --producer.")
         }
         if options.has("--consumer") {
-            if !options.has("--group") { throw .usage("--consumer needs a --group.") }
+            if !options.has("--group") { throw .usage("--consumer requires --group.") }
             if !options.has("--producer") {
                 try options.forbid("--consumer", with: ["--cluster", "--transactional-id"])
             }
@@ -142,8 +152,8 @@ struct RuleOptions {
         case "any" where !isAdding: return nil
         default:
             throw .usage(
-                "--resource-pattern-type '\(text)' is not one of literal, prefixed"
-                    + (isAdding ? " to add rules." : ", any, match."))
+                "Invalid --resource-pattern-type '\(text)'. Valid values are literal, prefixed"
+                    + (isAdding ? " when adding ACLs." : ", any, match."))
         }
     }
 
@@ -176,7 +186,8 @@ struct RuleOptions {
             for operation in operations
             where operation != .all && !kind.operations.contains(operation) {
                 throw .usage(
-                    "There is no \(operation.pascalName) on \(kind.name): it is one of "
+                    "Operation \(operation.pascalName) does not apply to resource type "
+                        + "\(kind.name). Valid operations are "
                         + (kind.operations + [.all]).map(\.pascalName).joined(separator: ", ")
                         + ".")
             }
@@ -224,7 +235,8 @@ struct RuleOptions {
         var found: [String] = []
         for text in options.values(name).map(\.javaTrimmed) {
             guard let principal = Principal(text), !principal.name.isEmpty else {
-                throw .usage("\(name) '\(text)' has no type: write User:\(text).")
+                throw .usage(
+                    "Invalid \(name) '\(text)': the principal type is missing. Use User:\(text).")
             }
             found.append(text)
         }
@@ -236,7 +248,7 @@ struct RuleOptions {
         guard let found = ACLOperation.allCases.first(where: { $0.pascalName.lowercased() == name })
         else {
             let known = ACLOperation.allCases.map(\.pascalName).joined(separator: ", ")
-            throw .usage("--operation '\(text)' is not one of \(known).")
+            throw .usage("Invalid --operation '\(text)'. Valid operations are \(known).")
         }
         return found
     }

@@ -6,7 +6,7 @@ import ToolSupport
 enum BrokerAPIVersionsTool: Tool {
     static let name = "broker-api-versions"
     static let kafkaNames = ["kafka-broker-api-versions"]
-    static let summary = "Print the API versions that each broker serves."
+    static let summary = "Print the API versions that each broker supports."
     static let options = ClientOptions.specs
 
     static func run(_ invocation: Invocation, _ console: Console) throws -> Int32 {

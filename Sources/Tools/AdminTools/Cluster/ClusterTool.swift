@@ -6,34 +6,34 @@ import ToolSupport
 enum ClusterTool: Tool {
     static let name = "cluster"
     static let kafkaNames = ["kafka-cluster"]
-    static let summary = "Ask for the cluster's id, endpoints and API versions; unregister nodes."
+    static let summary = "Print the cluster's ID, endpoints and API versions, or unregister a node."
     static let options: [OptionSpec] = [
         .value(
             "--bootstrap-server", "-b", label: "host:port[,host:port]",
-            help: "Servers to connect to."),
+            help: "The brokers to connect to."),
         .value(
             "--bootstrap-controller", "-C", label: "host:port[,host:port]",
-            help: "Controllers to connect to in the place of brokers."),
+            help: "The controllers to connect to, instead of brokers."),
         .value(
             "--command-config", "-c", "--config", label: "file",
-            help: "Properties file with settings of the client."),
+            help: "A properties file with client configs."),
         .json,
     ]
     private static func id(_ help: String) -> OptionSpec {
         .value("--id", "-i", label: "id", help: help)
     }
     static let verbs = [
-        Verb(name: "cluster-id", summary: "Print the cluster's id."),
+        Verb(name: "cluster-id", summary: "Print the cluster ID."),
         Verb(
             name: "unregister", summary: "Remove a stopped broker's registration.",
-            options: [id("The broker.")]),
+            options: [id("The ID of the broker.")]),
         Verb(
             name: "unregister-controller", summary: "Remove a stopped controller's registration.",
-            options: [id("The controller.")]),
+            options: [id("The ID of the controller.")]),
         Verb(
-            name: "list-endpoints", summary: "Print the nodes and where they listen.",
+            name: "list-endpoints", summary: "List the nodes and their endpoints.",
             options: [
-                .flag("--include-fenced-brokers", help: "Brokers that are not in service too.")
+                .flag("--include-fenced-brokers", help: "Include fenced brokers.")
             ]),
         Verb(name: "api-versions", summary: "Print the API versions of each node."),
     ]

@@ -6,33 +6,43 @@ import ToolSupport
 enum DelegationTokensTool: Tool {
     static let name = "delegation-tokens"
     static let kafkaNames = ["kafka-delegation-tokens"]
-    static let summary = "Make, renew, end and show tokens by which programs log in for a user."
+    static let summary = "Create, renew, expire and describe delegation tokens."
     private static let periods = [
         "--create": "--max-life-time-period", "--renew": "--renew-time-period",
         "--expire": "--expiry-time-period",
     ]
     static let options: [OptionSpec] =
         ClientOptions.specs + [
-            .flag("--create", help: "Make a token."),
-            .flag("--renew", help: "Let a token live on."),
-            .flag("--expire", help: "End a token."),
-            .flag("--describe", help: "Show tokens: all that you may see, or those of owners."),
+            .flag("--create", help: "Create a delegation token."),
+            .flag("--renew", help: "Extend the expiry time of a token."),
+            .flag("--expire", help: "Expire a token."),
+            .flag(
+                "--describe",
+                help: "Describe the tokens that you are authorized to see, optionally filtered "
+                    + "by --owner-principal."),
             .value(
                 "--owner-principal", label: "principal",
-                help: "Whose token it is, as User:alice; yours without.", isRepeatable: true),
+                help: "The owner of the token, such as User:alice (default with --create: the "
+                    + "authenticated user).", isRepeatable: true),
             .value(
-                "--renewer-principal", label: "principal", help: "Who may renew it, too.",
+                "--renewer-principal", label: "principal",
+                help: "A principal that may renew the token, in addition to its owner.",
                 isRepeatable: true),
             .value(
                 "--max-life-time-period", label: "ms",
-                help: "With --create: how long it can be renewed; -1 for the brokers' limit."),
+                help: "With --create: the maximum lifetime of the token; -1 uses the brokers' "
+                    + "limit."),
             .value(
                 "--renew-time-period", label: "ms",
-                help: "With --renew: how long it lives from now; -1 for the brokers' period."),
+                help: "With --renew: the time from now until the token expires; -1 uses the "
+                    + "brokers' default."),
             .value(
                 "--expiry-time-period", label: "ms",
-                help: "With --expire: when it ends, from now; -1 for at once."),
-            .value("--hmac", label: "text", help: "The token's HMAC, as --create has shown it."),
+                help: "With --expire: the time from now until the token expires; -1 expires it "
+                    + "immediately."),
+            .value(
+                "--hmac", label: "text", help: "The token's HMAC in Base64, as printed by --create."
+            ),
             .json,
         ]
 
@@ -72,7 +82,7 @@ enum DelegationTokensTool: Tool {
     private static func code(_ options: ParsedOptions) throws(Failure) -> TokenSecret {
         let text = try options.required("--hmac")
         guard let bytes = Base64.decode(text), !bytes.isEmpty else {
-            throw .usage("--hmac is not the text that --create has shown.")
+            throw .usage("--hmac is not valid Base64. Pass the HMAC that --create printed.")
         }
         return TokenSecret(bytes)
     }

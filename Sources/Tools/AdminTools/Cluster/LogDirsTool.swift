@@ -6,14 +6,17 @@ import ToolSupport
 enum LogDirsTool: Tool {
     static let name = "log-dirs"
     static let kafkaNames = ["kafka-log-dirs"]
-    static let summary = "Print what the log directories of brokers hold, as JSON."
+    static let summary = "Print the brokers' log directories and the size of each replica, as JSON."
     static let options: [OptionSpec] =
         ClientOptions.specs + [
-            .flag("--describe", help: "Print the directories."),
+            .flag("--describe", help: "Describe the log directories."),
             .value(
-                "--topic-list", label: "topic1,topic2", help: "Only these topics.", default: ""),
-            .value("--broker-list", label: "0,1", help: "Only these brokers.", default: ""),
-            .flag("--json", help: "Print nothing but the JSON (Martlet only)."),
+                "--topic-list", label: "topic1,topic2", help: "Include only these topics.",
+                default: ""),
+            .value("--broker-list", label: "0,1", help: "Query only these brokers.", default: ""),
+            .flag(
+                "--json",
+                help: "Print only the JSON document, without progress lines (Martlet only)."),
         ]
 
     static func run(_ invocation: Invocation, _ console: Console) throws -> Int32 {

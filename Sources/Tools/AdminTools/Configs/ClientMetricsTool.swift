@@ -6,28 +6,29 @@ import ToolSupport
 enum ClientMetricsTool: Tool {
     static let name = "client-metrics"
     static let kafkaNames = ["kafka-client-metrics"]
-    static let summary = "Show and change which metrics clients push to the brokers."
+    static let summary =
+        "Manage the subscriptions that select which metrics clients push to the brokers."
     private static let settings = [
         ("--interval", "interval.ms"), ("--metrics", "metrics"), ("--match", "match"),
     ]
     static let options: [OptionSpec] =
         ClientOptions.specs + [
-            .flag("--alter", help: "Make or change a subscription."),
+            .flag("--alter", help: "Create or change a subscription."),
             .flag("--delete", help: "Delete a subscription."),
-            .flag("--describe", help: "Show one subscription, or all."),
+            .flag("--describe", help: "Describe the subscription of --name, or all subscriptions."),
             .flag("--list", help: "List the subscriptions."),
-            .value("--name", label: "name", help: "The subscription."),
-            .flag("--generate-name", help: "With --alter: make a name up."),
+            .value("--name", label: "name", help: "The name of the subscription."),
+            .flag("--generate-name", help: "With --alter: generate a random name."),
             .value(
                 "--interval", label: "ms",
-                help: "How often clients push; empty for the default."),
+                help: "The push interval; an empty value restores the default."),
             .value(
                 "--match", label: "k1=v1,k2=v2",
-                help: "Which clients: client_id, client_instance_id, client_software_name, "
-                    + "client_software_version, client_source_address, client_source_port.",
+                help: "Selects clients by client_id, client_instance_id, client_software_name, "
+                    + "client_software_version, client_source_address or client_source_port.",
                 isRepeatable: true),
             .value(
-                "--metrics", label: "m1,m2", help: "Prefixes of metric names.",
+                "--metrics", label: "m1,m2", help: "The name prefixes of the metrics to push.",
                 isRepeatable: true),
             .json,
         ]

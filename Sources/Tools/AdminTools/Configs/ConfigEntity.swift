@@ -82,7 +82,7 @@ struct ConfigEntity: Equatable {
                     + name)
         }
         if name.isEmpty, !hasDefault {
-            throw .usage("\(type) have no default entity.")
+            throw .usage("Entity type \(type) has no default entity. Use --entity-name.")
         }
     }
 

@@ -7,38 +7,50 @@ enum ConfigsTool: Tool {
     static let name = "configs"
     static let kafkaNames = ["kafka-configs"]
     static let summary =
-        "Show and change configs of topics, brokers, groups and client metrics, quotas, "
-        + "and credentials of users."
+        "Describe and change dynamic configs, client quotas and SCRAM credentials."
     static let options: [OptionSpec] =
         ClientOptions.specs + [
             .bootstrapController,
             .flag("--alter", help: "Change configs."),
-            .flag("--describe", help: "Show configs."),
-            .flag("--all", help: "Show all configs, not only those set at run time."),
+            .flag("--describe", help: "Describe configs."),
+            .flag(
+                "--all", help: "Include static and default configs, in addition to dynamic ones."),
             .value(
                 "--entity-type", label: "type",
-                help: "topics, brokers, broker-loggers, groups, client-metrics, users, clients "
-                    + "or ips.", isRepeatable: true),
+                help: "The entity type: topics, brokers, broker-loggers, groups, "
+                    + "client-metrics, users, clients or ips.", isRepeatable: true),
             .value(
                 "--entity-name", label: "name",
-                help: "Topic, broker id, group, client metrics name, ...", isRepeatable: true),
-            .flag("--entity-default", help: "The default of all brokers (users, clients, ips)."),
-            .value("--add-config", label: "k1=v1,k2=[v1,v2]", help: "Configs to set."),
-            .value("--add-config-file", label: "file", help: "Properties file of configs to set."),
+                help: "The name of the entity, such as a topic name, broker ID or group ID.",
+                isRepeatable: true),
+            .flag(
+                "--entity-default",
+                help: "Select the default entity of the type: brokers, users, clients or ips."),
+            .value("--add-config", label: "k1=v1,k2=[v1,v2]", help: "The configs to set."),
             .value(
-                "--delete-config", label: "k1,k2", help: "Configs to remove.", isRepeatable: true),
-            .value("--topic", label: "topic", help: "The topic."),
-            .value("--broker", label: "id", help: "The broker."),
-            .flag("--broker-defaults", help: "The default of all brokers."),
-            .value("--broker-logger", label: "id", help: "The broker whose log levels are meant."),
-            .value("--group", label: "group", help: "The group."),
-            .value("--client-metrics", label: "name", help: "The client metrics subscription."),
-            .value("--client", label: "id", help: "The client id (quotas)."),
-            .flag("--client-defaults", help: "The default of all clients (quotas)."),
-            .value("--user", label: "name", help: "The user (quotas, SCRAM)."),
-            .flag("--user-defaults", help: "The default of all users (quotas)."),
-            .value("--ip", label: "address", help: "The address (quotas)."),
-            .flag("--ip-defaults", help: "The default of all addresses (quotas)."),
+                "--add-config-file", label: "file",
+                help: "A properties file with the configs to set."),
+            .value(
+                "--delete-config", label: "k1,k2", help: "The configs to remove.",
+                isRepeatable: true),
+            .value("--topic", label: "topic", help: "The topic name."),
+            .value("--broker", label: "id", help: "The broker ID."),
+            .flag("--broker-defaults", help: "Select the default configs of all brokers."),
+            .value(
+                "--broker-logger", label: "id",
+                help: "The ID of the broker whose log levels to describe or change."),
+            .value("--group", label: "group", help: "The group ID."),
+            .value(
+                "--client-metrics", label: "name",
+                help: "The name of the client metrics subscription."),
+            .value("--client", label: "id", help: "The client ID, for quotas."),
+            .flag("--client-defaults", help: "Select the default quotas of all client IDs."),
+            .value(
+                "--user", label: "name", help: "The user name, for quotas and SCRAM credentials."),
+            .flag("--user-defaults", help: "Select the default quotas of all users."),
+            .value("--ip", label: "address", help: "The IP address, for connection quotas."),
+            .flag(
+                "--ip-defaults", help: "Select the default connection quotas of all IP addresses."),
             .json,
         ]
 

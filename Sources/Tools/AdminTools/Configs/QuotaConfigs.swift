@@ -231,7 +231,7 @@ struct QuotaConfigs {
         let (least, most) = (ScramHash.iterations.lowerBound, ScramHash.iterations.upperBound)
         let invalid = Failure(
             "Invalid credential property \(name)=\(text.isEmpty ? "" : "...").",
-            remedy: "Write \(name)=[iterations=\(least),password=secret].")
+            remedy: "Use the format \(name)=[iterations=\(least),password=secret].")
         var rest = text[...]
         var iterations = least
         if rest.hasPrefix("iterations=") {

@@ -9,11 +9,12 @@ package enum FeatureLookup {
         options: [
             .value(
                 "--release-version", "-r", label: "version",
-                help: "A release (4.3) or a level (4.3-IV0); the newest stable one if left out.")
+                help: "A release (4.3) or metadata version (4.3-IV0); defaults to the latest "
+                    + "stable version.")
         ])
     /// The options of `feature-dependencies`.
     package static let dependencies = Verb(
-        name: "feature-dependencies", summary: "Print what feature levels depend on.",
+        name: "feature-dependencies", summary: "Print the dependencies of feature levels.",
         options: [
             .value(
                 "--feature", "-f", label: "feature=level", help: "The feature and its level.",
@@ -83,7 +84,7 @@ package enum FeatureLookup {
         guard parts.count == 2 else {
             throw Failure(
                 "Can't parse feature=level string \(text): equals sign not found.",
-                remedy: "Write it like group.version=1.")
+                remedy: "Use a value such as group.version=1.")
         }
         guard let level = Int16(String(parts[1]).trimmed) else {
             throw Failure(

@@ -7,21 +7,22 @@ import ToolSupport
 enum FeaturesTool: Tool {
     static let name = "features"
     static let kafkaNames = ["kafka-features"]
-    static let summary = "Show and change the feature levels of a cluster."
+    static let summary = "Describe and change the feature levels of a cluster."
     static let options: [OptionSpec] =
         ClientOptions.specs + [
             .bootstrapController
         ]
     private static let dryRun = OptionSpec.flag(
-        "--dry-run", help: "Say what would happen, and change nothing.")
+        "--dry-run", help: "Validate the change without applying it.")
     private static let unsafe = OptionSpec.flag(
-        "--unsafe", help: "Even if metadata may be lost for good.")
+        "--unsafe", help: "Downgrade even if metadata may be permanently lost.")
     private static let levels: [OptionSpec] = [
         .value(
             "--release-version", label: "version",
-            help: "All features to the levels of this release."),
+            help: "Set all features to the levels of this release."),
         .value(
-            "--metadata", label: "version", help: "Old form of metadata.version.", isHidden: true),
+            "--metadata", label: "version",
+            help: "Deprecated; use --feature metadata.version=LEVEL.", isHidden: true),
         .value(
             "--feature", label: "feature=level", help: "A feature and its new level.",
             isRepeatable: true),
@@ -29,9 +30,9 @@ enum FeaturesTool: Tool {
     ]
     static let verbs = [
         Verb(
-            name: "describe", summary: "Print the levels in force.",
+            name: "describe", summary: "Print the supported and finalized feature levels.",
             options: [
-                .value("--node-id", label: "id", help: "The node to ask (default: any)."), .json,
+                .value("--node-id", label: "id", help: "The node to query (default: any)."), .json,
             ]),
         Verb(name: "upgrade", summary: "Raise feature levels.", options: levels),
         Verb(name: "downgrade", summary: "Lower feature levels.", options: levels + [unsafe]),
@@ -39,7 +40,8 @@ enum FeaturesTool: Tool {
             name: "disable", summary: "Set features to level 0.",
             options: [
                 .value(
-                    "--feature", label: "feature", help: "The feature.", isRepeatable: true),
+                    "--feature", label: "feature", help: "The feature to disable.",
+                    isRepeatable: true),
                 unsafe, dryRun,
             ]),
         FeatureLookup.mapping, FeatureLookup.dependencies,

@@ -6,23 +6,25 @@ import ToolSupport
 enum ApplicationResetTool: Tool {
     static let name = "streams-application-reset"
     static let kafkaNames = ["kafka-streams-application-reset"]
-    static let summary = "Have an application of Kafka Streams process its input from anew."
+    static let summary = "Reset a Streams application so that it reprocesses its input."
     static let options: [OptionSpec] =
         ClientOptions.specs + [
-            .value("--application-id", label: "id", help: "The application.id."),
+            .value("--application-id", label: "id", help: "The application.id of the application."),
             .value(
                 "--input-topics", label: "list",
-                help: "Topics that the application reads; their offsets go to the first record, or "
-                    + "where another option says."),
+                help: "The application's input topics. Their offsets are reset to the earliest "
+                    + "offset, unless another reset option is given."),
             .value(
                 "--intermediate-topics", label: "list",
-                help: "Topics that it writes and reads; their offsets go to the end."),
+                help: "Topics that the application both writes and reads. Their offsets are "
+                    + "reset to the latest offset."),
             .value(
                 "--internal-topics", label: "list",
-                help: "Topics of its own that are deleted, in the place of all of them."),
-            .flag("--force", help: "Remove the members that the group still has."),
-            .flag("--dry-run", help: "Only say what would be done."),
-            .value("--config-file", label: "file", help: "The same as --command-config."),
+                help: "The internal topics to delete (default: all of the application's "
+                    + "internal topics)."),
+            .flag("--force", help: "Remove the group's remaining members before the reset."),
+            .flag("--dry-run", help: "Print the planned actions without performing them."),
+            .value("--config-file", label: "file", help: "An alias of --command-config."),
         ] + OffsetReset.options.filter { $0.name.hasPrefix("--to-") || aims.contains($0.name) }
     private static let aims = ["--shift-by", "--by-duration", "--from-file"]
 
@@ -48,7 +50,7 @@ enum ApplicationResetTool: Tool {
             console.print("No input or intermediate topics specified. Skipping seek.")
         } else {
             for topic in inputs + middles where !topics.contains(topic) {
-                console.error("Topic \(topic) is not found, and left out.")
+                console.error("Topic \(topic) does not exist; skipping it.")
                 code = 1
             }
             let planner = OffsetPlanner(cluster, id, console)
@@ -120,8 +122,9 @@ enum ApplicationResetTool: Tool {
         let named = list("--internal-topics", options)
         if let other = named.first(where: { !own.containsBytes(of: $0) }) {
             throw Failure(
-                "ERROR: \(other) of --internal-topics is no topic of the application's own.",
-                remedy: "Run with --dry-run and without --internal-topics to see those.")
+                "ERROR: \(other) in --internal-topics is not an internal topic of the application.",
+                remedy: "Run with --dry-run and without --internal-topics to list the internal "
+                    + "topics.")
         }
         let gone = named.isEmpty ? own : named
         console.print("Deleting internal topics [\(gone.joined(separator: ", "))]")

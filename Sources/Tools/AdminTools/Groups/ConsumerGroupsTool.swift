@@ -15,37 +15,39 @@ enum ConsumerGroupsTool: Tool {
     static let options: [OptionSpec] =
         ClientOptions.specs + [
             .flag("--list", help: "List the groups."),
-            .flag("--describe", help: "Show groups: their offsets, members or state."),
-            .flag("--delete", help: "Delete groups that have no members, with their offsets."),
-            .flag("--reset-offsets", help: "Set the offsets of groups that have no members."),
-            .flag("--delete-offsets", help: "Delete offsets of one group."),
+            .flag("--describe", help: "Describe the offsets, members or state of groups."),
+            .flag("--delete", help: "Delete inactive groups and their committed offsets."),
+            .flag("--reset-offsets", help: "Reset the committed offsets of inactive groups."),
+            .flag("--delete-offsets", help: "Delete committed offsets of one group."),
             .value(
                 "--validate-regex", label: "regex",
-                help: "Say whether a subscription's regular expression (RE2) is well-formed."),
+                help: "Check the syntax of a subscription's regular expression (RE2)."),
             .value(
-                "--group", label: "group", help: "The group; may be repeated.", isRepeatable: true),
-            .flag("--all-groups", help: "All groups, in the place of --group."),
+                "--group", label: "group", help: "The group ID; may be repeated.",
+                isRepeatable: true),
+            .flag("--all-groups", help: "Select all groups, instead of --group."),
             .value(
                 "--topic", label: "topic[:p1,p2]",
-                help: "With --reset-offsets and --delete-offsets: the topic, or some partitions "
-                    + "of it. May be repeated.", isRepeatable: true),
+                help: "With --reset-offsets and --delete-offsets: the topic, optionally with a "
+                    + "list of partitions. May be repeated.", isRepeatable: true),
             .flag(
                 "--all-topics",
                 help: "With --reset-offsets: all partitions that have a committed offset."),
-            .flag("--members", help: "With --describe: the members."),
-            .flag("--offsets", help: "With --describe: offsets and lag (the default)."),
+            .flag("--members", help: "With --describe: list the members."),
+            .flag("--offsets", help: "With --describe: list offsets and lag (the default)."),
             .optionalValue(
                 "--state", label: "state1,state2",
-                help: "With --describe: the state of the group. With --list: the state of each "
-                    + "group, or only groups in these states."),
+                help: "With --describe: print the state of the group. With --list: print each "
+                    + "group's state, or list only groups in these states."),
             .optionalValue(
                 "--type", label: "type1,type2",
-                help: "With --list: the type of each group, or only groups of these types."),
-            .flag("--verbose", help: "With --describe: more columns."),
+                help: "With --list: print each group's type, or list only groups of these types."),
+            .flag("--verbose", help: "With --describe: print additional columns."),
         ] + OffsetReset.options + [
             .value(
                 "--timeout", label: "ms",
-                help: "Time for the operation, coordinators that are still loading included.",
+                help: "The timeout of the operation, including the wait for coordinators that "
+                    + "are still loading.",
                 default: "30000"),
             .json,
         ]

@@ -59,7 +59,7 @@ extension AdminSession {
             result.flatMap { group in
                 guard group.isOfConsumers else {
                     let message =
-                        "Group '\(group.id)': The group is not of consumers but of "
+                        "Group '\(group.id)' is not a consumer group: its protocol type is "
                         + "'\(group.protocolType)'."
                     return .failure(.broker(.inconsistentGroupProtocol, message: message))
                 }

@@ -88,7 +88,9 @@ struct GroupReports {
             console.error("\nWarning: Consumer group '\(group.id)' is rebalancing.")
         case .stable: break
         case .unknown, .notReady:
-            throw Failure("Group '\(group.id)' is in a state that consumer groups do not have.")
+            throw Failure(
+                "Group '\(group.id)' is in state NotReady, which is not a valid state of a "
+                    + "consumer group.")
         }
         return rows > 0
     }

@@ -12,13 +12,14 @@ enum GroupsTool: Tool {
             .flag("--list", help: "List the groups."),
             .value(
                 "--group-type", label: "type",
-                help: "Only groups of this type: classic, consumer, share or streams."),
+                help: "List only groups of this type: classic, consumer, share or streams."),
             .value(
                 "--protocol", label: "protocol",
-                help: "Only groups with this protocol type: consumer, share, connect, ..."),
-            .flag("--consumer", help: "Only groups of consumers, of either protocol."),
-            .flag("--share", help: "Only share groups."),
-            .flag("--streams", help: "Only streams groups."), .json,
+                help: "List only groups with this protocol type, such as consumer, share or "
+                    + "connect."),
+            .flag("--consumer", help: "List only consumer groups, of either group protocol."),
+            .flag("--share", help: "List only share groups."),
+            .flag("--streams", help: "List only streams groups."), .json,
         ]
 
     static func run(_ invocation: Invocation, _ console: Console) throws -> Int32 {

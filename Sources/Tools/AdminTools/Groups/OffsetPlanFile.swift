@@ -24,14 +24,14 @@ struct OffsetPlanFile: Equatable {
                 let offset = Int64(cells[cells.count - 1].trimmed), offset >= 0
             else {
                 throw Failure(
-                    "\(place): '\(line)' is neither topic,partition,offset nor "
-                        + "group,topic,partition,offset, as its first line is.")
+                    "\(place): invalid line '\(line)'. Expected topic,partition,offset or "
+                        + "group,topic,partition,offset, in the same format on every line.")
             }
             isShort = isShortLine
             guard !isShortLine || groups.count == 1 else {
                 throw Failure(
-                    "\(place): a file without groups needs exactly one --group.",
-                    remedy: "Write group,topic,partition,offset.")
+                    "\(place): a file without a group column requires exactly one --group.",
+                    remedy: "For several groups, use lines of group,topic,partition,offset.")
             }
             let group = isShortLine ? groups[0] : cells[0]
             let topic = cells[cells.count - 3].trimmed
@@ -88,7 +88,7 @@ enum CSVLine {
                 cells[cells.count - 1].unicodeScalars.append(next)
             }
         }
-        guard !isQuoted else { throw Failure("\(place): a quote is not closed.") }
+        guard !isQuoted else { throw Failure("\(place): a quoted field has no closing quote.") }
         while cells.last?.isEmpty == true { cells.removeLast() }
         return cells
     }

@@ -48,26 +48,32 @@ struct OffsetReset {
     }
 
     static let options: [OptionSpec] = [
-        .flag("--dry-run", help: "With --reset-offsets: only show the new offsets."),
-        .flag("--execute", help: "With --reset-offsets: commit them."),
-        .flag("--export", help: "With --reset-offsets: print them as CSV, for --from-file."),
+        .flag(
+            "--dry-run",
+            help: "With --reset-offsets: print the new offsets without committing them."),
+        .flag("--execute", help: "With --reset-offsets: commit the new offsets."),
+        .flag(
+            "--export",
+            help: "With --reset-offsets: print the new offsets as CSV, for use with --from-file."),
         .value("--to-offset", label: "offset", help: "Reset to this offset."),
         .value(
             "--from-file", label: "file",
-            help: "Reset to what the CSV file says: topic,partition,offset, or with several "
-                + "groups group,topic,partition,offset."),
+            help: "Reset to the offsets in a CSV file with lines of topic,partition,offset or, "
+                + "for several groups, group,topic,partition,offset."),
         .value(
             "--to-datetime", label: "YYYY-MM-DDThh:mm:ss.sss",
-            help: "Reset to the first record of this time or later."),
+            help: "Reset to the first record with this timestamp or a later one."),
         .value(
             "--by-duration", label: "PnDTnHnMnS",
-            help: "Reset to the first record that is not older than this."),
-        .flag("--to-earliest", help: "Reset to the first record."),
-        .flag("--to-latest", help: "Reset to the end."),
+            help: "Reset to the first record that is not older than this ISO 8601 duration."),
+        .flag("--to-earliest", help: "Reset to the earliest offset."),
+        .flag("--to-latest", help: "Reset to the latest offset."),
         .flag(
             "--to-current",
-            help: "Reset to what is committed, or to the end where nothing is."),
-        .value("--shift-by", label: "n", help: "Move offsets by n, which may be negative."),
+            help: "Reset to the committed offset, or to the latest offset if there is none."),
+        .value(
+            "--shift-by", label: "n",
+            help: "Shift the committed offsets by n, which may be negative."),
     ]
     private static let scenarios = [
         "--to-offset", "--shift-by", "--to-datetime", "--by-duration", "--to-earliest",
@@ -89,9 +95,9 @@ struct OffsetReset {
         try options.forbid("--execute", with: ["--dry-run"])
         if !options.has("--execute"), !options.has("--dry-run") {
             console.error(
-                "WARN: No action will be performed as the --execute option is missing. "
-                    + "From Kafka 5.0 on, --reset-offsets needs either --dry-run or --execute: "
-                    + "scripts should say --dry-run.")
+                "WARN: No action will be performed as the --execute option is missing. Starting "
+                    + "with Kafka 5.0, --reset-offsets requires either --dry-run or --execute; "
+                    + "add --dry-run to scripts that rely on this default.")
         }
         guard let scenario = try Self.scenario(options) else {
             throw Failure.usage(

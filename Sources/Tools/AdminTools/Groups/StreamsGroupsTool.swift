@@ -7,47 +7,49 @@ enum StreamsGroupsTool: Tool {
     static let name = "streams-groups"
     static let kafkaNames = ["kafka-streams-groups"]
     static let summary =
-        "List, describe and delete groups of Kafka Streams; reset and delete their offsets."
+        "List, describe and delete streams groups; reset and delete their offsets."
     private static let actions = [
         "--list", "--describe", "--delete", "--reset-offsets", "--delete-offsets",
     ]
     static let options: [OptionSpec] =
         ClientOptions.specs + [
             .flag("--list", help: "List the groups."),
-            .flag("--describe", help: "Show groups: their offsets, members or state."),
-            .flag("--delete", help: "Delete groups that have no members, with their offsets."),
-            .flag("--reset-offsets", help: "Set the offsets of groups that have no members."),
-            .flag("--delete-offsets", help: "Delete offsets of one group."),
+            .flag("--describe", help: "Describe the offsets, members or state of groups."),
+            .flag("--delete", help: "Delete inactive groups and their committed offsets."),
+            .flag("--reset-offsets", help: "Reset the committed offsets of inactive groups."),
+            .flag("--delete-offsets", help: "Delete committed offsets of one group."),
             .value(
-                "--group", label: "group", help: "The group; may be repeated.", isRepeatable: true),
-            .flag("--all-groups", help: "All groups, in the place of --group."),
+                "--group", label: "group", help: "The group ID; may be repeated.",
+                isRepeatable: true),
+            .flag("--all-groups", help: "Select all groups, instead of --group."),
             .value(
                 "--input-topic", label: "topic[:p1,p2]",
-                help: "With --reset-offsets and --delete-offsets: the topic, or some partitions "
-                    + "of it. May be repeated.", isRepeatable: true),
+                help: "With --reset-offsets and --delete-offsets: the topic, optionally with a "
+                    + "list of partitions. May be repeated.", isRepeatable: true),
             .flag(
                 "--all-input-topics",
-                help: "With --reset-offsets and --delete-offsets: all topics that the group reads, "
-                    + "but for its own."),
-            .flag("--members", help: "With --describe: the members and their tasks."),
-            .flag("--offsets", help: "With --describe: offsets and lag (the default)."),
+                help: "With --reset-offsets and --delete-offsets: all source topics of the "
+                    + "group, except its internal topics."),
+            .flag("--members", help: "With --describe: list the members and their tasks."),
+            .flag("--offsets", help: "With --describe: list offsets and lag (the default)."),
             .optionalValue(
                 "--state", label: "state1,state2",
-                help: "With --describe: the state of the group. With --list: the state of each "
-                    + "group, or only groups in these states."),
-            .flag("--verbose", help: "With --describe: more columns."),
+                help: "With --describe: print the state of the group. With --list: print each "
+                    + "group's state, or list only groups in these states."),
+            .flag("--verbose", help: "With --describe: print additional columns."),
             .value(
                 "--delete-internal-topic", label: "topic",
-                help: "With --reset-offsets --execute: delete this topic of the group's own. May "
-                    + "be repeated.", isRepeatable: true),
+                help: "With --reset-offsets --execute: delete this internal topic of the group. "
+                    + "May be repeated.", isRepeatable: true),
             .flag(
                 "--delete-all-internal-topics",
-                help: "With --delete, and --reset-offsets --execute: delete the topics that the "
-                    + "groups have made."),
+                help: "With --delete, or with --reset-offsets --execute: delete all internal "
+                    + "topics of the groups."),
         ] + OffsetReset.options + [
             .value(
                 "--timeout", label: "ms",
-                help: "Time for the operation, coordinators that are still loading included.",
+                help: "The timeout of the operation, including the wait for coordinators that "
+                    + "are still loading.",
                 default: "30000"),
             .json,
         ]
@@ -137,7 +139,7 @@ enum StreamsGroupsTool: Tool {
             .filter { !$0.isEmpty }
         for state in states where GroupState(named: state) == .unknown {
             throw Failure.usage(
-                "Invalid state '\(state)': Kafka Streams' groups have no such state.")
+                "Invalid state '\(state)': it is not a state of streams groups.")
         }
         let groups = try cluster.ask {
             try await $0.listGroups(states: states, types: [GroupType.streams.rawValue])

@@ -6,13 +6,14 @@ import ToolSupport
 enum DeleteRecordsTool: Tool {
     static let name = "delete-records"
     static let kafkaNames = ["kafka-delete-records"]
-    static let summary = "Delete the records of partitions below given offsets."
+    static let summary = "Delete the records of partitions up to the specified offsets."
     static let options: [OptionSpec] =
         ClientOptions.specs + [
             .value(
                 "--offset-json-file", label: "file",
-                help: "What to delete: {\"partitions\": [{\"topic\": \"foo\", \"partition\": 1, "
-                    + "\"offset\": 1}], \"version\": 1}. Offset -1 deletes all.")
+                help: "A JSON file with the offsets below which to delete: {\"partitions\": "
+                    + "[{\"topic\": \"foo\", \"partition\": 1, \"offset\": 1}], \"version\": "
+                    + "1}. Offset -1 deletes all records.")
         ]
 
     static func run(_ invocation: Invocation, _ console: Console) throws -> Int32 {
@@ -51,7 +52,8 @@ enum DeleteRecordsTool: Tool {
                 let offset = entry["offset"]?.int64
             else {
                 throw Failure(
-                    "'\(entry)' is no partition's offset.",
+                    "Invalid entry \(entry) in \"partitions\": expected an object with topic, "
+                        + "partition and offset.",
                     remedy: "Write {\"topic\": \"name\", \"partition\": 0, \"offset\": 1}.")
             }
             let id = TopicPartition(topic: topic, partition: partition)

@@ -11,16 +11,18 @@ enum GetOffsetsTool: Tool {
         ClientOptions.specs + [
             .value(
                 "--topic-partitions", label: "topic1:1,topic2:0-3,topic3",
-                help: "Patterns: a regular expression for the topic, then ':' and a number, "
-                    + "'from-to' (to is left out), 'from-' or '-to'."),
-            .value("--topic", label: "topic", help: "Topics; a regular expression."),
-            .value("--partitions", label: "0,1,2", help: "Partition numbers."),
+                help: "Patterns that select partitions: a regular expression for the topic, "
+                    + "then ':' and a partition number or a range 'from-to' (excluding to), "
+                    + "'from-' or '-to'."),
+            .value(
+                "--topic", label: "topic", help: "A regular expression that selects the topics."),
+            .value("--partitions", label: "0,1,2", help: "The partition numbers."),
             .value(
                 "--time", label: "time",
-                help: "Milliseconds since 1970, or -1 or latest, -2 or earliest, -3 or "
-                    + "max-timestamp, -4 or earliest-local, -5 or latest-tiered, -6 or "
-                    + "earliest-pending-upload.", default: "latest"),
-            .flag("--exclude-internal-topics", help: "Leave Kafka's own topics out."),
+                help: "A timestamp in milliseconds since 1970, or one of latest (-1), earliest "
+                    + "(-2), max-timestamp (-3), earliest-local (-4), latest-tiered (-5) and "
+                    + "earliest-pending-upload (-6).", default: "latest"),
+            .flag("--exclude-internal-topics", help: "Omit internal topics."),
             .json,
         ]
 

@@ -6,21 +6,24 @@ import ToolSupport
 enum LeaderElectionTool: Tool {
     static let name = "leader-election"
     static let kafkaNames = ["kafka-leader-election"]
-    static let summary = "Elect the preferred leader of partitions, or any replica as the last way."
+    static let summary = "Trigger a preferred or unclean leader election."
     private static let scopes = ["--topic", "--all-topic-partitions", "--path-to-json-file"]
     static let options: [OptionSpec] =
         [
             .bootstrapServer,
             .value(
                 "--command-config", "--admin.config", label: "file",
-                help: "Properties file with settings of the client."),
+                help: "Deprecated; use --command-config."),
             .value(
                 "--election-type", label: "type",
-                help: "preferred: the first replica, where another one leads; unclean: a replica "
-                    + "that may lack records, where none leads."),
-            .value("--topic", label: "topic", help: "The topic, with --partition."),
-            .value("--partition", label: "number", help: "The partition."),
-            .flag("--all-topic-partitions", help: "All partitions that need it."),
+                help: "'preferred' moves leadership to the first replica. 'unclean' elects an "
+                    + "out-of-sync replica for a partition without a leader, which can lose "
+                    + "records."),
+            .value("--topic", label: "topic", help: "The topic; requires --partition."),
+            .value("--partition", label: "number", help: "The partition; requires --topic."),
+            .flag(
+                "--all-topic-partitions",
+                help: "Select all partitions that are eligible for the election."),
             .value(
                 "--path-to-json-file", label: "file",
                 help: "Partitions: {\"partitions\": [{\"topic\": \"t\", \"partition\": 1}]}."),
@@ -32,7 +35,7 @@ enum LeaderElectionTool: Tool {
         _ = try options.required("--bootstrap-server")
         let text = try options.required("--election-type")
         guard let kind = ElectionKind.allCases.first(where: { $0.name == text.uppercased() })
-        else { throw Failure.usage("--election-type is preferred or unclean, not '\(text)'.") }
+        else { throw Failure.usage("--election-type must be preferred or unclean, not '\(text)'.") }
         let partitions = try partitions(options)
         if invocation.arguments.contains(where: { $0.hasPrefix("--admin.config") }) {
             console.error(
@@ -49,7 +52,7 @@ enum LeaderElectionTool: Tool {
     private static func partitions(_ options: ParsedOptions) throws -> [TopicPartition]? {
         let scope = try options.exactlyOne(of: scopes, "The command")
         guard options.has("--topic") == options.has("--partition") else {
-            throw Failure.usage("--topic and --partition go together.")
+            throw Failure.usage("--topic and --partition must be specified together.")
         }
         switch scope {
         case "--topic":
@@ -72,7 +75,8 @@ enum LeaderElectionTool: Tool {
                 let number = entry["partition"]?.int64.flatMap(Int32.init(exactly:))
             else {
                 throw Failure(
-                    "'\(entry)' is no partition.",
+                    "Invalid entry \(entry) in \"partitions\": expected an object with topic "
+                        + "and partition.",
                     remedy: "Write {\"topic\": \"name\", \"partition\": 0}.")
             }
             let partition = TopicPartition(topic: topic, partition: number)

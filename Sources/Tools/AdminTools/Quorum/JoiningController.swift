@@ -28,7 +28,7 @@ struct JoiningController {
             throw Failure("node.id not found in configuration file.", remedy: question)
         }
         guard let id = Int32(text.trimmed) else {
-            throw Failure("node.id '\(text)' is no number.", remedy: question)
+            throw Failure("node.id '\(text)' is not a valid integer.", remedy: question)
         }
         guard id >= 0 else {
             throw Failure("node.id was negative in configuration file.", remedy: question)
@@ -59,7 +59,8 @@ struct JoiningController {
         guard let found = try MetaProperties.read(from: path, in: PosixFileSystem()) else {
             throw Failure(
                 "Unable to read meta.properties from \(path)",
-                remedy: "Format it first: martlet storage format --no-initial-controllers.")
+                remedy: "Format the directory first: martlet storage format "
+                    + "--no-initial-controllers.")
         }
         guard let id = found.directoryID else { throw Failure("No directory id found in \(path)") }
         return id
@@ -73,7 +74,8 @@ struct JoiningController {
             for text in list(properties[key]) {
                 guard let endpoint = endpoint(text) else {
                     throw Failure(
-                        "'\(text)' in \(key) is no listener.", remedy: "Write NAME://host:port.")
+                        "Invalid listener '\(text)' in \(key).",
+                        remedy: "Use the format NAME://host:port.")
                 }
                 listeners[endpoint.listener] = endpoint
             }

@@ -5,40 +5,44 @@ import ToolSupport
 enum MetadataQuorumTool: Tool {
     static let name = "metadata-quorum"
     static let kafkaNames = ["kafka-metadata-quorum"]
-    static let summary = "Describe the quorum of controllers; add controllers to it, remove them."
+    static let summary = "Describe the metadata quorum, or add and remove its voters."
     static let options: [OptionSpec] = [
         .bootstrapServer, .bootstrapController,
         .value(
             "--command-config", label: "file",
-            help: "Properties file with settings of the client; for add-controller the "
+            help: "A properties file with client configs. For add-controller, the "
                 + "server.properties of the new controller."),
     ]
     private static let dryRun = OptionSpec.flag(
-        "--dry-run", help: "Say what would be done, and change nothing.")
+        "--dry-run", help: "Print the planned change without applying it.")
     static let verbs = [
         Verb(
             name: "describe", summary: "Print the state of the metadata quorum.",
             options: [
-                .flag("--status", help: "Leader, high watermark, greatest lag, members."),
-                .flag("--replication", help: "How far each member has the metadata log."),
                 .flag(
-                    "--human-readable", help: "Times as milliseconds ago (with --replication)."),
+                    "--status",
+                    help: "Print the leader, high watermark, maximum lag, voters and observers."),
+                .flag("--replication", help: "Print the log end offset and lag of each replica."),
+                .flag(
+                    "--human-readable",
+                    help: "With --replication: print timestamps as milliseconds ago."),
                 .json,
             ]),
         Verb(
             name: "add-controller",
-            summary: "Make the controller of --command-config a voter; run on its machine.",
+            summary: "Add the controller of --command-config as a voter. Run this on that "
+                + "controller's machine.",
             options: [dryRun]),
         Verb(
-            name: "remove-controller", summary: "Take a controller out of the voters.",
+            name: "remove-controller", summary: "Remove a controller from the voters.",
             options: [
-                .value("--controller-id", "-i", label: "id", help: "The controller's node id."),
+                .value("--controller-id", "-i", label: "id", help: "The controller's node ID."),
                 .value(
                     "--controller-directory-id", "-d", label: "id",
-                    help: "The id of its metadata directory."),
+                    help: "The ID of the controller's metadata directory."),
                 .flag(
                     "--unregister",
-                    help: "Forget the controller's registration too, once it is no voter."),
+                    help: "Also unregister the controller after removing it from the voters."),
                 dryRun,
             ]),
     ]
@@ -113,8 +117,8 @@ enum MetadataQuorumTool: Tool {
         let text = try options.required("--controller-directory-id")
         guard let directory = KafkaUUID(text) else {
             throw Failure(
-                "Failed to parse --controller-directory-id: '\(text)' is no id.",
-                remedy: "`describe --status` prints the directory ids of all voters.")
+                "Failed to parse --controller-directory-id: '\(text)' is not a valid directory ID.",
+                remedy: "Run `describe --status` to list the directory IDs of all voters.")
         }
         let isDryRun = options.has("--dry-run")
         let unregisters = options.has("--unregister")

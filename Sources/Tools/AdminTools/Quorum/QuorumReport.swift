@@ -13,8 +13,8 @@ struct QuorumReport {
     private func leader() throws(Failure) -> Replica {
         guard let leader = quorum.voters.first(where: { $0.id == quorum.leader }) else {
             throw Failure(
-                "The leader \(quorum.leader) is not among the voters that it names.",
-                remedy: "It is leaving the quorum: ask again in a moment.")
+                "The quorum leader \(quorum.leader) is not in the voter set that it reported.",
+                remedy: "It is being removed from the quorum; retry after the next election.")
         }
         return leader
     }

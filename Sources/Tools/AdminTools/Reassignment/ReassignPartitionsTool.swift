@@ -10,40 +10,56 @@ enum ReassignPartitionsTool: Tool {
     private static let actions = ["--generate", "--execute", "--verify", "--cancel", "--list"]
     static let options: [OptionSpec] =
         ClientOptions.specs + [
-            .flag("--generate", help: "Propose where the partitions of topics could go."),
+            .flag(
+                "--generate",
+                help: "Generate a reassignment plan for the topics in "
+                    + "--topics-to-move-json-file."),
             .flag("--execute", help: "Start the reassignment in --reassignment-json-file."),
             .flag(
-                "--verify", help: "Show how far it is; remove its throttles once it is done."),
-            .flag("--cancel", help: "Cancel what of it is under way."),
-            .flag("--list", help: "Show all reassignments that are under way."),
+                "--verify",
+                help: "Print the status of the reassignment, and remove its throttles if it is "
+                    + "complete."),
+            .flag(
+                "--cancel",
+                help: "Cancel the moves in --reassignment-json-file that are in progress."),
+            .flag("--list", help: "List all reassignments that are in progress."),
             .value(
                 "--reassignment-json-file", label: "file",
-                help: "{\"version\": 1, \"partitions\": [{\"topic\": \"t\", \"partition\": 0, "
-                    + "\"replicas\": [1, 2], \"log_dirs\": [\"any\", \"/dir\"]}]}; log_dirs may be "
-                    + "left out."),
+                help: "The plan: {\"version\": 1, \"partitions\": [{\"topic\": \"t\", "
+                    + "\"partition\": 0, \"replicas\": [1, 2], \"log_dirs\": [\"any\", "
+                    + "\"/dir\"]}]}; log_dirs is optional."),
             .value(
                 "--topics-to-move-json-file", label: "file",
-                help: "With --generate: {\"version\": 1, \"topics\": [{\"topic\": \"t\"}]}."),
-            .value("--broker-list", label: "0,1,2", help: "With --generate: where to."),
-            .flag("--disable-rack-aware", help: "With --generate: do not look at racks."),
+                help: "With --generate: the topics to move, as {\"version\": 1, \"topics\": "
+                    + "[{\"topic\": \"t\"}]}."),
+            .value(
+                "--broker-list", label: "0,1,2",
+                help: "With --generate: the brokers to place the replicas on."),
+            .flag("--disable-rack-aware", help: "With --generate: ignore the brokers' racks."),
             .value(
                 "--throttle", label: "bytes/s",
-                help: "With --execute: a limit on what is copied between brokers.", default: "-1"),
+                help: "With --execute: the replication throttle for moves between brokers.",
+                default: "-1"),
             .value(
                 "--replica-alter-log-dirs-throttle", label: "bytes/s",
-                help: "With --execute: a limit on what is copied between directories.",
+                help: "With --execute: the throttle for moves between the log directories of a "
+                    + "broker.",
                 default: "-1"),
             .value(
                 "--timeout", label: "ms",
-                help: "Time for brokers to get replicas whose directory is named.",
+                help: "How long to wait for brokers to create replicas that have a target log "
+                    + "directory.",
                 default: "10000"),
             .flag(
                 "--additional",
-                help: "With --execute: although others are under way, or to change the throttle."),
-            .flag("--preserve-throttles", help: "With --verify and --cancel: keep throttles."),
+                help: "With --execute: proceed although other reassignments are in progress, or "
+                    + "change the throttle."),
+            .flag(
+                "--preserve-throttles",
+                help: "With --verify and --cancel: do not remove the throttles."),
             .flag(
                 "--disallow-replication-factor-change",
-                help: "With --execute: refuse partitions that would have more or fewer replicas."),
+                help: "With --execute: reject changes of a partition's replication factor."),
             .bootstrapController,
         ]
     private static let required = [
@@ -159,7 +175,7 @@ enum ReassignPartitionsTool: Tool {
         else {
             throw Failure(
                 "Not all brokers have rack information.",
-                remedy: "Add --disable-rack-aware to place replicas without it.")
+                remedy: "Add --disable-rack-aware to ignore racks.")
         }
         let proposed = try place(current, brokers)
         console.print(
@@ -173,7 +189,7 @@ enum ReassignPartitionsTool: Tool {
         var brokers: Set<Int32> = []
         for text in try options.required("--broker-list").split(separator: ",") {
             guard let id = Int32(String(text).trimmed) else {
-                throw Failure("'\(text)' in --broker-list is no broker id.")
+                throw Failure("'\(text)' in --broker-list is not a valid broker ID.")
             }
             guard brokers.insert(id).inserted else {
                 throw Failure("Broker list contains duplicate entries: \(id)")

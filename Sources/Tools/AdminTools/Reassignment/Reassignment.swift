@@ -38,8 +38,8 @@ struct Reassignment {
         guard settings.isAdditional || ongoing.isEmpty else {
             throw Failure(
                 "Cannot execute because there is an existing partition assignment.",
-                remedy: "Use --additional to start this one in addition to it, or to change the "
-                    + "throttle by submitting it again.")
+                remedy: "Use --additional to start this reassignment as well, or to resubmit it "
+                    + "with another throttle.")
         }
         let known = Set(try queries.brokers().map(\.id))
         if let broker = plan.targets.flatMap(\.replicas).sorted().first(where: {
@@ -184,8 +184,8 @@ struct Reassignment {
     func cancel(preservesThrottles: Bool, moveMilliseconds: Int) throws {
         guard !queries.asksControllers || plan.directories.isEmpty else {
             throw Failure(
-                "Controllers know nothing of directories.",
-                remedy: "Use --bootstrap-server for a plan that names some.")
+                "Moves between log directories cannot be cancelled through --bootstrap-controller.",
+                remedy: "Use --bootstrap-server for a plan with log_dirs.")
         }
         let ongoing = try queries.ongoing()
         let active = plan.partitions.filter { partition in

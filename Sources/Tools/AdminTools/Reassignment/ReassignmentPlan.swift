@@ -48,7 +48,8 @@ struct ReassignmentPlan: Equatable {
                 let replicas = Self.brokers(entry["replicas"])
             else {
                 throw Failure(
-                    "'\(entry)' is no partition's assignment.",
+                    "Invalid entry \(entry) in \"partitions\": expected an object with topic, "
+                        + "partition and replicas.",
                     remedy: "Write {\"topic\": \"name\", \"partition\": 0, \"replicas\": [1, 2]}.")
             }
             let partition = TopicPartition(topic: topic, partition: number)
@@ -94,7 +95,8 @@ struct ReassignmentPlan: Equatable {
         for entry in document["topics"]?.array ?? [] {
             guard let topic = entry["topic"]?.string else {
                 throw Failure(
-                    "'\(entry)' names no topic.", remedy: "Write {\"topic\": \"name\"}.")
+                    "Invalid entry \(entry) in \"topics\": expected an object with a topic name.",
+                    remedy: "Write {\"topic\": \"name\"}.")
             }
             guard !topics.contains(topic) else {
                 throw Failure("List of topics to reassign contains duplicate entries: \(topic)")

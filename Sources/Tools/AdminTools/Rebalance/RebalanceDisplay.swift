@@ -48,12 +48,13 @@ struct RebalanceDisplay {
             if progress.done.contains(partition) { copied += all }
         }
         var line =
-            "\(progress.done.count) of \(RebalanceReport.count(plan.targets.count, "partition")) "
-            + "done, \(progress.underWay.count) under way"
+            "\(progress.done.count) of "
+            + "\(RebalanceReport.count(plan.targets.count, "partition")) done, "
+            + "\(progress.underWay.count) in progress"
         if whole > 0 {
             line +=
                 ", \(RebalanceReport.bytes(min(copied, whole))) of "
-                + "\(RebalanceReport.bytes(whole)) that were started"
+                + "\(RebalanceReport.bytes(whole)) copied in the moves started so far"
         }
         write(line)
     }

@@ -79,9 +79,11 @@ struct RebalanceExecution {
         let progress = Progress(plan, current, ongoing)
         guard progress.diverted.isEmpty else {
             throw Failure(
-                "\(progress.diverted.map(\.description).joined(separator: ", ")) are being "
-                    + "reassigned to other brokers than the plan's.",
-                remedy: "Wait for that to end, or cancel it: martlet reassign-partitions --list.")
+                "Another reassignment is moving "
+                    + "\(progress.diverted.map(\.description).joined(separator: ", ")) to "
+                    + "brokers that differ from the plan.",
+                remedy: "Wait for it to complete, or cancel it; martlet reassign-partitions "
+                    + "--list shows it.")
         }
         return progress
     }
@@ -93,7 +95,7 @@ struct RebalanceExecution {
         try plan.checkForExecution()
         var progress = try progress()
         for partition in progress.gone {
-            console.print("\(partition) does not exist any more and is left out.")
+            console.print("Partition \(partition) no longer exists; skipping it.")
         }
         try limit(progress, settings)
         var display = RebalanceDisplay(plan, console)
@@ -142,7 +144,7 @@ struct RebalanceExecution {
             throw Failure(
                 "Some partitions cannot be moved:\n"
                     + failures.map { "\($0.partition): \($0.error.cause)" }.joined(separator: "\n"),
-                remedy: "Make a new plan.")
+                remedy: "Create a new plan.")
         }
     }
 
@@ -178,20 +180,21 @@ struct RebalanceExecution {
             let names = target.map(String.init).joined(separator: ",")
             let state =
                 if progress.gone.contains(partition) {
-                    "does not exist any more"
+                    "no longer exists"
                 } else if progress.done.contains(partition) {
                     "is on \(names)"
                 } else if let one = progress.underWay[partition] {
                     "is being copied to \(one.adding.map(String.init).joined(separator: ","))"
                 } else {
-                    "waits to be moved to \(names)"
+                    "is waiting to be moved to \(names)"
                 }
             console.print("\(partition) \(state).")
         }
         let isDone = progress.done.count == plan.targets.count
         console.print(
-            "\(progress.done.count) of \(RebalanceReport.count(plan.targets.count, "partition")) "
-                + "done, \(progress.underWay.count) under way.")
+            "\(progress.done.count) of "
+                + "\(RebalanceReport.count(plan.targets.count, "partition")) done, "
+                + "\(progress.underWay.count) in progress.")
         if isDone { try throttles.clear(plan, brokers: try queries.brokers().map(\.id)) }
         return isDone
     }
@@ -206,10 +209,11 @@ struct RebalanceExecution {
         }
         guard failures.isEmpty else {
             throw Failure(
-                "Some partitions cannot be stopped:\n"
+                "Cannot cancel the reassignment of these partitions:\n"
                     + failures.map { "\($0.partition): \($0.error.cause)" }.joined(separator: "\n"))
         }
-        console.print("Stopped \(RebalanceReport.count(active.count, "partition")).")
+        console.print(
+            "Cancelled the reassignment of \(RebalanceReport.count(active.count, "partition")).")
         try throttles.clear(plan, brokers: try queries.brokers().map(\.id))
     }
 }

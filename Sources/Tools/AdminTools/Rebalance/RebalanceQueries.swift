@@ -31,7 +31,7 @@ struct RebalanceQueries {
             guard case .failure(let error) = result, error.kafkaError != .electionNotNeeded else {
                 return nil
             }
-            return "Leader of \(partition): \(error.cause)"
+            return "Preferred leader election failed for \(partition): \(error.cause)"
         }
     }
 }

@@ -31,7 +31,9 @@ struct RebalanceReport {
 
     /// A one-line summary of the changes and the data to copy.
     var summary: String {
-        guard !plan.changes.isEmpty else { return "Nothing to do: all is where it should be." }
+        guard !plan.changes.isEmpty else {
+            return "Nothing to do: the cluster already meets the goals."
+        }
         let replicas = plan.changes.reduce(0) { $0 + $1.added.count }
         let bytes = plan.changes.reduce(Int64(0)) { $0 + $1.movedBytes }
         let leaders = plan.changes.count { $0.from.first != $0.to.first }

@@ -6,51 +6,59 @@ import ToolSupport
 enum RebalanceTool: Tool {
     static let name = "rebalance"
     static let summary =
-        "Even the brokers of a cluster, fill a new one, drain one that leaves (Martlet only)."
+        "Balance replicas and leaders, fill a new broker or drain an old one (Martlet only)."
     static let options: [OptionSpec] =
         ClientOptions.specs + [
             .value(
                 "--plan-file", label: "file",
-                help: "The plan, in the JSON of reassign-partitions: written by plan, read by the "
-                    + "others.")
+                help: "The plan, in the JSON format of reassign-partitions. The plan command "
+                    + "writes it, and the other commands read it.")
         ]
     private static let goals: [OptionSpec] = [
         .value(
             "--drain", label: "id[,id]",
-            help: "Brokers that shall hold nothing. Nothing else moves, unless --fill is given."),
+            help: "The brokers to move all replicas off. No other replicas move unless --fill "
+                + "is given."),
         .value(
-            "--fill", label: "id[,id]", help: "Brokers that get their share; no others get any."),
+            "--fill", label: "id[,id]",
+            help: "The brokers to move replicas to, until they hold their share. No other "
+                + "broker receives replicas."),
         .value(
             "--exclude-brokers", label: "id[,id]",
-            help: "Brokers that keep what they have and get nothing."),
+            help: "Brokers that neither lose nor receive replicas."),
         .value(
-            "--topics-include", label: "regex", help: "Topics that may move.", default: ".*"),
-        .value("--topics-exclude", label: "regex", help: "Topics that stay where they are."),
+            "--topics-include", label: "regex", help: "Move only replicas of these topics.",
+            default: ".*"),
+        .value("--topics-exclude", label: "regex", help: "Do not move replicas of these topics."),
         .value(
-            "--tolerance", label: "percent", help: "How far from the mean is even enough.",
+            "--tolerance", label: "percent",
+            help: "The deviation from the mean load that counts as balanced.",
             default: "10"),
     ]
     static let verbs = [
         Verb(
-            name: "plan", summary: "Say what should move, and change nothing.",
+            name: "plan", summary: "Print the proposed moves without applying them.",
             options: goals + [.json]),
         Verb(
             name: "execute",
-            summary: "Carry out the plan of --plan-file, or one made now, to its end; once more "
-                + "after it was stopped, it goes on.",
+            summary: "Execute the plan in --plan-file, or a new plan, and wait until it "
+                + "completes. Run it again to resume after an interruption.",
             options: goals + [
-                .flag("--dry-run", help: "The same as plan."), .json,
+                .flag("--dry-run", help: "Print the plan without executing it."), .json,
                 .value(
                     "--throttle", label: "bytes/s",
-                    help: "What each broker may copy a second; removed in the end."),
+                    help: "The replication throttle of each broker, which is removed on "
+                        + "completion."),
                 .value(
                     "--concurrency", label: "number",
-                    help: "Partitions that change at the same time.", default: "50"),
+                    help: "The maximum number of partitions to move at the same time.",
+                    default: "50"),
             ]),
         Verb(
             name: "verify",
-            summary: "Say how far the plan of --plan-file is; the exit code is 0 when it is done."),
-        Verb(name: "cancel", summary: "Stop what is under way of the plan of --plan-file."),
+            summary: "Print the progress of the plan in --plan-file. Exits with 0 if it is "
+                + "complete."),
+        Verb(name: "cancel", summary: "Cancel the moves in --plan-file that are in progress."),
     ]
 
     static func run(_ invocation: Invocation, _ console: Console) throws -> Int32 {
@@ -86,8 +94,9 @@ enum RebalanceTool: Tool {
         }
         guard try ReassignmentQueries(cluster).ongoing().isEmpty else {
             throw Failure(
-                "Partitions are being reassigned.",
-                remedy: "Wait for that to end, or cancel it: martlet reassign-partitions --list.")
+                "Cannot plan a rebalance while a partition reassignment is in progress.",
+                remedy: "Wait for it to complete, or cancel it; martlet reassign-partitions "
+                    + "--list shows it.")
         }
         let layout = try RebalanceQueries(cluster).layout {
             included.matches($0) && excluded?.matches($0) != true
@@ -101,7 +110,7 @@ enum RebalanceTool: Tool {
             var ids: Set<Int32> = []
             for text in (options.value(option) ?? "").split(separator: ",") {
                 guard let id = Int32(String(text).trimmed), id >= 0 else {
-                    throw .usage("'\(text)' in \(option) is no broker id.")
+                    throw .usage("'\(text)' in \(option) is not a valid broker ID.")
                 }
                 ids.insert(id)
             }
@@ -112,7 +121,8 @@ enum RebalanceTool: Tool {
         goals.filled = try brokers("--fill")
         goals.excluded = try brokers("--exclude-brokers")
         if let broker = goals.filled.intersection(goals.drained.union(goals.excluded)).min() {
-            throw .usage("Broker \(broker) cannot be filled and drained or excluded.")
+            throw .usage(
+                "Broker \(broker) cannot be in --fill and also in --drain or --exclude-brokers.")
         }
         let percent: Int = try options.integer("--tolerance", 0...100) ?? 10
         goals.tolerance = Double(percent) / 100
@@ -130,7 +140,7 @@ enum RebalanceTool: Tool {
         for problem in report.plan.problems { console.error(problem) }
         if let path = options.value("--plan-file") {
             try TextFile.write(path, reassignment(report.plan).json + "\n")
-            if !options.has("--json") { console.print("The plan is in \(path).") }
+            if !options.has("--json") { console.print("Saved the plan to \(path).") }
         }
         return report.plan.problems.isEmpty ? 0 : 1
     }
@@ -163,10 +173,10 @@ enum RebalanceTool: Tool {
             plan = reassignment(report.plan)
         }
         guard try RebalanceExecution(plan, cluster, console).run(settings) else {
-            let again = file.map { "the same with --plan-file \($0)" } ?? "execute once more"
+            let again = file.map { "the same command with --plan-file \($0)" } ?? "execute again"
             throw Failure(
-                "Stopped before the end; what is under way goes on.",
-                remedy: "To go on, run \(again).")
+                "The rebalance was interrupted. Moves that have already started will continue.",
+                remedy: "To resume, run \(again).")
         }
         return problems.isEmpty ? 0 : 1
     }
@@ -178,8 +188,8 @@ enum RebalanceTool: Tool {
             goals.contains { $0.name == one.name }
         }) {
             throw .usage(
-                "\(option.name) is for a new plan, and the file of --plan-file is there already: "
-                    + "leave one of them out.")
+                "\(option.name) applies only to a new plan, but the file of --plan-file already "
+                    + "exists. Remove the option, or use another file.")
         }
     }
 }

@@ -61,9 +61,10 @@ enum TopicCreation {
             for broker in part.listParts(separator: ":") {
                 guard let number = Int32(String(broker).trimmed), number >= 0 else {
                     throw Failure(
-                        "'\(broker)' in --replica-assignment is no broker id.",
+                        "'\(broker)' in --replica-assignment is not a valid broker ID.",
                         remedy:
-                            "Write broker ids with ':' between replicas, ',' between partitions.")
+                            "Separate the broker IDs of a partition with ':', and partitions "
+                            + "with ','.")
                 }
                 let id = BrokerID(number)
                 guard !brokers.contains(id) else {

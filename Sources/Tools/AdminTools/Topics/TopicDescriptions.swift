@@ -62,7 +62,9 @@ enum TopicDescriptions {
         let mustExist = !options.has("--if-exists")
         if let text = options.value("--topic-id") {
             guard let id = KafkaUUID(text) else {
-                throw Failure("'\(text)' is no topic id.", remedy: "An id has 22 characters.")
+                throw Failure(
+                    "'\(text)' is not a valid topic ID.",
+                    remedy: "A topic ID has 22 characters of URL-safe Base64.")
             }
             if id != .zero { return try fetch(id, cluster, mustExist: mustExist) }
         }

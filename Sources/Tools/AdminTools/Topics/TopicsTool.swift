@@ -16,13 +16,17 @@ enum TopicsTool: Tool {
         ClientOptions.specs + [
             .flag("--create", help: "Create a topic."),
             .flag("--list", help: "List the topics."),
-            .flag("--describe", help: "Show the topics and their partitions."),
-            .flag("--alter", help: "Change the number of partitions. (For configs: configs.)"),
+            .flag("--describe", help: "Describe the topics and their partitions."),
+            .flag(
+                "--alter",
+                help: "Increase the number of partitions. To change configs, use 'martlet "
+                    + "configs'."),
             .flag("--delete", help: "Delete topics."),
             .value(
                 "--topic", label: "topic",
-                help: "The topic; a regular expression, except with --create."),
-            .value("--topic-id", label: "id", help: "The id of the topic to describe."),
+                help: "The topic name with --create; otherwise a regular expression that "
+                    + "selects topics."),
+            .value("--topic-id", label: "id", help: "The ID of the topic to describe."),
             .value(
                 "--config", label: "name=value",
                 help: "A config of the topic being created; may be repeated.", isRepeatable: true),
@@ -31,30 +35,41 @@ enum TopicsTool: Tool {
                 isRepeatable: true, isHidden: true),
             .value(
                 "--partitions", label: "count",
-                help: "Partitions of the topic (default with --create: the cluster's). "
-                    + "A higher number changes which partition a key goes to."),
+                help: "The number of partitions (default with --create: the brokers' "
+                    + "num.partitions). Adding partitions changes which partition a key maps to."),
             .value(
                 "--replication-factor", label: "count",
-                help: "Replicas of each partition (default: the cluster's)."),
+                help: "The number of replicas of each partition (default: the brokers' "
+                    + "default.replication.factor)."),
             .value(
                 "--replica-assignment", label: "b1:b2,b3:b4",
-                help: "Brokers of each partition, the preferred leader first; partitions are "
-                    + "separated by commas, brokers by colons."),
-            .flag("--under-replicated-partitions", help: "Describe only those lacking replicas."),
-            .flag("--unavailable-partitions", help: "Describe only those without a leader."),
+                help: "The brokers of each partition, with the preferred leader first. Separate "
+                    + "partitions with commas and brokers with colons."),
+            .flag(
+                "--under-replicated-partitions",
+                help: "With --describe: only partitions with out-of-sync replicas."),
+            .flag(
+                "--unavailable-partitions",
+                help: "With --describe: only partitions without a leader."),
             .flag(
                 "--under-min-isr-partitions",
-                help: "Describe only those with fewer in-sync replicas than configured."),
+                help: "With --describe: only partitions with fewer in-sync replicas than "
+                    + "min.insync.replicas."),
             .flag(
                 "--at-min-isr-partitions",
-                help: "Describe only those with just the configured minimum in sync."),
-            .flag("--topics-with-overrides", help: "Describe only topics with configs."),
-            .flag("--if-exists", help: "No error when there is no such topic."),
-            .flag("--if-not-exists", help: "No error when the topic to create exists."),
-            .flag("--exclude-internal", help: "Leave Kafka's own topics out."),
+                help: "With --describe: only partitions with exactly min.insync.replicas "
+                    + "in-sync replicas."),
+            .flag(
+                "--topics-with-overrides",
+                help: "With --describe: only topics with config overrides."),
+            .flag("--if-exists", help: "Do not fail if the topic does not exist."),
+            .flag(
+                "--if-not-exists", help: "With --create: do not fail if the topic already exists."),
+            .flag("--exclude-internal", help: "Omit internal topics."),
             .value(
                 "--partition-size-limit-per-response", label: "count",
-                help: "Most partitions in one DescribeTopicPartitions answer.", default: "2000"),
+                help: "The maximum number of partitions in one DescribeTopicPartitions response.",
+                default: "2000"),
             .json,
         ]
 
@@ -92,7 +107,8 @@ enum TopicsTool: Tool {
         if action == "--alter" {
             guard !options.has("--config") else {
                 throw Failure(
-                    "--alter does not change configs.", remedy: "Use the configs tool for that.")
+                    "--alter does not change configs.",
+                    remedy: "Use 'martlet configs --alter' instead.")
             }
             _ = try options.required("--partitions")
         }

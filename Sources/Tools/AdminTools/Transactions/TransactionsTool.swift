@@ -5,7 +5,7 @@ import ToolSupport
 enum TransactionsTool: Tool {
     static let name = "transactions"
     static let kafkaNames = ["kafka-transactions"]
-    static let summary = "Show the transactions of producers; find and end those that hang."
+    static let summary = "List and describe transactions; find and abort hanging ones."
     static let options: [OptionSpec] = ClientOptions.specs + [.json]
     private static let partition: [OptionSpec] = [
         .value("--topic", label: "topic", help: "The topic."),
@@ -13,50 +13,55 @@ enum TransactionsTool: Tool {
     ]
     static let verbs = [
         Verb(
-            name: "list", summary: "List transactional ids.",
+            name: "list", summary: "List transactional IDs.",
             options: [
                 .value(
                     "--duration-filter", label: "ms",
-                    help: "Only transactions open for longer; all when negative."),
+                    help: "List only transactions that have been open for longer than this; a "
+                        + "negative value lists all."),
                 .value(
                     "--transactional-id-pattern", label: "regex",
-                    help: "Only ids that this regular expression matches."),
+                    help: "List only transactional IDs that match this regular expression."),
             ]),
         Verb(
-            name: "describe", summary: "Show the transaction of a transactional id.",
+            name: "describe", summary: "Describe the transaction state of a transactional ID.",
             options: [
-                .value("--transactional-id", label: "id", help: "The transactional id.")
+                .value("--transactional-id", label: "id", help: "The transactional ID.")
             ]),
         Verb(
-            name: "describe-producers", summary: "Show the producers that write to a partition.",
+            name: "describe-producers", summary: "Describe the active producers of a partition.",
             options: partition + [
                 .value(
-                    "--broker-id", label: "id", help: "The replica to ask (default: the leader).")
+                    "--broker-id", label: "id",
+                    help: "The broker whose replica to query (default: the leader).")
             ]),
         Verb(
             name: "abort", summary: "Abort a hanging transaction in one partition.",
             options: partition + [
                 .value(
-                    "--start-offset", label: "offset", help: "Where the transaction begins."),
+                    "--start-offset", label: "offset", help: "The transaction's first offset."),
                 .value(
                     "--producer-id", label: "id",
-                    help: "In the place of --start-offset, together with the two below."),
+                    help: "The producer ID. With --producer-epoch and --coordinator-epoch, it "
+                        + "replaces --start-offset."),
                 .value("--producer-epoch", label: "epoch", help: "The producer's epoch."),
                 .value(
                     "--coordinator-epoch", label: "epoch", help: "The coordinator's epoch."),
             ]),
         Verb(
-            name: "find-hanging", summary: "Find transactions that no coordinator will end.",
+            name: "find-hanging",
+            summary: "Find open transactions that no coordinator will complete.",
             options: partition + [
-                .value("--broker-id", label: "id", help: "Only partitions of this broker."),
+                .value(
+                    "--broker-id", label: "id", help: "Search only the partitions of this broker."),
                 .value(
                     "--max-transaction-timeout", label: "minutes",
-                    help: "Only transactions older than this.", default: "15"),
+                    help: "Report only transactions that are older than this.", default: "15"),
             ]),
         Verb(
             name: "forceTerminateTransaction",
-            summary: "Abort the open transaction of a transactional id and fence its producer.",
-            options: [.value("--transactionalId", label: "id", help: "The transactional id.")]),
+            summary: "Abort the open transaction of a transactional ID, and fence its producer.",
+            options: [.value("--transactionalId", label: "id", help: "The transactional ID.")]),
     ]
 
     static func run(_ invocation: Invocation, _ console: Console) throws -> Int32 {

@@ -7,11 +7,11 @@ extension ClusterPicture {
     func absentBrokers() -> [Finding] {
         brokers.filter { $0.reach == .isAway }.map { broker in
             Finding(
-                subject: "broker \(broker.id)", cause: "it is registered, and not in service",
-                effect: "its partitions have other leaders and one replica less",
-                remedy: "start it again, on its machine; if it is gone for good, take its replicas "
-                    + "elsewhere (martlet rebalance execute --drain \(broker.id)) and unregister "
-                    + "it (martlet cluster unregister --id \(broker.id))",
+                subject: "broker \(broker.id)", cause: "the broker is registered, but fenced",
+                effect: "its partitions have moved to other leaders and have one replica fewer",
+                remedy: "restart the broker; if it is permanently lost, move its replicas "
+                    + "(martlet rebalance execute --drain \(broker.id)) and unregister it "
+                    + "(martlet cluster unregister --id \(broker.id))",
                 command: "martlet server --config server.properties")
         }
     }
@@ -21,16 +21,17 @@ extension ClusterPicture {
             let cause: String
             switch broker.reach {
             case .answers, .isAway: return nil
-            case .unknownHost: cause = "this machine cannot resolve it"
-            case .refuses(let reason): cause = "it cannot be connected to from here (\(reason))"
-            case .leadsElsewhere(let who): cause = "it leads to \(who)"
+            case .unknownHost: cause = "this machine cannot resolve that host name"
+            case .refuses(let reason):
+                cause = "this machine cannot connect to that address (\(reason))"
+            case .leadsElsewhere(let who): cause = "that address belongs to \(who)"
             }
             return Finding(
                 subject: "broker \(broker.id)",
-                cause: "it advertises \(broker.address), and \(cause)",
-                effect: "clients find no leader of the partitions that it leads",
-                remedy: "set advertised.listeners in the server.properties of broker \(broker.id) "
-                    + "to an address that leads there from where clients are, and restart it",
+                cause: "the broker advertises \(broker.address), but \(cause)",
+                effect: "clients cannot reach the partitions that it leads",
+                remedy: "set advertised.listeners in the server.properties of broker "
+                    + "\(broker.id) to an address at which clients can reach it, and restart it",
                 command: nil)
         }
     }
@@ -41,15 +42,15 @@ extension ClusterPicture {
             let idle = broker.idleSettings.sorted()
             guard !unknown.isEmpty || !idle.isEmpty else { return nil }
             let causes = [
-                unknown.isEmpty ? nil : "it does not know \(Words.list(unknown))",
-                idle.isEmpty ? nil : "it does not act on \(Words.list(idle))",
+                unknown.isEmpty ? nil : "unknown config keys: \(Words.list(unknown))",
+                idle.isEmpty ? nil : "config keys without effect in Martlet: \(Words.list(idle))",
             ]
             return Finding(
                 subject: "broker \(broker.id)",
                 cause: causes.compactMap(\.self).joined(separator: "; "),
-                effect: "the node runs as if they were not set",
-                remedy: "correct the names, or take the keys out of its server.properties "
-                    + "(docs/reference/configuration.md has those that are served)",
+                effect: "the node ignores these keys",
+                remedy: "correct the names, or remove the keys from its server.properties "
+                    + "(docs/reference/configuration.md lists the supported keys)",
                 command: nil)
         }
     }
@@ -63,9 +64,9 @@ extension ClusterPicture {
             return Finding(
                 subject: "broker \(broker.id)",
                 cause: "\(Words.list(open.map(\.text))) without TLS or SASL",
-                effect: "whoever reaches the port reads, writes and deletes everything",
-                remedy: "listen on an address that only trusted machines reach (listeners), or let "
-                    + "a firewall see to that",
+                effect: "anyone who can reach the port can read, write and delete all data",
+                remedy: "bind the listener to an address that only trusted machines can reach "
+                    + "(listeners), or restrict access with a firewall",
                 command: nil)
         }
     }
@@ -78,9 +79,10 @@ extension ClusterPicture {
             return Finding(
                 subject: certificate.address,
                 cause: left > 0
-                    ? "its certificate ends in \(Words.duration(left)), at \(end)"
-                    : "its certificate has ended at \(end)",
-                effect: "clients refuse to connect from then on", remedy: "renew the certificate",
+                    ? "the TLS certificate expires in \(Words.duration(left)), at \(end)"
+                    : "the TLS certificate expired at \(end)",
+                effect: "clients reject connections once it has expired",
+                remedy: "renew the certificate",
                 command: nil)
         }
     }

@@ -2,83 +2,94 @@ extension Check {
     /// All checks, in the order of the output.
     static let all: [Check] = [
         Check(
-            "broker-away", "a broker that is registered and not in service"
+            "broker-away", "a broker that is registered but fenced"
         ) { $0.absentBrokers() },
         Check(
             "advertised-address",
-            "an advertised address that does not resolve, refuses connections or leads elsewhere"
+            "an advertised address that does not resolve, refuses connections or belongs to "
+                + "another node"
         ) { $0.wrongAddresses() },
         Check("no-leader", "a partition without a leader") { $0.leaderlessPartitions() },
         Check(
-            "out-of-sync", "a replica that is long out of sync and does not catch up"
+            "out-of-sync", "a replica that stays out of sync and does not catch up"
         ) { $0.laggingReplicas() },
         Check(
-            "min-insync-replicas", "a topic whose `min.insync.replicas` exceeds its replicas"
+            "min-insync-replicas",
+            "a topic whose `min.insync.replicas` exceeds its replication factor"
         ) { $0.minimumsOutOfReach() },
         Check(
             "one-replica",
-            "a topic with one replica in a cluster, `__consumer_offsets` and "
-                + "`__transaction_state` among them"
+            "a topic with a single replica in a multi-broker cluster, including "
+                + "`__consumer_offsets` and `__transaction_state`"
         ) { $0.singleReplicas() },
         Check(
-            "unclean-elections", "leaders may be elected that lack acknowledged records",
+            "unclean-elections",
+            "unclean leader election is enabled, so acknowledged records can be lost",
             needs: .settings
         ) { $0.uncleanElections() },
-        Check("even-voters", "an even number of voters", needs: .quorum) { $0.evenVoters() },
-        Check("voter-away", "a voter that is away", needs: .quorum) { $0.absentVoters() },
+        Check("even-voters", "an even number of voters in the metadata quorum", needs: .quorum) {
+            $0.evenVoters()
+        },
+        Check("voter-away", "a voter of the metadata quorum that is unreachable", needs: .quorum) {
+            $0.absentVoters()
+        },
         Check(
             "directory-failed", "a log directory that has failed", needs: .directories
         ) { $0.failedDirectories() },
         Check(
-            "disk-nearly-full", "a log directory with less than a tenth of its disk free",
+            "disk-nearly-full", "a log directory whose disk has less than 10% free space",
             needs: .directories
         ) { $0.fullDisks() },
         Check(
             "shared-disk", "two log directories on one disk", needs: .metrics
         ) { $0.sharedDisks() },
         Check(
-            "file-descriptors", "a node with most of its file descriptors in use", needs: .metrics
+            "file-descriptors", "a node that is close to its file descriptor limit", needs: .metrics
         ) { $0.scarceDescriptors() },
         Check(
             "clocks-apart", "nodes whose clocks differ by more than a second", needs: .metrics
         ) { $0.differentClocks() },
         Check(
-            "cleaner", "compaction that is off, stands, falls behind or has given up a log",
+            "cleaner",
+            "compaction that is disabled, stalled or behind, or has marked a log uncleanable",
             needs: .metrics
         ) { $0.idleCleaners() },
         Check(
-            "ignored-setting", "a key of `server.properties` that is not served", needs: .settings
+            "ignored-setting", "a key in `server.properties` that is unknown or has no effect",
+            needs: .settings
         ) { $0.ignoredSettings() },
         Check(
-            "open-listener", "a listener open to a network with neither TLS nor SASL",
+            "open-listener", "a listener that is exposed to the network without TLS or SASL",
             needs: .settings
         ) { $0.openListeners() },
         Check(
-            "certificate", "a certificate that ends within 30 days", needs: .certificates
+            "certificate", "a certificate that expires within 30 days", needs: .certificates
         ) { $0.endingCertificates() },
-        Check("leader-skew", "a broker that leads far more than its share") { $0.leaderSkew() },
+        Check("leader-skew", "a broker that leads far more partitions than the average") {
+            $0.leaderSkew()
+        },
         Check(
-            "byte-skew", "a broker that holds far more bytes than its share", needs: .directories
+            "byte-skew", "a broker that stores far more data than the average", needs: .directories
         ) { $0.byteSkew() },
         Check(
-            "hot-partition", "a partition with most of its topic's records", needs: .offsets
+            "hot-partition", "a partition that holds most of its topic's records", needs: .offsets
         ) { $0.hotPartitions() },
         Check(
-            "never-commits", "a group that reads and never commits", needs: .groups
+            "never-commits", "a group that consumes but never commits offsets", needs: .groups
         ) { $0.groupsWithoutCommits() },
         Check(
-            "lag-grows", "a group that is over a minute behind and falls further", needs: .groups
+            "lag-grows", "a group whose lag exceeds a minute and is growing", needs: .groups
         ) { $0.growingLags() },
         Check(
-            "losing-records", "a group that will lose records to retention before it reads them",
+            "losing-records", "a group whose unread records will soon be deleted by retention",
             needs: .groups
         ) { $0.endangeredReaders() },
         Check(
-            "offset-out-of-range", "a committed offset that the log does not have",
+            "offset-out-of-range", "a committed offset outside the log's range",
             needs: .groups
         ) { $0.offsetsOutOfRange() },
         Check(
-            "hanging-transaction", "a transaction that no coordinator will end",
+            "hanging-transaction", "an open transaction that no coordinator will complete",
             needs: .transactions
         ) { $0.hangingTransactions() },
     ]

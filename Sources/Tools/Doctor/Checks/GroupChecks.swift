@@ -18,11 +18,12 @@ extension ClusterPicture {
             guard arrived > 0 else { return nil }
             return Finding(
                 subject: "group \(group.id)",
-                cause: "\(Words.count(arrived, "record")) came for its members within \(interval), "
-                    + "and it has never committed an offset",
-                effect: "after a restart its consumers begin where auto.offset.reset says: they "
-                    + "read all again, or miss records",
-                remedy: "set enable.auto.commit=true, or have the consumer commit what it has done",
+                cause: "\(Words.count(arrived, "record")) arrived in its assigned partitions "
+                    + "within \(interval), but the group has never committed an offset",
+                effect: "after a restart, its consumers fall back to auto.offset.reset and "
+                    + "either reprocess or skip records",
+                remedy: "set enable.auto.commit=true, or commit offsets explicitly after "
+                    + "processing",
                 command: nil)
         }
     }
@@ -55,14 +56,15 @@ extension ClusterPicture {
             return Finding(
                 subject: "group \(group.id)",
                 cause:
-                    "it is over a minute behind, and its lag grew from \(then) to \(now) records "
-                    + "within \(interval)" + (group.hasMembers ? "" : "; it has no members"),
+                    "the group is over a minute behind, and its lag grew from \(then) to \(now) "
+                    + "records within \(interval)"
+                    + (group.hasMembers ? "" : "; it has no members"),
                 effect:
-                    "it works on ever older records, until retention deletes what it has not read",
+                    "it falls further behind until retention deletes records that it has not read",
                 remedy: group.hasMembers
-                    ? "start more consumers, as many as there are partitions; see which partitions "
-                        + "are slow"
-                    : "start its consumers; delete the group if there will be none",
+                    ? "add consumers, up to the number of partitions, and check which partitions "
+                        + "lag"
+                    : "start its consumers, or delete the group if it is no longer used",
                 command: describe + connection)
         }
     }
@@ -77,10 +79,11 @@ extension ClusterPicture {
                 ?? "retention.bytes=\(topic?.retentionBytes ?? 0)"
             return Finding(
                 subject: "group \(group.id)",
-                cause: "retention (\(limit)) will soon delete records that it has not read, in "
+                cause: "retention (\(limit)) will soon delete records that the group has not "
+                    + "read, in "
                     + Words.list(endangered),
-                effect: "it never reads them",
-                remedy: "keep the records for longer until it has caught up",
+                effect: "the group will miss these records",
+                remedy: "extend the retention until the group has caught up",
                 command: alter("topics", first.topic, longerRetention(first.topic)))
         }
     }
@@ -130,12 +133,15 @@ extension ClusterPicture {
                     subject: "group \(group.id)",
                     cause: "its committed offset \(committed) in \(id) is "
                         + (isLate
-                            ? "before the log's start \(start)" : "after the log's end \(end)"),
+                            ? "below the log start offset \(start)"
+                            : "beyond the log end offset \(end)"),
                     effect: isLate
-                        ? "\(Words.count(start - committed, "record")) were deleted before it read "
-                            + "them; it goes on where auto.offset.reset says"
-                        : "it goes on where auto.offset.reset says, and may read all again",
-                    remedy: "stop its consumers and set the offset",
+                        ? "retention or a deletion removed "
+                            + "\(Words.count(start - committed, "record")) that the group had "
+                            + "not read; it resumes according to auto.offset.reset"
+                        : "the group resumes according to auto.offset.reset, and may reprocess "
+                            + "all records",
+                    remedy: "stop its consumers and reset the offset",
                     command: "martlet consumer-groups --reset-offsets --group "
                         + "\(Words.quoted(group.id)) --topic \(id.topic):\(id.partition) "
                         + "--to-\(isLate ? "earliest" : "latest") --execute \(connection)")
@@ -147,12 +153,13 @@ extension ClusterPicture {
         transactions.map { found in
             Finding(
                 subject: "partition \(found.partition)",
-                cause: "the transaction of producer \(found.producerID) is open since offset "
-                    + "\(found.start), for \(Words.duration(now.time - found.lastTimestamp)), and "
-                    + "no coordinator knows of it",
-                effect: "consumers with isolation.level=read_committed stand still there, and "
-                    + "compaction does",
-                remedy: "abort it",
+                cause: "the transaction of producer \(found.producerID) has been open since "
+                    + "offset \(found.start), for "
+                    + "\(Words.duration(now.time - found.lastTimestamp)), and no coordinator is "
+                    + "tracking it",
+                effect: "consumers with isolation.level=read_committed and compaction cannot "
+                    + "advance past that offset",
+                remedy: "abort the transaction",
                 command: "martlet transactions abort --topic \(found.partition.topic) --partition "
                     + "\(found.partition.partition) --start-offset \(found.start) \(connection)")
         }

@@ -40,10 +40,10 @@ extension ClusterPicture {
             Finding(
                 subject: "broker \(found.id)",
                 cause:
-                    "it leads \(found.amount) partitions, where \(found.mean) would be its share",
-                effect: "it does more of the work than the others",
+                    "the broker leads \(found.amount) partitions; the average is \(found.mean)",
+                effect: "it handles more requests than the other brokers",
                 remedy: isPlanned
-                    ? "spread the preferred leaders" : "have the preferred replicas lead again",
+                    ? "balance the preferred leaders" : "run a preferred leader election",
                 command: isPlanned
                     ? "martlet rebalance execute \(connection)"
                     : "martlet leader-election --election-type preferred --all-topic-partitions "
@@ -67,10 +67,10 @@ extension ClusterPicture {
             Finding(
                 subject: "broker \(found.id)",
                 cause:
-                    "it holds \(Words.bytes(found.amount)), where \(Words.bytes(found.mean)) would "
-                    + "be its share",
-                effect: "its disk is full before the others'",
-                remedy: "even the brokers",
+                    "the broker stores \(Words.bytes(found.amount)); the average is "
+                    + "\(Words.bytes(found.mean))",
+                effect: "its disk will fill up before those of the other brokers",
+                remedy: "rebalance the replicas",
                 command: "martlet rebalance execute \(connection)")
         ]
     }
@@ -92,8 +92,9 @@ extension ClusterPicture {
                     subject: "topic \(name)",
                     cause: "\(Words.percent(most.records, of: total)) of its records are in "
                         + "partition \(most.id.partition) of \(partitions.count)",
-                    effect: "one broker and one consumer do the work of all",
-                    remedy: "look at the keys: more of them, or none, spread the records",
+                    effect: "one broker and one consumer handle most of the topic's load",
+                    remedy: "check the record keys: more distinct keys, or null keys, spread "
+                        + "the records evenly",
                     command: "martlet console-consumer --topic \(Words.quoted(name)) --partition "
                         + "\(most.id.partition) --offset \(max(0, most.records - 20)) "
                         + "--max-messages 20 --formatter-property print.key=true \(connection)")

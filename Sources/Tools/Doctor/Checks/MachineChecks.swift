@@ -15,8 +15,8 @@ extension ClusterPicture {
             Finding(
                 subject: "broker \(broker.id)", cause: "the log directory \(path) has failed",
                 effect: "its replicas are offline until the broker is restarted",
-                remedy: "replace or mend the disk and start the broker again: it fetches what it "
-                    + "has lost", command: nil)
+                remedy: "repair or replace the disk and restart the broker, which then "
+                    + "replicates the lost data", command: nil)
         }
     }
 
@@ -34,11 +34,13 @@ extension ClusterPicture {
                 subject: "broker \(broker.id)",
                 cause: "\(Words.percent(free, of: total)) of the disk of \(path) is free "
                     + "(\(Words.bytes(free)) of \(Words.bytes(total)))",
-                effect: "once it is full, the directory fails, and with the last one the node",
+                effect: "when the disk is full, the log directory fails; when the last "
+                    + "directory fails, the node stops",
                 remedy: largest.map {
-                    "keep less of the largest topic, \($0.key) (\(Words.bytes($0.value)) there), or "
-                        + "move replicas (martlet rebalance)"
-                } ?? "the disk is full of other things than records: make room",
+                    "reduce the retention of the largest topic, \($0.key) "
+                        + "(\(Words.bytes($0.value)) on this disk), or move replicas (martlet "
+                        + "rebalance)"
+                } ?? "the disk is filled by files other than Kafka logs; free some space",
                 command: largest.flatMap { topic in
                     retention.map { alter("topics", topic.key, "retention.ms=\(max(1, $0 / 2))") }
                 })
@@ -54,9 +56,10 @@ extension ClusterPicture {
                     Finding(
                         subject: "broker \(broker.id)",
                         cause: "the log directories \(Words.list(paths)) are on one disk",
-                        effect: "they share its speed, its space and its failure",
-                        remedy: "mount a disk for each, or name one of them in log.dirs after its "
-                            + "replicas were moved (martlet reassign-partitions, log_dirs)",
+                        effect: "they share its throughput and capacity, and fail together",
+                        remedy: "mount a separate disk for each, or move the replicas into one "
+                            + "directory (martlet reassign-partitions, log_dirs) and remove the "
+                            + "others from log.dirs",
                         command: nil)
                 }
         }
@@ -70,7 +73,8 @@ extension ClusterPicture {
             return Finding(
                 subject: "broker \(broker.id)",
                 cause: "\(open) of \(most) file descriptors are in use",
-                effect: "near the limit it rejects connections and keeps reopening log files",
+                effect: "near the limit, the broker rejects connections and keeps reopening log "
+                    + "files",
                 remedy: "raise the limit to 100000 and restart the broker: LimitNOFILE= in its "
                     + "systemd unit, or in the shell that starts it",
                 command: "ulimit -n 100000")
@@ -92,8 +96,9 @@ extension ClusterPicture {
                 subject: Words.brokers([last.id, first.id].sorted()),
                 cause: "the clock of broker \(first.id) is \(Words.duration(apart)) ahead of that "
                     + "of broker \(last.id)",
-                effect: "retention by time, LogAppendTime and lags in seconds are wrong by as much",
-                remedy: "have all machines keep time by NTP; on each:",
+                effect: "time-based retention, LogAppendTime and time lag metrics are off by "
+                    + "the same amount",
+                remedy: "synchronize the clocks with NTP by running this on each machine:",
                 command: "timedatectl set-ntp true")
         ]
     }
@@ -101,12 +106,12 @@ extension ClusterPicture {
     func idleCleaners() -> [Finding] {
         answering.compactMap { broker in
             let subject = "broker \(broker.id)"
-            let effect = "compacted topics grow without end, __consumer_offsets among them"
+            let effect = "compacted topics, including __consumer_offsets, grow without limit"
             if broker.settings["log.cleaner.enable"] == "false" {
                 return Finding(
-                    subject: subject, cause: "compaction is off (log.cleaner.enable=false)",
+                    subject: subject, cause: "compaction is disabled (log.cleaner.enable=false)",
                     effect: effect,
-                    remedy: "take log.cleaner.enable out of its server.properties and restart it",
+                    remedy: "remove log.cleaner.enable from its server.properties and restart it",
                     command: nil)
             }
             guard let measures = broker.measures else { return nil }
@@ -114,10 +119,12 @@ extension ClusterPicture {
                 return Finding(
                     subject: subject,
                     cause:
-                        "compaction has given up \(Words.count(logs, "log")) that it cannot read",
+                        "the log cleaner has marked \(Words.count(logs, "log")) as uncleanable "
+                        + "after a read error",
                     effect: effect,
-                    remedy: "its log names the file; delete that replica's directory while the "
-                        + "broker is stopped, and it fetches another copy", command: nil)
+                    remedy: "find the file in the broker's log output, stop the broker and "
+                        + "delete that replica's directory; the broker then copies it from the "
+                        + "leader", command: nil)
             }
             // An hour with the default of 15 s.
             let limit =
@@ -125,10 +132,10 @@ extension ClusterPicture {
             guard let age = measures.cleanerAge, age > limit else { return nil }
             return Finding(
                 subject: subject,
-                cause: "no round of compaction has ended for \(Words.duration(age))",
+                cause: "no compaction pass has completed for \(Words.duration(age))",
                 effect: effect,
-                remedy: "let it read and write more a second, or give it more threads "
-                    + "(log.cleaner.threads)",
+                remedy: "raise the cleaner's I/O limit (log.cleaner.io.max.bytes.per.second) or "
+                    + "its number of threads (log.cleaner.threads)",
                 command: alter(
                     "brokers", "\(broker.id)", "log.cleaner.io.max.bytes.per.second=100000000"))
         }

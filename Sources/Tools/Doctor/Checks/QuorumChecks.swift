@@ -13,13 +13,13 @@ extension ClusterPicture {
         let isFixed = now.voters.contains { $0.directoryID == nil }
         return [
             Finding(
-                subject: "quorum", cause: "it has \(count) voters",
-                effect: "it bears \(Words.count(failures, "failure")), as \(count - 1) would: the "
-                    + "last one only adds to what can fail",
+                subject: "quorum", cause: "the metadata quorum has \(count) voters, an even number",
+                effect: "it tolerates \(Words.count(failures, "failure")), the same as with "
+                    + "\(count - 1), so the extra voter adds risk but no fault tolerance",
                 remedy: isFixed
-                    ? "name one more controller, or one less, in controller.quorum.voters on all "
-                        + "nodes, and restart them"
-                    : "make one more controller a voter, on its machine, or take one out "
+                    ? "add or remove one controller in controller.quorum.voters on all nodes, and "
+                        + "restart them"
+                    : "add one more voter by running this on its machine, or remove one "
                         + "(remove-controller)",
                 command: isFixed
                     ? nil
@@ -35,14 +35,13 @@ extension ClusterPicture {
             return Finding(
                 subject: "controller \(voter.id)",
                 cause: voter.silentMs.map {
-                    "the quorum's leader has not heard of it for \(Words.duration($0))"
-                } ?? "the quorum's leader has never heard of it",
+                    "the voter has not fetched from the quorum leader for \(Words.duration($0))"
+                } ?? "the voter has not fetched from the current quorum leader",
                 effect: left > 0
-                    ? "\(Words.count(left, "more failure")) would be borne"
-                    : "one more failure, and no leader is elected and no topic made",
+                    ? "the quorum tolerates \(Words.count(left, "more failure"))"
+                    : "after one more failure, the cluster cannot elect leaders or create topics",
                 remedy:
-                    "start it again, on its machine; one that is gone for good has to leave the "
-                    + "voters"
+                    "restart the controller; if it is permanently lost, remove it from the voters"
                     + (voter.directoryID.map {
                         " (martlet metadata-quorum remove-controller --controller-id \(voter.id) "
                             + "--controller-directory-id \($0))"

@@ -18,10 +18,10 @@ extension ClusterPicture {
             let holders = Set(orphans.flatMap(\.1.replicas)).sorted()
             return Finding(
                 subject: "topic \(topic)",
-                cause: "\(Words.count(orphans.count, "partition")) of \(partitions.count) "
-                    + "without a leader, the first is \(first.number)",
-                effect: "nobody reads or writes them",
-                remedy: "start the brokers that hold them: \(Words.list(holders))",
+                cause: "no leader for \(Words.count(orphans.count, "partition")) of "
+                    + "\(partitions.count), starting with partition \(first.number)",
+                effect: "clients cannot produce to or consume from them",
+                remedy: "start the brokers that hold their replicas: \(Words.list(holders))",
                 command: "martlet topics --describe --unavailable-partitions \(connection)")
         }
     }
@@ -33,10 +33,10 @@ extension ClusterPicture {
             guard fewest > 0, minimum > fewest else { return nil }
             return Finding(
                 subject: "topic \(name)",
-                cause: "min.insync.replicas is \(minimum), and it has "
+                cause: "min.insync.replicas is \(minimum), but the topic has only "
                     + Words.count(fewest, "replica"),
-                effect: "writes with acks=all are refused (NOT_ENOUGH_REPLICAS)",
-                remedy: "ask for fewer than there are, or give it more replicas",
+                effect: "writes with acks=all are rejected (NOT_ENOUGH_REPLICAS)",
+                remedy: "lower min.insync.replicas, or increase the replication factor",
                 command: alter("topics", name, "min.insync.replicas=\(max(1, fewest - 1))"))
         }
     }
@@ -51,7 +51,7 @@ extension ClusterPicture {
                 cause: "\(Words.count(single.count, "partition")) of \(partitions.count) with one "
                     + "replica",
                 effect: Self.lossEffect(name),
-                remedy: "give it more replicas",
+                remedy: "increase the replication factor",
                 command: moreReplicas(name, single))
         }
     }
@@ -59,11 +59,13 @@ extension ClusterPicture {
     private static func lossEffect(_ topic: String) -> String {
         switch topic {
         case "__consumer_offsets":
-            "while one broker is away, groups can neither read on nor commit; with its disk go "
-                + "their offsets"
+            "while one broker is down, some groups cannot rebalance or commit; if its disk "
+                + "fails, their offsets are lost"
         case "__transaction_state":
-            "while one broker is away, transactional producers stand still"
-        default: "while one broker is away, part of it is; with its disk go the records"
+            "while one broker is down, some transactional producers are blocked"
+        default:
+            "while one broker is down, its partitions are unavailable; if its disk fails, "
+                + "their records are lost"
         }
     }
 
@@ -92,9 +94,9 @@ extension ClusterPicture {
     func uncleanElections() -> [Finding] {
         let key = "unclean.leader.election.enable"
         let effect =
-            "when no replica in sync is left, one that lacks acknowledged records leads: they "
-            + "are lost"
-        let remedy = "forbid it; elect such a leader by hand when you must"
+            "if no in-sync replica is available, an out-of-sync replica becomes leader and "
+            + "acknowledged records are lost"
+        let remedy = "disable it, and trigger unclean elections manually when necessary"
         let allowing = answering.filter { $0.settings[key] == "true" }.map(\.id)
         var findings: [Finding] = []
         if !allowing.isEmpty {
@@ -131,12 +133,12 @@ extension ClusterPicture {
             let throttle = throttle(of: broker)
             return Finding(
                 subject: "broker \(broker)",
-                cause: "\(Words.count(partitions.count, "replica")) out of sync for \(interval) "
-                    + "and more, \(Words.bytes(missing)) behind; \(partitions.sorted()[0]) "
-                    + "among them",
-                effect: "with one more broker away, writes with acks=all may be refused",
-                remedy: throttle.map { "lift its throttle of \($0) bytes/s" }
-                    ?? "its log says why it does not follow",
+                cause: "\(Words.count(partitions.count, "replica")) out of sync for at least "
+                    + "\(interval), \(Words.bytes(missing)) behind, including "
+                    + "\(partitions.sorted()[0])",
+                effect: "if one more broker fails, writes with acks=all may be rejected",
+                remedy: throttle.map { "remove its replication throttle of \($0) bytes/s" }
+                    ?? "check the broker's log for the reason why it does not replicate",
                 command: throttle.map { _ in
                     "martlet configs --alter --entity-type brokers --entity-name \(broker) "
                         + "--delete-config \(Self.throttleKey) \(connection)"

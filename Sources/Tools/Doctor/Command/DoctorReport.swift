@@ -26,14 +26,15 @@ struct DoctorReport {
         for (name, some) in byCheck {
             for finding in some.prefix(Self.shown) { text += block(name, finding) + "\n" }
             if some.count > Self.shown {
-                text += "\(name): \(some.count - Self.shown) more like these; --json has all\n\n"
+                text +=
+                    "\(name): \(some.count - Self.shown) more similar findings; use --json to "
+                    + "list all\n\n"
             }
         }
         for gap in picture.gaps {
             let subject = gap.subject.isEmpty ? "" : " of \(gap.subject)"
             text +=
-                "not checked: \(checks(gap).joined(separator: ", "))\(subject), since "
-                + "\(gap.reason)\n"
+                "not checked: \(checks(gap).joined(separator: ", "))\(subject): \(gap.reason)\n"
         }
         let brokers = Words.count(picture.brokers.count, "broker")
         let topics = Words.count(picture.topics.count, "topic")

@@ -5,8 +5,7 @@ import ToolSupport
 enum DoctorTool: Tool {
     static let name = "doctor"
     static let summary =
-        "Look at a cluster for what is wrong or will be, with the cause, the effect and the "
-        + "command that mends it (Martlet only)."
+        "Check a cluster for problems, and print their causes, effects and remedies (Martlet only)."
     /// Exit code 1 means that there are findings.
     static let failureCode: Int32 = 2
     static let options: [OptionSpec] =
@@ -14,8 +13,8 @@ enum DoctorTool: Tool {
             MetricsOption.spec,
             .value(
                 "--seconds", label: "number",
-                help: "Time between two looks, where one does not tell: at lags, at replicas out "
-                    + "of sync.", default: "6"),
+                help: "The time between two samples, for checks that need a trend, such as "
+                    + "consumer lag and out-of-sync replicas.", default: "6"),
             .json,
         ]
 
@@ -35,7 +34,9 @@ enum DoctorTool: Tool {
             interval: seconds * 1000)
         let report = DoctorReport(
             try queries.picture {
-                if console.showsProgress { console.error("Looking again in \(seconds) s ...") }
+                if console.showsProgress {
+                    console.error("Taking a second sample in \(seconds) s ...")
+                }
             })
         console.write(options.has("--json") ? report.json.description + "\n" : report.text)
         return report.findings.isEmpty ? 0 : 1

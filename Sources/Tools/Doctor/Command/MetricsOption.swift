@@ -6,8 +6,9 @@ package enum MetricsOption {
     /// The option's definition.
     package static let spec = OptionSpec.value(
         "--metrics", label: "id=host:port",
-        help: "Where the HTTP listener of a broker (martlet.admin.listener) is reached from here, "
-            + "such as a tunnel's end. May be repeated.", isRepeatable: true)
+        help: "The address at which this machine reaches a broker's HTTP listener "
+            + "(martlet.admin.listener), such as the local end of a tunnel. May be repeated.",
+        isRepeatable: true)
 
     /// Returns the addresses given with `--metrics`, by broker.
     package static func addresses(_ options: ParsedOptions) throws(Failure) -> [Int32:
@@ -20,8 +21,8 @@ package enum MetricsOption {
                 let address = try? BrokerAddress.list(String(parts[1])).first
             else {
                 throw Failure.usage(
-                    "--metrics wants a broker's id and an address, 2=localhost:9404, not "
-                        + "'\(argument)'.")
+                    "--metrics expects a broker ID and an address, such as 2=localhost:9404, "
+                        + "not '\(argument)'.")
             }
             addresses[id] = address
         }

@@ -42,7 +42,7 @@ struct BrokerQueries {
         // A broker rejects requests for another broker's configs.
         case .broker(.invalidRequest, _): return .leadsElsewhere("another broker of the cluster")
         case .disconnected(let reason): return .refuses(reason)
-        case .timedOut: return .refuses("no answer in time")
+        case .timedOut: return .refuses("the request timed out")
         default:
             session.note(.settings, "broker \(id)", error.cause)
             return .answers
@@ -88,7 +88,8 @@ extension NodeMeasures {
         let measures = NodeMeasures(text, asked: begin...max(begin, Clocks.wall))
         guard measures.isOf(broker) else {
             let who = measures.brokerID.map { "broker \($0) at \(measures.address ?? "?")" }
-            throw .init(reason: "\(address) answers for \(who ?? "something else")")
+            throw .init(
+                reason: "the HTTP listener at \(address) belongs to \(who ?? "another service")")
         }
         return measures
     }
@@ -98,19 +99,22 @@ extension NodeMeasures {
         of broker: ClusterPicture.Broker
     ) throws(QueryError) -> BrokerAddress {
         guard let setting = broker.settings["martlet.admin.listener"] else {
-            throw .init(reason: "it is no node of Martlet")
+            throw .init(reason: "the broker is not a Martlet node")
         }
         guard let listener = try? BrokerAddress.list(setting).first,
             let own = try? BrokerAddress.list(broker.address).first
-        else { throw .init(reason: "it has no HTTP listener (martlet.admin.listener is empty)") }
+        else {
+            throw .init(reason: "the broker has no HTTP listener (martlet.admin.listener is empty)")
+        }
         if ["0.0.0.0", "::"].contains(listener.host) {
             return BrokerAddress(host: own.host, port: listener.port)
         }
         let isLoopback = HostPort(host: listener.host, port: Int(listener.port)).isLoopback
         guard !isLoopback || HostNames.isLocal(own.host) else {
             throw .init(
-                reason: "its HTTP listener \(listener) takes connections of its own machine alone: "
-                    + "run this there, or name a tunnel with --metrics \(broker.id)=HOST:PORT")
+                reason: "the broker's HTTP listener \(listener) accepts only local connections; "
+                    + "run this command on its machine, or specify a tunnel with --metrics "
+                    + "\(broker.id)=HOST:PORT")
         }
         return listener
     }

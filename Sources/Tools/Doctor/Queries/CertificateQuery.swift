@@ -13,12 +13,12 @@ enum CertificateQuery {
     static func end(at text: String) throws(QueryError) -> Int64 {
         do {
             guard let address = try BrokerAddress.list(text).first else {
-                throw QueryError(reason: "\(text) is no address")
+                throw QueryError(reason: "'\(text)' is not a valid address")
             }
             return try ask(address)
         } catch {
             throw error as? QueryError
-                ?? QueryError(reason: "\(text) shows no certificate: \(error.reason)")
+                ?? QueryError(reason: "cannot read the certificate of \(text): \(error.reason)")
         }
     }
 
@@ -27,7 +27,7 @@ enum CertificateQuery {
         let end = eventLoop.makePromise(of: Int64.self)
         let context = try NIOSSLContext(configuration: .client())
         let timeout = eventLoop.scheduleTask(in: timeLimit) {
-            end.fail(QueryError(reason: "\(address) does not answer within 10 s"))
+            end.fail(QueryError(reason: "\(address) did not present a certificate within 10 s"))
         }
         defer { timeout.cancel() }
         ClientBootstrap(group: eventLoop).connectTimeout(timeLimit)
@@ -52,7 +52,10 @@ enum CertificateQuery {
                 case .failure(let error): end.fail(error)
                 case .success(let channel):
                     channel.closeFuture.whenComplete { _ in
-                        end.fail(QueryError(reason: "\(address) shows no certificate"))
+                        end.fail(
+                            QueryError(
+                                reason: "\(address) closed the connection without presenting a "
+                                    + "certificate"))
                     }
                     end.futureResult.whenComplete { _ in channel.close(promise: nil) }
                 }

@@ -167,7 +167,8 @@ struct PictureQueries {
                 }
                 guard !hidden.isEmpty else { continue }
                 let reason =
-                    "this connection uses no TLS; connect to \(Words.list(hidden.map(\.text)))"
+                    "this connection does not use TLS; connect to "
+                    + "\(Words.list(hidden.map(\.text))) to check the certificate"
                 session.note(.certificates, "broker \(broker.id)", reason)
             }
             return []

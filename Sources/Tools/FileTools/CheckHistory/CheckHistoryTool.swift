@@ -6,12 +6,13 @@ import ToolSupport
 enum CheckHistoryTool: Tool {
     static let name = "check-history"
     static let summary =
-        "Check what clients of a Kafka cluster were told and saw, for lost, "
-        + "duplicated, reordered or aborted records, torn transactions and wrong offsets."
+        "Check a recorded history of client operations for lost, duplicated or reordered "
+        + "records, broken transactions and wrong offsets."
     static let options: [OptionSpec] = [
         .value(
             "--evidence", label: "count",
-            help: "Anomalies of each kind to print with the lines that show them.", default: "5"),
+            help: "The number of anomalies of each kind to print with their history lines.",
+            default: "5"),
         .json,
     ]
     static let allowsOperands = true
@@ -20,7 +21,8 @@ enum CheckHistoryTool: Tool {
         let options = invocation.options
         guard options.operands.count == 1 else {
             throw Failure.usage(
-                "Give one file of JSON lines (docs/reference/check-history.md), or - for stdin.")
+                "Specify one JSON Lines file (docs/reference/check-history.md), or - for "
+                    + "standard input.")
         }
         let shown = try options.integer("--evidence", 0...HistoryReport.listed) ?? 5
         let file = HistoryFile(path: options.operands[0])
@@ -43,7 +45,7 @@ enum CheckHistoryTool: Tool {
                 let reason = (error as? HistoryFault)?.text ?? "\(error)"
                 throw Failure(
                     "\(file.path), line \(number): \(reason).",
-                    remedy: "docs/reference/check-history.md describes the lines.")
+                    remedy: "See docs/reference/check-history.md for the format.")
             }
         }
         return checker.finish()

@@ -10,7 +10,7 @@ struct HistoryLine {
     private init(_ text: String) throws(Failure) {
         fields = try JSONValue(document: text)
         guard case .object = fields, let type = fields["type"]?.string else {
-            throw Failure("a line is an object with a 'type'")
+            throw Failure("expected a JSON object with a 'type' string")
         }
         self.type = type
     }
@@ -48,7 +48,7 @@ struct HistoryLine {
         case "offset-committed": return try offset(.committed)
         case "offset-fetched": return try offset(.fetched)
         case "note": return nil
-        default: throw Failure("there is no type '\(type)'")
+        default: throw Failure("unknown event type '\(type)'")
         }
     }
 
@@ -76,7 +76,9 @@ struct HistoryLine {
         switch try optionalText("isolation") {
         case "read_committed": return true
         case "read_uncommitted", nil: return false
-        case let other?: throw Failure("the isolation '\(other)' is not known")
+        case let other?:
+            throw Failure(
+                "unknown isolation '\(other)'; expected read_committed or read_uncommitted")
         }
     }
 
@@ -84,7 +86,7 @@ struct HistoryLine {
 
     private func text(_ name: String) throws(Failure) -> String {
         guard let text = try optionalText(name) else {
-            throw Failure("'\(type)' needs '\(name)'")
+            throw Failure("an event of type '\(type)' requires the field '\(name)'")
         }
         return text
     }
@@ -93,7 +95,7 @@ struct HistoryLine {
         switch fields[name] {
         case nil, .null?: return nil
         case .string(let text)?: return text
-        default: throw Failure("'\(name)' is not a string")
+        default: throw Failure("the field '\(name)' must be a string")
         }
     }
 
@@ -101,14 +103,16 @@ struct HistoryLine {
 
     private func partition() throws(Failure) -> Int32 {
         guard let number = Int32(exactly: try number("partition", from: 0)) else {
-            throw Failure("'partition' is too large")
+            throw Failure("the field 'partition' exceeds 2147483647")
         }
         return number
     }
 
     private func number(_ name: String, from least: Int64) throws(Failure) -> Int64 {
         guard let number = fields[name]?.int64, number >= least, number < 1 << 60 else {
-            throw Failure("'\(type)' needs '\(name)', a number from \(least) on")
+            throw Failure(
+                "an event of type '\(type)' requires the field '\(name)', an integer of at "
+                    + "least \(least)")
         }
         return number
     }

@@ -6,39 +6,44 @@ import ToolSupport
 enum DumpLogTool: Tool {
     static let name = "dump-log"
     static let kafkaNames = ["kafka-dump-log"]
-    static let summary = "Print segment files, indexes and snapshots, and check them."
+    static let summary = "Print and verify log segments, indexes and snapshots."
     static let options: [OptionSpec] = [
         .value("--files", label: "file1,file2", help: "The files to print."),
         .flag(
             "--print-data-log",
-            help: "Print keys and values; so does any of the decoders."),
-        .flag("--deep-iteration", help: "Go through the records in each batch."),
+            help: "Print record keys and values. Each decoder option implies this."),
+        .flag("--deep-iteration", help: "Print the records in each batch."),
         .flag(
             "--deep-check",
-            help: "Check everything and print nothing but faults: checksums, records, index "
-                + "entries, order of offsets and times. --files may then name directories "
+            help: "Verify checksums, records, index entries and the order of offsets and "
+                + "timestamps, and print only the errors. --files may then list directories "
                 + "(Martlet only)."),
-        .flag("--verify-index-only", help: "Check indexes without printing their entries."),
+        .flag("--verify-index-only", help: "Verify indexes without printing their entries."),
         .flag(
             "--index-sanity-check",
-            help: "Check of indexes only what a broker checks when it starts."),
-        .value("--max-message-size", label: "bytes", help: "Largest message.", default: "5242880"),
+            help: "Run only the index checks that a broker runs at startup."),
         .value(
-            "--max-bytes", label: "bytes", help: "Bytes of batches to read from each file.",
+            "--max-message-size", label: "bytes", help: "The maximum message size.",
+            default: "5242880"),
+        .value(
+            "--max-bytes", label: "bytes",
+            help: "The maximum number of batch bytes to read from each file.",
             default: "2147483647"),
         .flag(
             "--skip-record-metadata",
-            help: "Print keys and values only; leaves control records out."),
-        .flag("--offsets-decoder", help: "Records are those of __consumer_offsets."),
-        .flag("--transaction-log-decoder", help: "Records are those of __transaction_state."),
-        .flag("--cluster-metadata-decoder", help: "Records are those of __cluster_metadata."),
-        .flag("--remote-log-metadata-decoder", help: "Records are those of __remote_log_metadata."),
-        .flag("--share-group-state-decoder", help: "Records are those of __share_group_state."),
+            help: "Print only keys and values, and omit control records."),
+        .flag("--offsets-decoder", help: "Decode records of __consumer_offsets."),
+        .flag("--transaction-log-decoder", help: "Decode records of __transaction_state."),
+        .flag("--cluster-metadata-decoder", help: "Decode records of __cluster_metadata."),
+        .flag("--remote-log-metadata-decoder", help: "Decode records of __remote_log_metadata."),
+        .flag("--share-group-state-decoder", help: "Decode records of __share_group_state."),
         .optionalValue(
-            "--value-decoder-class", label: "class", help: "Java classes cannot be loaded.",
+            "--value-decoder-class", label: "class",
+            help: "Not supported: Java classes cannot be loaded.",
             isHidden: true),
         .optionalValue(
-            "--key-decoder-class", label: "class", help: "Java classes cannot be loaded.",
+            "--key-decoder-class", label: "class",
+            help: "Not supported: Java classes cannot be loaded.",
             isHidden: true),
     ]
 
@@ -76,7 +81,8 @@ enum DumpLogTool: Tool {
             }
             throw Failure(
                 "\(name) \(decoder) names a Java class, which this tool cannot load.",
-                remedy: "Leave it out to print UTF-8 text, or use one of the --…-decoder options.")
+                remedy: "Omit the option to print UTF-8 text, or use one of the --…-decoder "
+                    + "options.")
         }
         var dump = LogDump()
         let decoders: [(String, RecordText.Parser)] = [

@@ -19,7 +19,7 @@ struct IndexDump {
     private static func base(_ path: String) throws(Failure) -> Int64 {
         let name = path.split(separator: "/").last ?? ""
         guard let stem = name.split(separator: ".").first, let base = Int64(stem) else {
-            throw Failure("The name of \(path) does not begin with an offset.")
+            throw Failure("The file name of \(path) does not start with a base offset.")
         }
         return base
     }
@@ -63,7 +63,10 @@ struct IndexDump {
             do {
                 found = try log.batch(at: entry.position)?.header.lastOffset.rawValue
             } catch let error as BatchError {
-                report.add(path, "entry \(entry.offset) points at no batch: \(error)")
+                report.add(
+                    path,
+                    "the index entry for offset \(entry.offset) does not point to a valid "
+                        + "batch: \(error)")
                 continue
             }
             if found != entry.offset {
@@ -73,7 +76,10 @@ struct IndexDump {
                 )
             }
             if entry.offset <= previous {
-                report.add(path, "offset \(entry.offset) follows offset \(previous)")
+                report.add(
+                    path,
+                    "index entries are out of order: offset \(entry.offset) follows offset "
+                        + "\(previous)")
             }
             previous = entry.offset
             if !verifiesOnly {
@@ -86,9 +92,10 @@ struct IndexDump {
         _ path: String, _ size: Int, _ entrySize: Int, _ offsets: [Int64], _ base: Int64
     ) {
         if size % entrySize != 0 {
-            report.add(path, "its size \(size) is not a multiple of \(entrySize)")
+            report.add(
+                path, "the index size \(size) is not a multiple of the entry size \(entrySize)")
         } else if let last = offsets.last, last < base {
-            report.add(path, "its last offset \(last) is below its base offset \(base)")
+            report.add(path, "the index's last offset \(last) is below its base offset \(base)")
         } else {
             console.print("\(path) passed sanity check.")
         }
@@ -146,12 +153,17 @@ struct IndexDump {
     /// Prints a `.txnindex` file.
     func transactionIndex(_ path: String) throws {
         let bytes = try TextFile.bytes(path)
-        if bytes.count % 34 != 0 { report.add(path, "its size is not a multiple of 34") }
+        if bytes.count % 34 != 0 {
+            report.add(path, "the transaction index size is not a multiple of the entry size 34")
+        }
         for start in stride(from: 0, to: bytes.count - 33, by: 34) {
             let version = integer(bytes, start, Int16.self)
             let fields = (0..<4).map { integer(bytes, start + 2 + 8 * $0, Int64.self) }
             guard version == 0, fields[1] <= fields[2] else {
-                report.add(path, "the entry at \(start) makes no sense")
+                report.add(
+                    path,
+                    "the transaction index entry at position \(start) has an invalid version or "
+                        + "offsets")
                 continue
             }
             console.print(

@@ -31,7 +31,7 @@ struct LogDump {
                 guard console.isOpen else { return }
             }
         } catch let error as BatchError {
-            report.add(path, "at position \(position): \(error)")
+            report.add(path, "invalid batch at position \(position): \(error)")
         }
         let trailing = limit - position
         if trailing > 0, maxBytes == Int(Int32.max) {
@@ -56,7 +56,7 @@ struct LogDump {
         } else if let offset = Int64(stem) {
             return "Log starting offset: \(offset)"
         }
-        throw Failure("The name of \(path) does not begin with an offset.")
+        throw Failure("The file name of \(path) does not start with a base offset.")
     }
 
     private func dump(
@@ -68,7 +68,7 @@ struct LogDump {
             try RecordBatchHeader.verifyCRC(batch.bytes.span.bytes, header: batch.header)
         } catch {
             isValid = false
-            report.add(path, "at position \(batch.position): \(error)")
+            report.add(path, "invalid batch at position \(batch.position): \(error)")
         }
         console.print(Self.line(batch, isValid: isValid))
         guard isDeep else { return }
@@ -77,13 +77,14 @@ struct LogDump {
             records = try BatchReader.records(
                 batch.bytes.span.bytes, limit: Self.decompressedLimit)
         } catch {
-            report.add(path, "at position \(batch.position): \(error)")
+            report.add(path, "invalid batch at position \(batch.position): \(error)")
             return
         }
         for record in records {
             let offset = record.offset.rawValue
             if offset <= lastOffset {
-                report.add(path, "offset \(offset) follows offset \(lastOffset)")
+                report.add(
+                    path, "offsets are out of order: offset \(offset) follows offset \(lastOffset)")
             } else if offset != lastOffset + 1 {
                 gaps.append((lastOffset, offset))
             }

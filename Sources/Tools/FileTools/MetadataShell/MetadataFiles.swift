@@ -33,7 +33,8 @@ struct MetadataFiles {
         guard snapshot != nil || !segments.isEmpty else {
             throw Failure(
                 "There is no metadata log in \(path).",
-                remedy: "It is in the first of log.dirs, or in metadata.log.dir, of a node.")
+                remedy: "Use the node's metadata.log.dir or, if that is not set, the first of "
+                    + "its log.dirs.")
         }
         if let snapshot {
             if snapshot.endOffset > .zero { try load("\(directory)/\(snapshot.fileName)") }
@@ -58,7 +59,11 @@ struct MetadataFiles {
             guard batch.header.lastOffset.rawValue >= next else { continue }
             do {
                 try replay(batch)
-            } catch { throw Failure("\(path), byte \(batch.position): \(error).") }
+            } catch {
+                throw Failure(
+                    "Cannot replay the metadata batch at position \(batch.position) of \(path): "
+                        + "\(error).")
+            }
             guard snapshot == nil else { continue }
             provenance = ImageProvenance(
                 offset: batch.header.lastOffset.rawValue,
@@ -76,7 +81,7 @@ struct MetadataFiles {
         let head = try file.read(at: position, count: 17)
         guard head.count == 17, head.contains(where: { $0 != 0 }) else { return nil }
         do { return try file.batch(at: position) } catch let error as BatchError {
-            throw Failure("\(file.path), byte \(position): \(error).")
+            throw Failure("Invalid batch at position \(position) of \(file.path): \(error).")
         }
     }
 

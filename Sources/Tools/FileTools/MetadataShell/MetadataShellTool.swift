@@ -4,7 +4,7 @@ import ToolSupport
 enum MetadataShellTool: Tool {
     static let name = "metadata-shell"
     static let kafkaNames = ["kafka-metadata-shell"]
-    static let summary = "Look at the metadata in a node's snapshots and log, as in a file system."
+    static let summary = "Browse the metadata in a node's snapshots and log like a file system."
     static let allowsOperands = true
     static let options: [OptionSpec] = [
         .value(
@@ -13,8 +13,8 @@ enum MetadataShellTool: Tool {
         .value(
             "--directory", "-d", label: "directory",
             help:
-                "The directory of a node's metadata log: its newest snapshot and what comes after "
-                + "(Martlet only)."),
+                "A node's metadata log directory. Loads the latest snapshot and the records "
+                + "after it (Martlet only)."),
     ]
 
     static func run(_ invocation: Invocation, _ console: Console) throws -> Int32 {

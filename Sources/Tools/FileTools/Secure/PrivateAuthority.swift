@@ -52,8 +52,9 @@ struct PrivateAuthority {
             self.certificate = text
         } catch {
             throw Failure(
-                "ca.pem and ca.key are not those of an authority that 'secure init' has made: "
-                    + "\(error).", remedy: "Choose another --directory.")
+                "ca.pem and ca.key are not a valid certificate and private key as created by "
+                    + "'martlet secure init'.",
+                remedy: "Restore these files, or choose another --directory.")
         }
     }
 

@@ -18,13 +18,18 @@ final class SecureFolder {
     private func make(_ name: String, _ purpose: String, _ text: () throws -> String) throws {
         guard !exists(name) else { return }
         let files = FileManager.default
-        try files.createDirectory(atPath: path, withIntermediateDirectories: true)
+        do { try files.createDirectory(atPath: path, withIntermediateDirectories: true) } catch {
+            throw Failure(
+                "Cannot create the directory \(path).",
+                remedy: "Check the path and its permissions, or choose another --directory.")
+        }
         let isMade = files.createFile(
             atPath: location(of: name), contents: Data(try text().utf8),
             attributes: [.posixPermissions: 0o600])
         guard isMade else {
             throw Failure(
-                "\(location(of: name)) cannot be written.", remedy: "Choose another --directory.")
+                "Cannot write \(location(of: name)).",
+                remedy: "Check its permissions, or choose another --directory.")
         }
         made.append((name, purpose))
     }
@@ -36,7 +41,7 @@ final class SecureFolder {
             $0.isASCII && ($0.isLetter || $0.isNumber || "._-".contains($0))
         }
         guard isName, !name.isEmpty, !name.hasPrefix("."), name != "ca" else {
-            throw .usage("--name '\(name)' has to be of letters, digits, '.', '_' and '-'.")
+            throw .usage("Invalid --name '\(name)': use only letters, digits, '.', '_' and '-'.")
         }
         return name
     }
@@ -46,19 +51,22 @@ final class SecureFolder {
     func makeAuthority() throws {
         guard exists("ca.pem") == exists("ca.key") else {
             throw Failure(
-                "Of ca.pem and ca.key one is missing in \(path).",
-                remedy: "Put it back, or choose another --directory.")
+                "\(path) contains only one of ca.pem and ca.key.",
+                remedy: "Restore the missing file, or choose another --directory.")
         }
         guard !exists("ca.pem") else { return }
         let authority = try PrivateAuthority()
-        try make("ca.pem", "the authority that all trust") { authority.certificate }
-        try make("ca.key", "what it signs with: keep it from others") { authority.keyText }
+        try make("ca.pem", "certificate of the certificate authority (CA)") {
+            authority.certificate
+        }
+        try make("ca.key", "private key of the CA; keep it secret") { authority.keyText }
     }
 
     private func authority() throws -> PrivateAuthority {
         guard exists("ca.pem"), exists("ca.key") else {
             throw Failure(
-                "There is no authority in \(path).", remedy: "Make one first: martlet secure init")
+                "\(path) contains no certificate authority.",
+                remedy: "Create one first: martlet secure init")
         }
         return try PrivateAuthority(
             certificate: TextFile.read(location(of: "ca.pem")),
@@ -78,7 +86,7 @@ final class SecureFolder {
         try make("\(name).pem", "key and certificate of User:\(name)") {
             try authority().identity(name)
         }
-        try make("\(name).properties", "configuration of its clients (--command-config)") {
+        try make("\(name).properties", "client configuration (--command-config)") {
             """
             security.protocol=SSL
             ssl.truststore.type=PEM
@@ -103,14 +111,14 @@ final class SecureFolder {
             inter.broker.listener.name=SSL
             log.dirs=\(absolute("data"))
 
-            # Whoever connects shows a certificate that ca.pem has signed.
+            # Clients must present a certificate signed by ca.pem.
             ssl.client.auth=required
             ssl.keystore.type=PEM
             ssl.keystore.location=\(absolute("node.pem"))
             ssl.truststore.type=PEM
             ssl.truststore.location=\(absolute("ca.pem"))
 
-            # CN=alice is User:alice, who may do what access rules allow.
+            # Maps the certificate subject CN=alice to the principal User:alice, for use in ACLs.
             ssl.principal.mapping.rules=RULE:^CN=([^,]*).*$/$1/
             authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer
             super.users=User:admin;User:node

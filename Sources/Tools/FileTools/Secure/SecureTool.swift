@@ -5,27 +5,38 @@ import ToolSupport
 /// use them.
 enum SecureTool: Tool {
     static let name = "secure"
-    static let summary = "Set up TLS and access rules: certificates, an admin, configurations."
+    static let summary =
+        "Generate certificates and configuration files for TLS and ACLs (Martlet only)."
     static let options: [OptionSpec] = [
         .value(
-            "--directory", label: "folder", help: "Where the files are, and are made.",
+            "--directory", label: "folder",
+            help: "The directory for the certificates and configuration files.",
             default: "secure")
     ]
     private static let host = OptionSpec.value(
         "--host", label: "name|address",
-        help: "How others reach the node: the first is advertised. localhost is always one.",
+        help: "A host name or address for the node's certificate. The first is advertised; "
+            + "localhost is always included.",
         isRepeatable: true)
     static let verbs = [
         Verb(
             name: "init",
-            summary: "Makes an authority, and what a node and its admin need. What is there stays.",
+            summary: "Create a certificate authority and the files for a node and an admin "
+                + "user. Existing files are kept.",
             options: [host]),
         Verb(
-            name: "client", summary: "Makes certificate and configuration of a client.",
-            options: [.value("--name", label: "user", help: "Who it is: User:NAME in rules.")]),
+            name: "client", summary: "Create a client's certificate and configuration.",
+            options: [
+                .value(
+                    "--name", label: "user",
+                    help: "The user name, which ACLs refer to as User:NAME.")
+            ]),
         Verb(
-            name: "node", summary: "Makes the certificate of another node.",
-            options: [.value("--name", label: "name", help: "What its file is called."), host]),
+            name: "node", summary: "Create the certificate of an additional node.",
+            options: [
+                .value("--name", label: "name", help: "The base name of the certificate file."),
+                host,
+            ]),
     ]
 
     static func run(_ invocation: Invocation, _ console: Console) throws -> Int32 {
@@ -64,7 +75,7 @@ enum SecureTool: Tool {
               martlet storage format --cluster-id "$(martlet storage random-uuid)" \
             --config \(folder.path)/server.properties
               martlet server --config \(folder.path)/server.properties
-            Let a client in, and give it a topic:
+            Create a client certificate, and allow the client to produce to a topic:
               martlet secure client --name alice --directory \(folder.path)
               martlet acls --add --allow-principal User:alice --producer --topic birds \
             --bootstrap-server localhost:9093 --command-config \(folder.path)/admin.properties
@@ -73,9 +84,9 @@ enum SecureTool: Tool {
 
     private static func report(_ folder: SecureFolder, _ console: Console) {
         guard !folder.made.isEmpty else {
-            return console.print("All of it is in \(folder.path) already: nothing was changed.")
+            return console.print("All files already exist in \(folder.path); nothing was changed.")
         }
-        console.print("Made in \(folder.path):")
+        console.print("Created in \(folder.path):")
         for (name, purpose) in folder.made {
             console.print("  \(name.padding(toLength: 20, withPad: " ", startingAt: 0)) \(purpose)")
         }

@@ -67,7 +67,8 @@ struct InitialVoters {
     /// Reads `id@host:port:directoryId`; the host may be an IPv6 address in brackets.
     static func voter(_ text: String) throws(Failure) -> Voter {
         let wrong = Failure(
-            "'\(text)' is no controller.", remedy: "Write id@host:port:directoryId.")
+            "Invalid controller '\(text)' in --initial-controllers.",
+            remedy: "Use the format id@host:port:directoryId.")
         guard let at = text.firstIndex(of: "@"), let id = Int32(text[..<at]), id >= 0 else {
             throw wrong
         }
@@ -100,6 +101,6 @@ struct InitialVoters {
         }
         throw Failure(
             "Cannot set kraft.version to \(given) for a \(isStatic ? "static" : "dynamic") quorum.",
-            remedy: "Leave --feature kraft.version out.")
+            remedy: "Omit --feature kraft.version.")
     }
 }

@@ -45,7 +45,7 @@ package struct NodeProperties: Equatable {
         let idText = properties["node.id"] ?? properties["broker.id"]
         guard let nodeID = idText.flatMap({ Int32($0.trimmed) }), nodeID >= 0 else {
             throw Failure(
-                "\(name) has no usable node.id.", remedy: "Set node.id to a number of 0 or more.")
+                "\(name) has no valid node.id.", remedy: "Set node.id to a non-negative integer.")
         }
         self.nodeID = nodeID
         roles = list("process.roles")

@@ -56,12 +56,12 @@ package enum StorageFormat {
         }
         let level = features.removeValue(forKey: MetadataVersion.featureName)
         guard let version = given ?? level.map(MetadataVersion.init(rawValue:)) ?? .latestProduction
-        else { throw Failure("No metadata.version with feature level \(level ?? 0).") }
+        else { throw Failure("Unknown metadata.version level \(level ?? 0).") }
         guard version.isProduction || node.allowsUnstable else {
             throw Failure("metadata.version \(version) is not yet stable.")
         }
         guard credentials.isEmpty || version.supportsScram else {
-            throw Failure("metadata.version \(version) does not have SCRAM yet, 3.5-IV2 does.")
+            throw Failure("SCRAM requires metadata.version 3.5-IV2 or later, not \(version).")
         }
         try voters.setKRaftVersion(in: &features)
         let records = try BootstrapRecords.records(

@@ -7,42 +7,53 @@ import ToolSupport
 enum StorageTool: Tool {
     static let name = "storage"
     static let kafkaNames = ["kafka-storage"]
-    static let summary = "Format log directories and look at them."
+    static let summary = "Format and inspect log directories."
     static let options: [OptionSpec] = []
     static let readsArgumentFiles = true
     private static let config = OptionSpec.value(
         "--config", "-c", label: "file", help: "The node's server.properties.")
     static let verbs = [
         Verb(
-            name: "info", summary: "Print what the log directories hold.", options: [config]),
+            name: "info",
+            summary: "Print the cluster ID, node ID and state of the log directories.",
+            options: [config]),
         Verb(
             name: "format", summary: "Format the log directories.",
             options: [
                 config,
-                .value("--cluster-id", "-t", label: "id", help: "The cluster's id (random-uuid)."),
-                .flag("--standalone", "-s", help: "This controller alone is the quorum."),
+                .value(
+                    "--cluster-id", "-t", label: "id",
+                    help: "The cluster ID; random-uuid generates one."),
+                .flag(
+                    "--standalone", "-s",
+                    help: "Bootstrap a dynamic quorum with this controller as its only voter."),
                 .value(
                     "--initial-controllers", "-I", label: "id@host:port:directory,...",
-                    help: "The quorum's first controllers; the same on all nodes."),
+                    help: "The initial voters of a dynamic quorum. Use the same list on all "
+                        + "nodes."),
                 .flag(
                     "--no-initial-controllers", "-N",
-                    help: "The quorum is there already, or is formatted elsewhere."),
+                    help: "Format without initial voters, for a node that joins an existing "
+                        + "dynamic quorum."),
                 .flag(
-                    "--ignore-formatted", "-g", help: "Leave formatted directories as they are."),
+                    "--ignore-formatted", "-g", help: "Skip directories that are already formatted."
+                ),
                 .value(
                     "--release-version", "-r", label: "version",
-                    help: "The release whose features the cluster begins with."),
+                    help: "The release that determines the cluster's initial feature levels."),
                 .value(
-                    "--feature", "-f", label: "feature=level", help: "The level of one feature.",
+                    "--feature", "-f", label: "feature=level",
+                    help: "The initial level of one feature.",
                     isRepeatable: true),
                 .value(
                     "--add-scram", "-S", label: "credential",
-                    help: "A user that the cluster begins with: "
-                        + "SCRAM-SHA-256=[name=alice,password=secret] or SCRAM-SHA-512=[name=alice,"
-                        + "iterations=8192,salt=\"N3E=\",saltedpassword=\"YCE=\"].",
+                    help: "An initial SCRAM credential: "
+                        + "SCRAM-SHA-256=[name=alice,password=secret] or "
+                        + "SCRAM-SHA-512=[name=alice,iterations=8192,salt=\"N3E=\","
+                        + "saltedpassword=\"YCE=\"].",
                     isRepeatable: true),
             ]),
-        Verb(name: "random-uuid", summary: "Print a new id."), FeatureLookup.mapping,
+        Verb(name: "random-uuid", summary: "Print a random ID."), FeatureLookup.mapping,
         FeatureLookup.dependencies,
     ]
 

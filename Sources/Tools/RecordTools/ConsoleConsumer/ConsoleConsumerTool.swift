@@ -6,55 +6,71 @@ enum ConsoleConsumerTool: Tool {
     static let kafkaNames = ["kafka-console-consumer"]
     static let summary = "Print the records of topics to standard output."
     private static let formatterHelp =
-        "key=value for printing: print.timestamp, print.key, print.offset, print.epoch, "
+        "A formatter property: print.timestamp, print.key, print.offset, print.epoch, "
         + "print.partition, print.headers, print.value, key.separator, line.separator, "
-        + "headers.separator, null.literal, key.deserializer, value.deserializer, "
-        + "headers.deserializer (Kafka's own, such as LongDeserializer). May be repeated."
+        + "headers.separator, null.literal, key.deserializer, value.deserializer or "
+        + "headers.deserializer (one of Kafka's built-in classes, such as "
+        + "LongDeserializer). May be repeated."
     static let options: [OptionSpec] = [
-        .value("--topic", label: "topic", help: "The topic to read."),
-        .value("--include", label: "regex", help: "The topics to read."),
+        .value("--topic", label: "topic", help: "The topic to consume."),
+        .value(
+            "--include", label: "regex",
+            help: "A regular expression that selects the topics to consume."),
         .value(
             "--partition", label: "number",
-            help: "Read only this partition; from its end unless --offset says otherwise."),
+            help: "Consume only this partition, from its end unless --offset is given."),
         .value(
             "--offset", label: "offset",
-            help: "Where to begin: a number, earliest or latest (default: latest)."),
-        .flag("--from-beginning", help: "Begin with the first record of each partition."),
-        .value("--max-messages", label: "count", help: "Stop after so many."),
-        .value("--timeout-ms", label: "ms", help: "Stop when nothing has come for so long."),
-        .flag("--skip-message-on-error", help: "Go on after a record that cannot be printed."),
+            help: "The offset to start from: a number, earliest or latest (default: latest)."),
+        .flag(
+            "--from-beginning",
+            help: "Start from the earliest offset of each partition that has no committed "
+                + "offset."),
+        .value("--max-messages", label: "count", help: "Exit after this many records."),
+        .value("--timeout-ms", label: "ms", help: "Exit if no record arrives for this long."),
+        .flag(
+            "--skip-message-on-error",
+            help: "Skip records that cannot be formatted, instead of exiting."),
         .bootstrapServer,
         .value(
             "--isolation-level", label: "level",
-            help: "read_committed leaves out what was not committed.", default: "read_uncommitted"),
+            help: "With read_committed, records of open and aborted transactions are not "
+                + "returned.", default: "read_uncommitted"),
         .value("--formatter-property", label: "prop", help: formatterHelp, isRepeatable: true),
         .value(
-            "--property", label: "prop", help: "Old form of --formatter-property.",
+            "--property", label: "prop", help: "Deprecated; use --formatter-property.",
             isRepeatable: true, isHidden: true),
-        .value("--formatter-config", label: "file", help: "Properties file for printing."),
+        .value(
+            "--formatter-config", label: "file",
+            help: "A properties file with formatter properties."),
         .value(
             "--formatter", label: "class",
-            help: "One of Kafka's own: DefaultMessageFormatter, NoOpMessageFormatter, and for the "
-                + "topics of coordinators OffsetsMessageFormatter, GroupMetadataMessageFormatter, "
-                + "TransactionLogMessageFormatter or ShareGroupMessageFormatter."),
+            help: "One of Kafka's built-in formatters: DefaultMessageFormatter, "
+                + "NoOpMessageFormatter or, for internal topics, OffsetsMessageFormatter, "
+                + "GroupMetadataMessageFormatter, TransactionLogMessageFormatter or "
+                + "ShareGroupMessageFormatter."),
         .value(
-            "--key-deserializer", label: "class", help: "As key.deserializer.", isHidden: true),
+            "--key-deserializer", label: "class",
+            help: "Sets the formatter property key.deserializer.", isHidden: true),
         .value(
-            "--value-deserializer", label: "class", help: "As value.deserializer.", isHidden: true),
+            "--value-deserializer", label: "class",
+            help: "Sets the formatter property value.deserializer.", isHidden: true),
         .value(
-            "--command-property", label: "prop", help: "key=value for the consumer.",
+            "--command-property", label: "prop", help: "A consumer config. May be repeated.",
             isRepeatable: true),
         .value(
-            "--consumer-property", label: "prop", help: "Old form of --command-property.",
+            "--consumer-property", label: "prop", help: "Deprecated; use --command-property.",
             isRepeatable: true, isHidden: true),
         .commandConfig,
         .value(
-            "--consumer.config", label: "file", help: "Old form of --command-config.",
+            "--consumer.config", label: "file", help: "Deprecated; use --command-config.",
             isHidden: true),
         .value(
             "--group", label: "group",
-            help: "The consumer group to be a member of; without it, nothing is committed."),
-        .flag("--enable-systest-events", help: "For Kafka's system tests.", isHidden: true),
+            help: "The consumer group to join. Without it, no offsets are committed."),
+        .flag(
+            "--enable-systest-events",
+            help: "Print the lifecycle events that Kafka's system tests expect.", isHidden: true),
     ]
 
     static func run(_ invocation: Invocation, _ console: Console) throws -> Int32 {

@@ -129,7 +129,9 @@ struct ConsumptionPlan {
         switch text.lowercased() {
         case "read_committed": return true
         case "read_uncommitted": return false
-        default: throw Failure("'\(text)' is neither read_committed nor read_uncommitted.")
+        default:
+            throw Failure(
+                "Invalid isolation level '\(text)': expected read_committed or read_uncommitted.")
         }
     }
 

@@ -65,7 +65,7 @@ struct CoordinatorRecordFormatter: RecordFormatter {
 
     private func value(_ bytes: [UInt8], _ type: Int) throws(WireError) -> JSONValue {
         guard let schema = schemas.first(where: { $0.kind == .value(type) }) else {
-            throw .badValue("no value of type \(type)")
+            throw .badValue("key type \(type) has no value schema")
         }
         var reader = WireReader(bytes.span.bytes)
         let version = Int(try reader.readInt16())

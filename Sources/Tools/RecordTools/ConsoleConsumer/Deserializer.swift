@@ -43,13 +43,15 @@ enum Deserializer: String, CaseIterable {
             text = javaText(Float(bitPattern: bits))
         case .boolean:
             let value = try number(bytes, size: 1)
-            guard value <= 1 else { throw refusal("a byte \(value), neither 0 nor 1") }
+            guard value <= 1 else { throw refusal("the byte \(value), expected 0 or 1") }
             text = value == 1 ? "true" : "false"
         case .uuid:
             let given = String(decoding: bytes, as: UTF8.self)
-            guard let id = UUID(uuidString: given) else { throw refusal("'\(given)'") }
+            guard let id = UUID(uuidString: given) else {
+                throw refusal("'\(given)', expected a UUID")
+            }
             text = id.uuidString.lowercased()
-        case .void: throw refusal("\(bytes.count) bytes where there should be none")
+        case .void: throw refusal("\(bytes.count) bytes, expected null")
         }
         return Array(text.utf8)
     }
@@ -60,7 +62,7 @@ enum Deserializer: String, CaseIterable {
 
     /// Decodes a big-endian number of `size` bytes.
     private func number(_ bytes: [UInt8], size: Int) throws(Failure) -> UInt64 {
-        guard bytes.count == size else { throw refusal("\(bytes.count) bytes, not \(size)") }
+        guard bytes.count == size else { throw refusal("\(bytes.count) bytes, expected \(size)") }
         return bytes.reduce(0) { $0 << 8 | UInt64($1) }
     }
 

@@ -43,8 +43,8 @@ struct MessageFormatter: RecordFormatter {
             guard let known = Deserializer(className: value) else {
                 throw Failure(
                     "\(name)=\(value) names a Java class, which this tool cannot load.",
-                    remedy: "Use one of Kafka's own, such as LongDeserializer, or none: keys and "
-                        + "values are then printed as the bytes they are.")
+                    remedy: "Use one of Kafka's built-in deserializers, such as "
+                        + "LongDeserializer, or omit the property to print the raw bytes.")
             }
             return known
         }

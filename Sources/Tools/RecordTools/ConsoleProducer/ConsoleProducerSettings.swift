@@ -23,8 +23,8 @@ enum ConsoleProducerSettings {
     ) throws(Failure) -> ProducerSettings {
         guard given["transactional.id"] == nil else {
             throw Failure(
-                "This tool sends without transactions: transactional.id cannot be set.",
-                remedy: "Kafka's console producer cannot begin a transaction either.")
+                "The console producer does not support transactions.",
+                remedy: "Remove transactional.id from the producer configs.")
         }
         var properties = defaults
         // With `--sync`, no other record can join a batch, so lingering is pointless.
@@ -52,7 +52,7 @@ enum ConsoleProducerSettings {
         let name = given.isEmpty ? "gzip" : given
         guard CompressionType(name: name) != nil else {
             throw Failure(
-                "'\(name)' is no compression codec.",
+                "Unknown compression codec '\(name)'.",
                 remedy: "Use none, gzip, snappy, lz4 or zstd.")
         }
         return name

@@ -10,52 +10,68 @@ enum ConsoleProducerTool: Tool {
     static let kafkaNames = ["kafka-console-producer"]
     static let summary = "Send the lines of standard input to a topic."
     private static let readerHelp =
-        "key=value for reading lines: parse.key, key.separator (tab), parse.headers, "
-        + "headers.delimiter (tab), headers.separator (a regex: ,), headers.key.separator (:), "
-        + "ignore.error, null.marker. May be repeated."
+        "A line reader property: parse.key, key.separator (default: tab), parse.headers, "
+        + "headers.delimiter (tab), headers.separator (a regular expression; ','), "
+        + "headers.key.separator (':'), ignore.error or null.marker. May be repeated."
     static let options: [OptionSpec] = [
         .value("--topic", label: "topic", help: "The topic to send to."), .bootstrapServer,
-        .flag("--sync", help: "Wait for the answer to each line before the next."),
+        .flag("--sync", help: "Wait for each record's acknowledgement before sending the next."),
         .optionalValue(
             "--compression-codec", label: "codec",
-            help: "none, gzip, snappy, lz4 or zstd; gzip when the name is left out."),
-        .value("--batch-size", label: "bytes", help: "Records in one batch (default: 16384)."),
+            help: "The compression codec: none, gzip, snappy, lz4 or zstd; gzip if the option "
+                + "has no value."),
         .value(
-            "--message-send-max-retries", label: "count", help: "Retries of a batch (default: 3)."),
-        .value("--retry-backoff-ms", label: "ms", help: "Pause before a retry (default: 100)."),
-        .value("--timeout", label: "ms", help: "Time a batch waits for more (default: 1000)."),
+            "--batch-size", label: "bytes",
+            help: "The maximum batch size in bytes; sets batch.size (default: 16384)."),
+        .value(
+            "--message-send-max-retries", label: "count",
+            help: "The maximum number of retries of a batch (default: 3)."),
+        .value("--retry-backoff-ms", label: "ms", help: "The delay before a retry (default: 100)."),
+        .value(
+            "--timeout", label: "ms",
+            help: "How long a batch waits for more records; sets linger.ms (default: 1000)."),
         .value(
             "--request-required-acks", label: "acks",
-            help: "-1 or all: all in-sync replicas; 1: the leader; 0: nobody (default: -1)."),
+            help: "The acknowledgements to wait for: -1 or all for all in-sync replicas, 1 for "
+                + "the leader, 0 for none (default: -1)."),
         .value(
-            "--request-timeout-ms", label: "ms", help: "Time for the answer (default: 1500)."),
-        .value("--metadata-expiry-ms", label: "ms", help: "Accepted, not used.", isHidden: true),
-        .value("--max-block-ms", label: "ms", help: "Time to wait for the topic (default: 3000)."),
+            "--request-timeout-ms", label: "ms",
+            help: "The timeout of a produce request (default: 1500)."),
+        .value(
+            "--metadata-expiry-ms", label: "ms", help: "Accepted for compatibility; has no effect.",
+            isHidden: true),
+        .value(
+            "--max-block-ms", label: "ms",
+            help: "How long a send may wait for the topic's metadata (default: 3000)."),
         .value(
             "--max-memory-bytes", label: "bytes",
-            help: "Records that wait for an answer (default: 33554432)."),
+            help: "The memory for unacknowledged records; sets buffer.memory (default: 33554432)."),
         .value(
-            "--max-partition-memory-bytes", label: "bytes", help: "Old form of --batch-size.",
+            "--max-partition-memory-bytes", label: "bytes", help: "Deprecated; use --batch-size.",
             isHidden: true),
         .value(
-            "--line-reader", label: "class", help: "Java classes cannot be loaded.",
+            "--line-reader", label: "class", help: "Not supported: Java classes cannot be loaded.",
             isHidden: true),
-        .value("--socket-buffer-size", label: "bytes", help: "Accepted, not used.", isHidden: true),
+        .value(
+            "--socket-buffer-size", label: "bytes",
+            help: "Accepted for compatibility; has no effect.", isHidden: true),
         .value("--reader-property", label: "prop", help: readerHelp, isRepeatable: true),
         .value(
-            "--property", label: "prop", help: "Old form of --reader-property.",
+            "--property", label: "prop", help: "Deprecated; use --reader-property.",
             isRepeatable: true, isHidden: true),
-        .value("--reader-config", label: "file", help: "Properties file for reading lines."),
+        .value(
+            "--reader-config", label: "file", help: "A properties file with line reader properties."
+        ),
         .value(
             "--command-property", label: "prop",
-            help: "key=value for the producer: acks, linger.ms, batch.size, ... May be repeated.",
+            help: "A producer config, such as acks, linger.ms or batch.size. May be repeated.",
             isRepeatable: true),
         .value(
-            "--producer-property", label: "prop", help: "Old form of --command-property.",
+            "--producer-property", label: "prop", help: "Deprecated; use --command-property.",
             isRepeatable: true, isHidden: true),
         .commandConfig,
         .value(
-            "--producer.config", label: "file", help: "Old form of --command-config.",
+            "--producer.config", label: "file", help: "Deprecated; use --command-config.",
             isHidden: true),
     ]
 

@@ -28,7 +28,7 @@ struct SeparatorPattern {
         guard let expression = try? NSRegularExpression(pattern: text) else {
             throw Failure(
                 "\(name): '\(text)' is an invalid regular expression.",
-                remedy: "Write a backslash before a character that stands for itself: '\\('.")
+                remedy: "Escape special characters with a backslash, as in '\\('.")
         }
         let matchesNothing = expression.firstMatch(in: "", range: NSRange(location: 0, length: 0))
         kind = matchesNothing == nil ? .expression(expression) : .bytes(Array(text.utf8))

@@ -8,39 +8,47 @@ import ToolSupport
 enum ConsumerPerformanceTool: Tool {
     static let name = "consumer-perf-test"
     static let kafkaNames = ["kafka-consumer-perf-test"]
-    static let summary = "Measure how fast records can be consumed."
+    static let summary = "Measure consumer throughput."
     static let options: [OptionSpec] = [
-        .bootstrapServer, .value("--topic", label: "topic", help: "The topic to read."),
-        .value("--include", label: "regex", help: "The topics to read."),
-        .value("--group", label: "group", help: "The group to read as; a new one without."),
-        .value("--num-records", label: "count", help: "Records to read."),
+        .bootstrapServer, .value("--topic", label: "topic", help: "The topic to consume."),
         .value(
-            "--messages", label: "count", help: "Old form of --num-records.", isHidden: true),
+            "--include", label: "regex",
+            help: "A regular expression that selects the topics to consume."),
         .value(
-            "--fetch-size", label: "bytes", help: "Bytes of one partition in one request.",
+            "--group", label: "group", help: "The consumer group to join (default: a new group)."),
+        .value("--num-records", label: "count", help: "The number of records to consume."),
+        .value(
+            "--messages", label: "count", help: "Deprecated; use --num-records.", isHidden: true),
+        .value(
+            "--fetch-size", label: "bytes",
+            help: "The maximum number of bytes per partition in a fetch.",
             default: "1048576"),
-        .flag("--from-latest", help: "Begin with what comes, where the group has no offset."),
+        .flag(
+            "--from-latest",
+            help: "Start from the latest offset of each partition that has no committed offset."),
         .value(
-            "--socket-buffer-size", label: "bytes", help: "Accepted, not used.", isHidden: true),
+            "--socket-buffer-size", label: "bytes",
+            help: "Accepted for compatibility; has no effect.", isHidden: true),
         .value(
-            "--command-property", label: "prop", help: "key=value for the consumer.",
+            "--command-property", label: "prop", help: "A consumer config. May be repeated.",
             isRepeatable: true),
         .commandConfig,
         .value(
-            "--consumer.config", label: "file", help: "Old form of --command-config.",
+            "--consumer.config", label: "file", help: "Deprecated; use --command-config.",
             isHidden: true),
         .flag("--print-metrics", help: "Print the client's metrics at the end."),
-        .flag("--show-detailed-stats", help: "Print a line for each interval."),
+        .flag("--show-detailed-stats", help: "Print statistics for each reporting interval."),
         .value(
-            "--timeout", label: "ms", help: "Stop when nothing has come for so long.",
+            "--timeout", label: "ms", help: "Exit if no record arrives for this long.",
             default: "10000"),
         .value(
-            "--reporting-interval", label: "ms", help: "Time between lines of progress.",
+            "--reporting-interval", label: "ms", help: "The interval between progress reports.",
             default: "5000"),
         .value(
-            "--date-format", label: "format", help: "How times are printed.",
+            "--date-format", label: "format",
+            help: "The format of timestamps, as a Java SimpleDateFormat pattern.",
             default: LocalDateFormat.standard),
-        .flag("--hide-header", help: "Print no names of columns."),
+        .flag("--hide-header", help: "Omit the header line."),
     ]
 
     static func run(_ invocation: Invocation, _ console: Console) throws -> Int32 {

@@ -20,7 +20,7 @@ struct PerformanceLoad: Sendable {
         let rate = try options.required("--throughput")
         count = try options.integer("--num-records", 1...Int(Int32.max) * 1000) ?? 1
         guard let throughput = Double(rate), throughput.isFinite else {
-            throw Failure.usage("--throughput takes a number, not '\(rate)'.")
+            throw Failure.usage("--throughput must be a number, not '\(rate)'.")
         }
         self.throughput = throughput
         warmup = try options.integer("--warmup-records", 0...Int.max) ?? 0
@@ -51,11 +51,11 @@ struct Keys: Sendable {
         case ("range", let range?): kind = .range(range)
         case ("random", let range?): kind = .random(range)
         case ("range", nil), ("random", nil):
-            throw Failure.usage("--key-distribution range and random need --record-key-range.")
+            throw Failure.usage("--key-distribution range and random require --record-key-range.")
         case ("none", _):
-            throw Failure.usage("--record-key-range needs --key-distribution range or random.")
+            throw Failure.usage("--record-key-range requires --key-distribution range or random.")
         case (let name, _):
-            throw Failure.usage("--key-distribution takes none, range or random, not '\(name)'.")
+            throw Failure.usage("--key-distribution must be none, range or random, not '\(name)'.")
         }
     }
 
@@ -104,7 +104,9 @@ struct Payloads: Sendable {
         var payloads = delimiter.parts(of: Array(text.utf8))
         if payloads.first?.isEmpty == true { payloads.removeFirst() }
         if payloads.last?.isEmpty == true { payloads.removeLast() }
-        guard !payloads.isEmpty else { throw Failure("The payload file has no payload.") }
+        guard !payloads.isEmpty else {
+            throw Failure("The file of --payload-file contains no payloads.")
+        }
         return payloads
     }
 

@@ -7,44 +7,56 @@ import ToolSupport
 enum ProducerPerformanceTool: Tool {
     static let name = "producer-perf-test"
     static let kafkaNames = ["kafka-producer-perf-test"]
-    static let summary = "Measure how fast records can be produced."
+    static let summary = "Measure producer throughput and latency."
     static let options: [OptionSpec] = [
         .bootstrapServer, .value("--topic", label: "topic", help: "The topic to send to."),
-        .value("--num-records", label: "count", help: "Records to send."),
-        .value("--record-size", label: "bytes", help: "Size of each value, of random letters."),
-        .value("--payload-file", label: "file", help: "Send lines of this file, chosen at random."),
+        .value("--num-records", label: "count", help: "The number of records to send."),
+        .value(
+            "--record-size", label: "bytes",
+            help: "The size of each value, which consists of random letters."),
+        .value(
+            "--payload-file", label: "file",
+            help: "A file of payloads, one of which is chosen at random for each record."),
         .value(
             "--payload-delimiter", label: "regex",
-            help: "What separates payloads: a regular expression.", default: "\\n"),
-        .flag("--payload-monotonic", help: "Send the numbers from 0 on."),
-        .value("--throughput", label: "count", help: "Records a second at most; -1: no limit."),
+            help: "A regular expression that separates the payloads in --payload-file.",
+            default: "\\n"),
+        .flag("--payload-monotonic", help: "Send consecutive integers as values, starting at 0."),
         .value(
-            "--command-property", label: "prop", help: "key=value for the producer.",
+            "--throughput", label: "count",
+            help: "The maximum number of records per second; -1 for no limit."),
+        .value(
+            "--command-property", label: "prop", help: "A producer config. May be repeated.",
             isRepeatable: true),
         .value(
-            "--producer-props", label: "prop", help: "Old form of --command-property.",
+            "--producer-props", label: "prop", help: "Deprecated; use --command-property.",
             isRepeatable: true, isHidden: true),
         .commandConfig,
         .value(
-            "--producer.config", label: "file", help: "Old form of --command-config.",
+            "--producer.config", label: "file", help: "Deprecated; use --command-config.",
             isHidden: true),
         .value(
-            "--reporting-interval", label: "ms", help: "Time between lines of progress.",
+            "--reporting-interval", label: "ms", help: "The interval between progress reports.",
             default: "5000"),
         .value(
-            "--random-seed", label: "seed", help: "Seed of random payloads and keys.",
+            "--random-seed", label: "seed", help: "The seed for random payloads and keys.",
             default: "0"),
         .value(
             "--key-distribution", label: "none|range|random",
-            help: "No keys, the numbers below the range in turn, or at random.", default: "none"),
-        .value("--record-key-range", label: "count", help: "How many keys there are."),
+            help: "How keys are chosen: none (null keys), range (cycling through the key range) "
+                + "or random.", default: "none"),
+        .value("--record-key-range", label: "count", help: "The number of distinct keys."),
         .value(
             "--warmup-records", label: "count",
-            help: "The first records, of which a last line says nothing.", default: "0"),
-        .value("--transactional-id", label: "id", help: "Send in transactions under this id."),
+            help: "The number of initial records to exclude from the steady-state summary.",
+            default: "0"),
+        .value(
+            "--transactional-id", label: "id",
+            help: "Send records in transactions with this transactional ID."),
         .value(
             "--transaction-duration-ms", label: "ms",
-            help: "Commit after so long; 3000 with an id, and under an id of its own without."),
+            help: "Commit each transaction after this long (default with --transactional-id: "
+                + "3000). Without --transactional-id, an ID is generated."),
         .flag("--print-metrics", help: "Print the client's metrics at the end."),
     ]
     static let allowsOperands = true

@@ -59,7 +59,9 @@ final class ReplicaVerification {
                 away.remove(broker)
             } catch let error as ClientError where error.isPassing {
                 if away.insert(broker).inserted {
-                    console.error("\(error.cause) What it holds is compared once it is back.")
+                    console.error(
+                        "\(error.cause) The broker's replicas will be compared when it is "
+                            + "available again.")
                 }
             }
         }

@@ -9,25 +9,28 @@ enum ReplicaVerificationTool: Tool {
     static let options: [OptionSpec] = [
         .value(
             "--broker-list", "--bootstrap-server", label: "host:port[,host:port]",
-            help: "Servers to connect to."),
+            help: "The brokers to connect to."),
         .value(
-            "--fetch-size", label: "bytes", help: "Most bytes of a partition in one fetch.",
+            "--fetch-size", label: "bytes",
+            help: "The maximum number of bytes per partition in a fetch.",
             default: "1048576"),
         .value(
-            "--max-wait-ms", label: "ms", help: "Longest wait of a fetch for records.",
+            "--max-wait-ms", label: "ms", help: "The maximum time that a fetch waits for records.",
             default: "1000"),
         .value(
-            "--topics-include", label: "regex", help: "Topics to verify.", default: ".*"),
+            "--topics-include", label: "regex",
+            help: "A regular expression that selects the topics to verify.", default: ".*"),
         .value(
             "--time", label: "timestamp/-1(latest)/-2(earliest)",
-            help: "Where to begin in each partition.", default: "-1"),
+            help: "The starting point in each partition: a timestamp, -1 (latest) or -2 "
+                + "(earliest).", default: "-1"),
         .value(
-            "--report-interval-ms", label: "ms", help: "Time between two reports.",
+            "--report-interval-ms", label: "ms", help: "The interval between reports.",
             default: "30000"),
         .flag(
             "--once",
-            help: "Stop once all that there is has been compared; the exit code is 1 when "
-                + "anything differs (Martlet only)."),
+            help: "Exit after comparing all existing records, with code 1 if any replicas "
+                + "differ (Martlet only)."),
         .commandConfig,
     ]
 
@@ -41,7 +44,7 @@ enum ReplicaVerificationTool: Tool {
             .mapValues(\.replicas)
         guard !replicas.isEmpty else {
             throw Failure(
-                "No topics found.", remedy: "--topics-include matches none: '\(text)'.")
+                "No topics found.", remedy: "No topic matches --topics-include '\(text)'.")
         }
         let settings = ReplicaVerification.Settings(
             fetchBytes: try options.integer("--fetch-size", 1...Int32.max) ?? 0,
@@ -84,7 +87,7 @@ enum ReplicaVerificationTool: Tool {
     }
 
     private static func report(_ round: ReplicaVerification.Round, _ count: Int) -> String {
-        guard let slowest = round.slowest else { return "nothing is compared yet" }
+        guard let slowest = round.slowest else { return "no records have been compared yet" }
         return "max lag is \(slowest.lag) for partition \(slowest.partition) at offset "
             + "\(slowest.offset) among \(count) partitions"
     }

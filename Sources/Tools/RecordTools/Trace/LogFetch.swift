@@ -51,7 +51,7 @@ struct LogFetch {
             throw ClientError.broker(KafkaError(code: answer.response.errorCode), message: nil)
         }
         guard let data = answer.response.responses.first?.partitions.first else {
-            throw ClientError.malformedResponse("Fetch names no partition")
+            throw ClientError.malformedResponse("the Fetch response does not contain the partition")
         }
         var batches: [(header: RecordBatchHeader, records: [Record])] = []
         if case .inFrame(let range) = data.records {

@@ -21,8 +21,9 @@ struct TraceQueries {
         }
         guard let leader = found.leader else {
             throw Failure(
-                "\(partition) has no leader now.",
-                remedy: "Start one of the brokers that hold it: \(Words.list(found.replicas)).")
+                "Partition \(partition) has no leader.",
+                remedy: "Start one of the brokers that hold its replicas: "
+                    + "\(Words.list(found.replicas)).")
         }
         var trace = RecordTrace(
             partition: partition, offset: offset, leader: leader.rawValue,
@@ -142,7 +143,7 @@ struct TraceQueries {
             }
             try findCommits(&trace)
         } catch {
-            trace.gaps.append("groups: \(error.cause)")
+            trace.gaps.append("the groups' offsets: \(error.cause)")
         }
     }
 
@@ -177,7 +178,7 @@ struct TraceQueries {
         return LogTimeQuery.readableSince(
             partition, offset: offset, cluster: cluster, listeners: metrics
         ) { broker, reason in
-            trace.gaps.append("what broker \(broker) saw of the log's end: \(reason)")
+            trace.gaps.append("the high watermark history of broker \(broker): \(reason)")
         }
     }
 }

@@ -6,8 +6,8 @@ struct TraceReport {
     let trace: RecordTrace
     /// Describes the information that no node retains.
     private static let neverKept =
-        "the moments of the appends, syncs and copies: no node keeps them; which consumers fetched "
-        + "it: only commits are kept"
+        "the times of the append, sync and replication, which nodes do not record; the "
+        + "consumers that fetched the record, because only commits are recorded"
 
     // MARK: Text
 
@@ -20,8 +20,10 @@ struct TraceReport {
             lines += rows("readable", [readable(record)])
             lines += rows(
                 "read by",
-                trace.groups.isEmpty ? ["no group has committed"] : trace.groups.map(text))
-            lines += rows("not known", [Self.neverKept] + trace.gaps)
+                trace.groups.isEmpty
+                    ? ["no group has committed an offset for this partition"]
+                    : trace.groups.map(text))
+            lines += rows("unknown", [Self.neverKept] + trace.gaps)
         }
         return lines.joined(separator: "\n") + "\n"
     }
@@ -34,20 +36,19 @@ struct TraceReport {
         switch trace.state {
         case .present(let record):
             switch record.transaction {
-            case .none: "it is there"
-            case .open: "it is there, in a transaction that is open"
-            case .committed: "it is there, in a transaction that was committed"
+            case .none: "present"
+            case .open: "present, in an open transaction"
+            case .committed: "present, in a committed transaction"
             case .aborted:
-                "it is there, in a transaction that was aborted: consumers with "
-                    + "read_committed never get it"
+                "present, in an aborted transaction; read_committed consumers never receive it"
             }
         case .deleted(let start):
-            "deleted, by retention or by hand: the log begins at offset \(start). Nothing else is "
-                + "known of it"
+            "deleted by retention or a DeleteRecords request; the log starts at offset "
+                + "\(start). No other information is available"
         case .compacted:
-            "compacted away: a later record has its key, or it was deleted by its key. Nothing else "
-                + "is known of it"
-        case .marker: "no record, but the marker that ends a transaction"
+            "removed by compaction, because a later record or tombstone has the same key. No "
+                + "other information is available"
+        case .marker: "a transaction marker, not a data record"
         case .unwritten(let end): "not written yet: consumers can read up to offset \(end)"
         }
     }
@@ -59,12 +60,13 @@ struct TraceReport {
         let clock =
             record.timestampType == .logAppendTime
             ? "by the leader's clock (LogAppendTime)"
-            : "by its producer's clock (CreateTime); the leader's is not kept"
+            : "by the producer's clock (CreateTime); the append time is not recorded"
         var lines = [
             "\(time) \(clock)",
             "by the leader of epoch \(record.leaderEpoch)"
                 + (record.leaderEpoch == trace.leaderEpoch
-                    ? ", broker \(trace.leader)" : "; it is \(trace.leaderEpoch) now"),
+                    ? ", broker \(trace.leader)"
+                    : "; the current leader epoch is \(trace.leaderEpoch)"),
         ]
         if record.producerID >= 0 {
             lines.append("for producer \(record.producerID), epoch \(record.producerEpoch)")
@@ -78,11 +80,11 @@ struct TraceReport {
         switch trace.durability {
         case "flushed":
             isReadable
-                ? "yes, on every replica that was in sync (martlet.durability=flushed)"
-                : "not yet on every replica in sync"
+                ? "yes, on all in-sync replicas (martlet.durability=flushed)"
+                : "not yet on all in-sync replicas"
         case "replicated":
             "in the background, within martlet.flush.interval.ms (martlet.durability=replicated)"
-        default: "when the system writes its pages: the leader promises nothing"
+        default: "when the operating system flushes its page cache; the leader gives no guarantee"
         }
     }
 
@@ -91,34 +93,35 @@ struct TraceReport {
             replica.broker == trace.leader ? "leader" : replica.isInSync ? "in sync" : "out of sync"
         let state =
             switch replica.state {
-            case .holds: "has it"
-            case .differs: "has other bytes there: see martlet replica-verification"
-            case .lacks: "does not have it yet"
-            case .unknown(let reason): "not known: \(reason)"
+            case .holds: "has the record"
+            case .differs: "has different data at this offset; run martlet replica-verification"
+            case .lacks: "does not have the record yet"
+            case .unknown(let reason): "unknown: \(reason)"
             }
         return "broker \(replica.broker), \(role): \(state)"
     }
 
     private func readable(_ record: RecordSeen) -> String {
-        guard isReadable else { return "not yet: replicas in sync lack it" }
+        guard isReadable else { return "not yet: some in-sync replicas do not have the record" }
         let since = trace.readableSince.map {
             "since about \(ISOInstant(milliseconds: $0).text(.shortest))"
         }
-        let text = since ?? "yes; since when is not known, for no node watched the log then"
-        return record.transaction == .open ? "\(text); with read_committed not yet" : text
+        let text = since ?? "yes; the time is unknown, because no node was sampling the partition"
+        return record.transaction == .open ? "\(text); not yet with read_committed" : text
     }
 
     private func text(_ group: RecordTrace.Group) -> String {
         let member = group.member.map { ", \($0) reads the partition" } ?? ""
         guard group.committed > trace.offset else {
-            return "group \(group.id): not yet, it has committed \(group.committed)\(member)"
+            return "group \(group.id): not yet, its committed offset is \(group.committed)\(member)"
         }
         let time =
             switch group.commit {
             case .at(let time)?: "committed at \(ISOInstant(milliseconds: time).text(.shortest))"
             case .by(let time)?:
-                "committed at \(ISOInstant(milliseconds: time).text(.shortest)) or before, earlier commits are not kept"
-            case nil: "committed; when is not kept"
+                "committed at or before \(ISOInstant(milliseconds: time).text(.shortest)); "
+                    + "earlier commits are no longer available"
+            case nil: "committed; the time is no longer available"
             }
         return "group \(group.id): \(time)\(member)"
     }

@@ -6,8 +6,8 @@ import ToolSupport
 enum TraceTool: Tool {
     static let name = "trace"
     static let summary =
-        "Tell when a record was appended, synced, replicated and committed by groups, as far as "
-        + "nodes know (Martlet only)."
+        "Show when a record was appended, synced, replicated and committed by groups (Martlet "
+        + "only)."
     static let options: [OptionSpec] =
         ClientOptions.specs + [
             .value("--topic", label: "topic", help: "The topic."),

@@ -1,3 +1,4 @@
+import KafkaTLS
 import MartletClient
 
 /// A blocking admin client for tools, which runs one operation at a time.
@@ -88,7 +89,7 @@ package final class AdminSession: Sendable {
 
 extension Error {
     /// The error message for command-line users.
-    package var cause: String { (self as? ClientError)?.words.description ?? "\(self)" }
+    package var cause: String { (self as? ClientError)?.words.description ?? reason }
 }
 
 extension ClientError {
@@ -98,9 +99,13 @@ extension ClientError {
         case .broker(let error, let message):
             Failure((message ?? error.message) + " (\(error.name))")
         case .disconnected(let reason):
-            Failure("\(reason).", remedy: "Is a Kafka node running and listening there?")
+            Failure(
+                "\(reason).",
+                remedy: "Check that a Kafka node is running and listening at that address.")
         case .timedOut(let what):
-            Failure("Timed out: \(what).", remedy: "Is the cluster overloaded, or away?")
+            Failure(
+                "Timed out: \(what).",
+                remedy: "Check that the cluster is reachable and not overloaded.")
         default: Failure(description)
         }
     }

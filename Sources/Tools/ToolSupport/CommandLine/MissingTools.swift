@@ -5,18 +5,18 @@ package enum MissingTools {
     private static let remedies: [(names: [String], remedy: String)] = [
         (
             ["connect-internal-topics"],
-            "Workers make their topics when they start: run connect-distributed."
+            "Workers create their internal topics at startup; run connect-distributed."
         ),
         (
             ["connect-plugin-path"],
-            "Connectors are part of the binary: GET /connector-plugins of a worker lists them."
+            "Connectors are built into the binary; a worker lists them at GET /connector-plugins."
         ),
         (["kafka-server-stop"], "Stop a node with Ctrl-C, kill PID or systemctl stop martlet."),
         (
             ["kafka-share-groups", "kafka-console-share-consumer"],
-            "Use consumer groups: kafka-consumer-groups."
+            "Use consumer groups and kafka-consumer-groups instead."
         ),
-        (["kafka-run-class"], "There are no Java classes: 'martlet help' lists the commands."),
+        (["kafka-run-class"], "Martlet has no Java classes; 'martlet help' lists its commands."),
     ]
 
     /// All names, with and without `.sh`.
@@ -28,7 +28,7 @@ package enum MissingTools {
     package static func failure(for name: String) -> Failure? {
         let plain = name.hasSuffix(".sh") ? String(name.dropLast(3)) : name
         return remedies.first { $0.names.contains(plain) }.map {
-            Failure("Martlet has no \(plain) yet.", remedy: $0.remedy)
+            Failure("Martlet does not provide \(plain).", remedy: $0.remedy)
         }
     }
 }

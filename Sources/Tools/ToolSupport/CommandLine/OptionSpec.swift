@@ -64,21 +64,23 @@ extension OptionSpec {
     /// `--bootstrap-server`, shared by all tools.
     package static let bootstrapServer = OptionSpec.value(
         "--bootstrap-server", label: "host:port[,host:port]",
-        help: "Servers to connect to; the first that answers is asked for the others.",
+        help: "The brokers to connect to initially. The other brokers are discovered from the "
+            + "first one that responds.",
         default: nil)
     /// `--bootstrap-controller`, for tools whose requests controllers can handle (KIP-919).
     package static let bootstrapController = OptionSpec.value(
         "--bootstrap-controller", label: "host:port[,host:port]",
-        help: "Controllers to connect to in the place of brokers.")
+        help: "The controllers to connect to, instead of brokers.")
     /// `--command-config`, shared by all tools.
     package static let commandConfig = OptionSpec.value(
         "--command-config", label: "file",
-        help: "Properties file with settings of the client (request.timeout.ms, client.id, ...).")
+        help: "A properties file with client configs, such as security.protocol or "
+            + "request.timeout.ms.")
     /// `--json`, for tools whose output scripts may parse.
     package static let json = OptionSpec.flag(
-        "--json", help: "Print one JSON document instead of Kafka's text (Martlet only).")
+        "--json", help: "Print one JSON document instead of Kafka's text format (Martlet only).")
     /// `--help`.
-    package static let help = OptionSpec.flag("--help", "-h", help: "Print this text.")
+    package static let help = OptionSpec.flag("--help", "-h", help: "Print this help.")
     /// `--version`.
     package static let version = OptionSpec.flag("--version", help: "Print the version.")
 }

@@ -43,7 +43,7 @@ package struct ParsedOptions {
             found.append(try Self.option(argument, &rest, specs, allowsAbbreviations))
         }
         if !allowsOperands, let stray = operands.first {
-            throw .usage("'\(stray)' belongs to no option.")
+            throw .usage("Unexpected argument '\(stray)': it is not an option or the value of one.")
         }
         occurrences = found
         self.operands = operands
@@ -63,7 +63,7 @@ package struct ParsedOptions {
         }
         switch spec.value {
         case .none:
-            guard attached == nil else { throw .usage("Option \(name) takes no value.") }
+            guard attached == nil else { throw .usage("Option \(name) does not take a value.") }
         case .required(let label):
             if attached == nil { attached = rest.popFirst() }
             guard attached != nil else {
@@ -129,7 +129,7 @@ package struct ParsedOptions {
         guard let text = value(name) else { return nil }
         guard let number = T(text), range.contains(number) else {
             throw .usage(
-                "\(name) must be a whole number from \(range.lowerBound) to \(range.upperBound), "
+                "\(name) must be an integer from \(range.lowerBound) to \(range.upperBound), "
                     + "not '\(text)'.")
         }
         return number

@@ -1,4 +1,3 @@
-import ClientCore
 import KafkaText
 
 /// A command-line tool: a subcommand of `martlet`, which can also be run under its Kafka name.
@@ -101,7 +100,7 @@ extension Tool {
         if !verbs.isEmpty {
             guard let (place, verb) = try findVerb(rest) else {
                 let known = verbs.map(\.name).joined(separator: ", ")
-                throw .usage("Choose a command: \(known).")
+                throw .usage("Specify a command: \(known).")
             }
             rest.remove(at: place)
             specs += verb.options
@@ -135,7 +134,7 @@ extension Tool {
     }
 
     private static func report(_ error: any Error, _ console: Console) -> Int32 {
-        let failure = (error as? Failure) ?? (error as? ClientError)?.words ?? Failure("\(error)")
+        let failure = (error as? Failure) ?? Failure(error.cause)
         console.error(failure.description)
         if failure.showsUsage {
             console.error("")

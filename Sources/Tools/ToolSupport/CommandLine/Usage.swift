@@ -20,7 +20,7 @@ package enum Usage {
         for verb in tool.verbs {
             text += "\(verb.name): \(verb.summary)\n" + table(verb.options, common: false) + "\n"
         }
-        return text + "All commands:\n" + table(tool.options)
+        return text + "Options of all commands:\n" + table(tool.options)
     }
 
     private static func table(_ options: [OptionSpec], common: Bool = true) -> String {

@@ -44,7 +44,7 @@ package enum TextFile {
             }
             bytes += chunk[..<count]
             guard bytes.count <= limit else {
-                throw Failure("\(path) is larger than \(limit) bytes.")
+                throw Failure("Cannot read \(path): it is larger than the limit of \(limit) bytes.")
             }
         }
     }

@@ -60,7 +60,7 @@ private final class ResultBox<Value: Sendable, Failure: Error>: Sendable {
     func put(_ value: Result<Value, Failure>) { result.withLock { $0 = value } }
     func take() -> Result<Value, Failure> {
         guard let value = result.withLock({ $0 }) else {
-            preconditionFailure("finished without a result")
+            preconditionFailure("the blocking task finished without storing a result")
         }
         return value
     }

@@ -26,8 +26,8 @@ struct ConnectAddOn: AddOn {
         guard config.flag("martlet.connect.enabled") else { return nil }
         guard config.isBroker else {
             throw Failure(
-                "martlet.connect.enabled=true needs a broker.",
-                remedy: "Set it on a node whose process.roles has broker.")
+                "martlet.connect.enabled=true requires the broker role.",
+                remedy: "Set it only on a node whose process.roles includes broker.")
         }
         properties = config.staticConfigs.texts.filter {
             $0.key.hasPrefix(Self.label + ".") && $0.key != Self.memoryKey

@@ -5,7 +5,7 @@ import ToolSupport
 enum ConnectDistributedTool: Tool {
     static let name = "connect-distributed"
     static let kafkaNames = ["connect-distributed"]
-    static let summary = "Run one of several workers that share connectors, as Kafka Connect's."
+    static let summary = "Run a Kafka Connect worker in distributed mode."
     static let operands: String? = "worker.properties"
     static let allowsOperands = true
     static let options: [OptionSpec] = [
@@ -15,7 +15,7 @@ enum ConnectDistributedTool: Tool {
     static func run(_ invocation: Invocation, _ console: Console) throws -> Int32 {
         try ConnectLauncher.checkDaemon(invocation)
         guard let file = invocation.options.operands.first, invocation.options.operands.count == 1
-        else { throw Failure.usage("Give the worker's properties file, and nothing else.") }
+        else { throw Failure.usage("Specify exactly one argument: the worker's properties file.") }
         let properties = try StandaloneWorker.properties(of: file)
         try blocking {
             try await DistributedWorker.run(
@@ -31,12 +31,13 @@ enum ConnectDistributedTool: Tool {
 enum ConnectMirrorMakerTool: Tool {
     static let name = "connect-mirror-maker"
     static let kafkaNames = ["connect-mirror-maker"]
-    static let summary = "Mirror topics and groups between clusters, as MirrorMaker 2."
+    static let summary = "Replicate topics and group offsets between clusters, like MirrorMaker 2."
     static let operands: String? = "mm2.properties"
     static let allowsOperands = true
     static let options: [OptionSpec] = [
         .value(
-            "--clusters", label: "cluster ...", help: "Only the flows into these clusters.",
+            "--clusters", label: "cluster ...",
+            help: "Run only the replication flows that target these clusters.",
             isRepeatable: true),
         .flag("-daemon", help: "Not supported: use a service manager.", isHidden: true),
     ]
@@ -45,7 +46,8 @@ enum ConnectMirrorMakerTool: Tool {
         try ConnectLauncher.checkDaemon(invocation)
         let operands = invocation.options.operands
         guard let file = operands.first else {
-            throw Failure.usage("Give the file with the flows.")
+            throw Failure.usage(
+                "Specify the MirrorMaker properties file that defines the replication flows.")
         }
         // In `--clusters east west`, the second cluster is parsed as an operand.
         let clusters = invocation.options.values("--clusters") + operands.dropFirst()

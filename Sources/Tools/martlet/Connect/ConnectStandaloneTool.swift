@@ -5,7 +5,7 @@ import ToolSupport
 enum ConnectStandaloneTool: Tool {
     static let name = "connect-standalone"
     static let kafkaNames = ["connect-standalone"]
-    static let summary = "Run connectors on this machine, as Kafka Connect's standalone worker."
+    static let summary = "Run a Kafka Connect worker in standalone mode."
     static let operands: String? = "worker.properties [connector.properties ...]"
     static let allowsOperands = true
     static let options: [OptionSpec] = [
@@ -16,7 +16,9 @@ enum ConnectStandaloneTool: Tool {
         try ConnectLauncher.checkDaemon(invocation)
         let files = invocation.options.operands
         guard !files.isEmpty else {
-            throw Failure.usage("Give the worker's properties file, and one for each connector.")
+            throw Failure.usage(
+                "Specify the worker's properties file, followed by a config file for each "
+                    + "connector.")
         }
         var program = try StandaloneProgram(files, connectors: BuiltInConnectors.all)
         program.build = Version.text
@@ -28,34 +30,36 @@ enum ConnectStandaloneTool: Tool {
 /// `martlet connect run`: one connector in one process.
 enum ConnectTool: Tool {
     static let name = "connect"
-    static let summary = "Run one connector, without a file for the worker."
+    static let summary = "Run a single connector without a worker config file."
     static let operands: String? = "connector.json"
     static let allowsOperands = true
     static let verbs = [
         Verb(
             name: "run",
-            summary: "Run the connector of a file, in JSON or properties, until it is stopped or "
-                + "its source ends.")
+            summary: "Run the connector in a JSON or properties file until it is stopped or its "
+                + "source is exhausted.")
     ]
     static let options: [OptionSpec] = [
         .value(
             "--bootstrap-server", label: "host:port[,host:port]",
-            help: "Servers to connect to.", default: "localhost:9092"),
+            help: "The brokers to connect to.", default: "localhost:9092"),
         .value(
             "--offsets", label: "file",
-            help: "Where the worker keeps how far a source was read.", default: "connect.offsets"),
+            help: "The file that stores the source offsets.", default: "connect.offsets"),
         .value(
-            "--listeners", label: "http://host:port", help: "Addresses of a REST API; none without."
+            "--listeners", label: "http://host:port",
+            help: "The listeners of the REST API (default: no REST API)."
         ),
         .value(
             "--override", label: "key=value",
-            help: "Another property of the worker. May be repeated.", isRepeatable: true),
+            help: "A worker config. May be repeated.", isRepeatable: true),
     ]
 
     static func run(_ invocation: Invocation, _ console: Console) throws -> Int32 {
         let options = invocation.options
         guard options.operands.count == 1 else {
-            throw Failure.usage("Give the file of one connector, not \(options.operands.count).")
+            throw Failure.usage(
+                "Specify exactly one connector config file; got \(options.operands.count).")
         }
         let json = "org.apache.kafka.connect.json.JsonConverter"
         var properties = [

@@ -3,6 +3,7 @@ import BrokerCore
 import CProcessCalls
 import HTTPServer
 import KafkaConfig
+import KafkaTLS
 import Logging
 import MartletGateway
 import RESTCore
@@ -83,7 +84,7 @@ struct GatewayAddOn: AddOn {
             console.print("The REST API is at \(addOn.address.url)")
             return supervisor
         } catch {
-            log.error("no REST API: \(error)")
+            log.error("cannot start the gateway, so the REST API is unavailable: \(error.reason)")
             return nil
         }
     }

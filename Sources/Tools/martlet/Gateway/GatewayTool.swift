@@ -9,29 +9,31 @@ import ToolSupport
 /// `martlet gateway`: an HTTP gateway to any Kafka cluster.
 enum GatewayTool: Tool {
     static let name = "gateway"
-    static let summary = "Serve a Kafka cluster over HTTP: the REST API of v2 and v3, and events."
+    static let summary =
+        "Run the HTTP gateway (REST API, schema registry and console) for a Kafka cluster."
     static let options: [OptionSpec] = [
         .bootstrapServer,
         .value(
             "--listener", label: "http://host:port",
-            help: "Where it listens; without a host on all interfaces.",
+            help: "The address to listen on. An empty host binds all interfaces.",
             default: "http://localhost:8082"),
         .value(
             "--listener-config", label: "file",
             help:
-                "Properties file with the certificate of an https listener: ssl.keystore.location "
-                + "and the others that a node has."),
+                "A properties file with the ssl.* configs of an https listener, such as "
+                + "ssl.keystore.location."),
         .value(
             "--command-config", label: "file",
-            help: "Properties file with settings of the clients that it has (security.protocol, "
-                + "sasl.mechanism, ...). Users' credentials become their login."),
+            help: "A properties file with configs for the gateway's Kafka clients, such as "
+                + "security.protocol and sasl.mechanism. They authenticate with each HTTP "
+                + "user's credentials."),
         .value(
             "--allowed-origins", label: "origin[,origin]",
-            help: "Web pages of other sites that may use it: https://console.example.com, or * for "
-                + "all."),
+            help: "The origins from which browsers may call the gateway (CORS), such as "
+                + "https://console.example.com, or * for all."),
         .value(
             "--connect", label: "http://host:port",
-            help: "A Connect worker, whose connectors the console shows."),
+            help: "The URL of a Connect worker whose connectors the console shows."),
     ]
 
     static func run(_ invocation: Invocation, _ console: Console) throws -> Int32 {

@@ -2,6 +2,7 @@ import ClientCore
 import ContainerImages
 import Foundation
 import KafkaConfig
+import KafkaTLS
 import Logging
 import MartletServer
 import Supervision
@@ -47,7 +48,7 @@ enum ServerLauncher {
                     settings, workingDirectory: FileManager.default.currentDirectoryPath),
                 logger: logger, failed: { signals.nodeFailed($0) })
         } catch {
-            throw Failure("The node did not start: \(error)")
+            throw Failure("The node failed to start: \(error.reason)")
         }
         server.whenServing { signals.nodeServes() }
         var addOns: [Supervisor] = []
@@ -59,7 +60,7 @@ enum ServerLauncher {
                 $0
             }
         }
-        if let failure { logger.critical("the node stops: \(failure)") }
+        if let failure { logger.critical("shutting down the node after a fatal error: \(failure)") }
         // The add-ons stop first, because they commit their offsets to this node.
         Supervisor.stop(addOns)
         try server.stop()

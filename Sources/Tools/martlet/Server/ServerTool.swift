@@ -9,11 +9,12 @@ enum ServerTool: Tool {
     static let options: [OptionSpec] = [
         .value(
             "--config", "-c", label: "file",
-            help: "server.properties; it may stand alone, as for Kafka. Without a file: one "
-                + "combined node on localhost:9092 with its data under ./data."),
+            help: "The node's server.properties, which may also be given without this option, "
+                + "as in Kafka. Without a file, starts a combined node on localhost:9092 with "
+                + "its data in ./data."),
         .value(
             "--override", label: "key=value",
-            help: "A property that wins over the file. May be repeated.", isRepeatable: true),
+            help: "A config that overrides the file. May be repeated.", isRepeatable: true),
         .flag(
             "--container",
             help: "Apply KAFKA_* and KAFKA_CFG_* variables and format new log directories, as "
@@ -29,19 +30,19 @@ enum ServerTool: Tool {
         }
         let files = (options.value("--config").map { [$0] } ?? []) + options.operands
         guard files.count <= 1 else {
-            throw Failure.usage("Only one properties file can be given, not \(files.count).")
+            throw Failure.usage("Specify at most one properties file; got \(files.count).")
         }
         var overrides: [(key: String, value: String)] = []
         for text in options.values("--override") {
             let parts = text.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
             guard parts.count == 2, !parts[0].isEmpty else {
-                throw Failure.usage("--override wants key=value, not '\(text)'.")
+                throw Failure.usage("--override expects key=value, not '\(text)'.")
             }
             overrides.append((String(parts[0]).trimmed, String(parts[1]).trimmed))
         }
         let isContainer = options.has("--container")
         guard !isContainer || !files.isEmpty else {
-            throw Failure.usage("--container needs --config.")
+            throw Failure.usage("--container requires --config.")
         }
         return try ServerLauncher.run(
             config: files.first, overrides: overrides, isContainer: isContainer, console)

@@ -29,9 +29,11 @@ import Testing
                 .first { $0 != $1 }
             #expect(
                 made == text,
-                "docs/\(page) is older than the code, run `make generate`: \(differs?.0 ?? "")")
+                "docs/\(page) is out of date; run `make generate`: \(differs?.0 ?? "")")
         }
-        #expect(names.sorted() == tables.keys.sorted(), "each table stands once in \(page)")
+        #expect(
+            names.sorted() == tables.keys.sorted(), "each table must appear exactly once in \(page)"
+        )
     }
 
     /// Returns the page with its tables replaced, and the names of those tables.
