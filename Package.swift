@@ -201,8 +201,8 @@ let swiftTargets: [Target] = [
     shell(
         "Tools/RecordTools",
         [
-            "ClientCore", "Coordinators", "Doctor", "KafkaConfig", "KafkaProtocol", "KafkaRecords",
-            "KafkaText", "KafkaWire", "MartletClient", "RecordDecoding", "ToolSupport",
+            "ClientCore", "Coordinators", "Doctor", "KafkaProtocol", "KafkaRecords", "KafkaText",
+            "KafkaWire", "MartletClient", "RecordDecoding", "ToolSupport",
         ]),
     shell(
         "Tools/Supervision",

@@ -19,7 +19,7 @@ struct BitnamiImage {
         "KAFKA_INITIAL_CONTROLLERS_COMMAND": "KAFKA_INITIAL_CONTROLLERS",
         "KAFKA_EXTRA_FLAGS": "KAFKA_CFG_* variables",
     ]
-    private static let configFolders = ["/opt/bitnami/kafka/config/", "/bitnami/kafka/config/"]
+    private static let configDirectories = ["/opt/bitnami/kafka/config/", "/bitnami/kafka/config/"]
 
     private let container: Container
     /// The configs that the user has set. They override all derived ones.
@@ -128,7 +128,7 @@ struct BitnamiImage {
             throw Failure("KAFKA_TLS_TYPE=\(type) is invalid.", remedy: "Use JKS or PEM.")
         }
         func file(_ name: String) -> String? {
-            container.firstExisting(Self.configFolders.map { "\($0)certs/kafka.\(name)" })
+            container.firstExisting(Self.configDirectories.map { "\($0)certs/kafka.\(name)" })
         }
         func contents(_ path: String?) throws(Failure) -> String? {
             guard let path else { return nil }
@@ -177,7 +177,7 @@ struct BitnamiImage {
             own = try credentials("INTER_BROKER")
         }
         // A mounted JAAS file replaces the users of the variables.
-        guard container.firstExisting(Self.configFolders.map { $0 + "kafka_jaas.conf" }) == nil
+        guard container.firstExisting(Self.configDirectories.map { $0 + "kafka_jaas.conf" }) == nil
         else { return configs }
         func quoted(_ text: String) -> String {
             "\"\(text.replacing("\\", with: "\\\\").replacing("\"", with: "\\\""))\""

@@ -16,10 +16,10 @@ package struct ContainerSetup {
         "listeners": "PLAINTEXT://:9092,CONTROLLER://:9093",
         "advertised.listeners": "PLAINTEXT://localhost:9092,CONTROLLER://localhost:9093",
         "controller.listener.names": "CONTROLLER", "inter.broker.listener.name": "PLAINTEXT",
-        "log.dirs": ownLogDirectory, "offsets.topic.replication.factor": "1",
+        "log.dirs": defaultLogDirectory, "offsets.topic.replication.factor": "1",
         "transaction.state.log.replication.factor": "1", "transaction.state.log.min.isr": "1",
     ]
-    private static let ownLogDirectory = "/var/lib/martlet/data"
+    private static let defaultLogDirectory = "/var/lib/martlet/data"
 
     /// Replaces the config file. `MARTLET_*` variables and `--override` still win over it.
     package let entries: [PropertiesFile.Entry]
@@ -93,12 +93,12 @@ package struct ContainerSetup {
     private static func logDirectory(_ container: Container) -> String {
         let (bitnami, confluent) = ("/bitnami/kafka/data", "/var/lib/kafka/data")
         let known = [
-            ownLogDirectory, bitnami, confluent, "/tmp/kafka-logs", "/tmp/kraft-combined-logs",
+            defaultLogDirectory, bitnami, confluent, "/tmp/kafka-logs", "/tmp/kraft-combined-logs",
         ]
         let formatted = known.first { container.firstExisting([$0 + "/meta.properties"]) != nil }
         if let formatted { return container.root + formatted }
         if container.firstExisting(["/bitnami"]) != nil { return container.root + bitnami }
-        return container.firstExisting([confluent]) ?? container.root + ownLogDirectory
+        return container.firstExisting([confluent]) ?? container.root + defaultLogDirectory
     }
 
     /// Formats the log directories that are empty. Without a cluster id from the environment, a

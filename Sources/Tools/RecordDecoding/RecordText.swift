@@ -146,12 +146,12 @@ extension RecordText {
     /// Parses records of `__transaction_state`, showing the status by name.
     package static var transactions: Parser {
         coordinator(["TransactionLogKey", "TransactionLogValue"]) { value, _ in
-            value = namingStatus(value)
+            value = withStatusName(value)
         }
     }
 
     /// Replaces a transaction's numeric status with its name. Other values are returned unchanged.
-    package static func namingStatus(_ value: JSONValue) -> JSONValue {
+    package static func withStatusName(_ value: JSONValue) -> JSONValue {
         let states = [
             "Empty", "Ongoing", "PrepareCommit", "PrepareAbort", "CompleteCommit", "CompleteAbort",
             "Dead", "PrepareEpochFence",

@@ -20,7 +20,7 @@ import Testing
         layout.partitions.filter { $0.replicas.contains(broker) }
     }
 
-    @Test func anEvenClusterStaysAsItIs() {
+    @Test func balancedClusterNeedsNoMoves() {
         let layout = ClusterLayout(
             brokers: brokers(1, 2, 3),
             partitions: (0..<6).map {
@@ -32,7 +32,7 @@ import Testing
                 == RebalancePlan())
     }
 
-    @Test func aDrainedBrokerIsEmptyAndNothingElseMoves() {
+    @Test func drainMovesOnlyTheDrainedBrokersReplicas() {
         let layout = ClusterLayout(
             brokers: brokers(1, 2, 3, 4),
             partitions: (0..<9).map {
@@ -49,7 +49,7 @@ import Testing
         #expect(RebalancePlanner.plan(after, goals).changes.isEmpty)
     }
 
-    @Test func whatCannotBeDrainedIsNamed() {
+    @Test func reportsReplicasThatCannotBeDrained() {
         var pinned = partition(7, [1, 2])
         pinned.isMovable = false
         let layout = ClusterLayout(
@@ -63,7 +63,7 @@ import Testing
             ])
     }
 
-    @Test func aNewBrokerIsFilledFromAllOthersAlone() {
+    @Test func fillMovesReplicasOnlyToTheNewBroker() {
         let layout = ClusterLayout(
             brokers: brokers(1, 2, 3, 4),
             partitions: (0..<12).map {
@@ -80,7 +80,7 @@ import Testing
         #expect(leaders.allSatisfy { $0.value.count == 3 })
     }
 
-    @Test func theFewestBytesMoveThatAreEnough() {
+    @Test func minimizesMovedBytes() {
         // Moving one small partition is enough to balance broker 1.
         let layout = ClusterLayout(
             brokers: brokers(1, 2),
@@ -94,7 +94,7 @@ import Testing
         #expect(moved.map(\.partition.partition) == [1])
     }
 
-    @Test func disksOfOtherSizesGetTheirShare() {
+    @Test func weightsBrokersByDiskSize() {
         var nodes = brokers(1, 2)
         nodes[0].capacity = 300 << 30
         nodes[1].capacity = 100 << 30
@@ -104,7 +104,7 @@ import Testing
         #expect((27...33).contains(held(after, by: 1).count))
     }
 
-    @Test func racksAreMendedAndKept() {
+    @Test func restoresAndPreservesRackAwareness() {
         let layout = ClusterLayout(
             brokers: brokers(1, 2, 3, 4, racks: ["a", "a", "b", "c"]),
             partitions: [partition(0, [1, 2, 3]), partition(1, [1, 2, 3])])
@@ -114,7 +114,7 @@ import Testing
         }
     }
 
-    @Test func anExcludedBrokerIsLeftAlone() {
+    @Test func doesNotChangeExcludedBrokers() {
         let layout = ClusterLayout(
             brokers: brokers(1, 2, 3),
             partitions: (0..<9).map { partition($0, [1 + $0 % 2], size: 9 << 20) })
@@ -124,7 +124,7 @@ import Testing
         #expect(held(after, by: 3).count == 2)
     }
 
-    @Test func leadersGoByWayOfOthers() {
+    @Test func balancesLeadersThroughIntermediateBrokers() {
         // Broker 1 leads all its partitions and shares none with broker 3.
         let layout = ClusterLayout(
             brokers: brokers(1, 2, 3),
@@ -185,7 +185,7 @@ import Testing
     }
 
     @Test(arguments: 0..<400 as Range<UInt64>)
-    func whatHoldsOfEveryPlan(_ seed: UInt64) {
+    func plansSatisfyInvariants(_ seed: UInt64) {
         let (layout, goals) = draw(seed)
         let plan = RebalancePlanner.plan(layout, goals)
         #expect(plan == RebalancePlanner.plan(layout, goals))
@@ -211,7 +211,7 @@ import Testing
         #expect(RebalancePlanner.plan(after, goals).changes.isEmpty, "a second plan is empty")
     }
 
-    @Test func aLargeClusterIsEvenedToo() {
+    @Test func balancesLargeCluster() {
         var generator = SplitMix64(seed: 7)
         let layout = ClusterLayout(
             brokers: (0..<60).map { LayoutBroker(id: $0, rack: "r\($0 % 3)") },

@@ -19,7 +19,7 @@ package final class FakeBroker: @unchecked Sendable {
         package func decoded<R: KafkaRequest>(_: R.Type) throws -> R {
             try R(decoding: body, version: version)
         }
-        package func answer<R: KafkaResponse>(_ response: R, version: Int16? = nil) throws
+        package func respond<R: KafkaResponse>(_ response: R, version: Int16? = nil) throws
             -> [UInt8]
         {
             var writer = WireWriter()
@@ -167,19 +167,19 @@ extension FakeBroker {
     ) throws -> FakeBroker {
         try FakeBroker { request in
             switch request.key {
-            case .apiVersions: return try request.answer(versions)
+            case .apiVersions: return try request.respond(versions)
             case .metadata:
                 let wanted = try request.decoded(MetadataRequest.self).topics
                 let named = wanted.map { $0.compactMap(\.name) }
                 let known = named.map { names in
                     names.map { name in (name, topics.first { $0.0 == name }?.1 ?? 0) }
                 }
-                return try request.answer(
+                return try request.respond(
                     metadata(request.port, known ?? topics, brokers: brokers))
             case .describeCluster:
                 if let answer = try more(request) { return answer }
                 let port = Int32(request.port)
-                return try request.answer(
+                return try request.respond(
                     DescribeClusterResponse(
                         clusterID: "c", controllerID: 1,
                         brokers: brokers.map { .init(brokerID: $0, host: "127.0.0.1", port: port) }
@@ -195,12 +195,12 @@ extension FakeBroker {
     {
         let asked = try request.decoded(FindCoordinatorRequest.self)
         if request.version < 4 {
-            return try request.answer(
+            return try request.respond(
                 FindCoordinatorResponse(
                     errorCode: error.rawValue, nodeID: 1, host: "127.0.0.1",
                     port: Int32(request.port)))
         }
-        return try request.answer(
+        return try request.respond(
             FindCoordinatorResponse(
                 coordinators: asked.coordinatorKeys.map {
                     .init(
@@ -213,7 +213,7 @@ extension FakeBroker {
     /// Timestamps below 1000 map to 50 + p, and later ones to no offset.
     package static func offsets(_ request: Request) throws -> [UInt8] {
         let asked = try request.decoded(ListOffsetsRequest.self)
-        return try request.answer(
+        return try request.respond(
             ListOffsetsResponse(
                 topics: asked.topics.map { topic in
                     .init(

@@ -19,14 +19,14 @@ import ToolTestSupport
         try FakeBroker.cluster([("t", 3)]) { request in
             switch request.key {
             case .listConfigResources:
-                return try request.answer(
+                return try request.respond(
                     ListConfigResourcesResponse(
                         configResources: ["slow", "all"].map {
                             .init(resourceName: $0, resourceType: 16)
                         }))
             case .describeConfigs:
                 let asked = try request.decoded(DescribeConfigsRequest.self)
-                return try request.answer(
+                return try request.respond(
                     DescribeConfigsResponse(
                         results: asked.resources.map {
                             .init(
@@ -39,7 +39,7 @@ import ToolTestSupport
             case .incrementalAlterConfigs:
                 let asked = try request.decoded(IncrementalAlterConfigsRequest.self)
                 record.alterations.withLock { $0 += asked.resources }
-                return try request.answer(
+                return try request.respond(
                     IncrementalAlterConfigsResponse(
                         responses: asked.resources.map {
                             .init(resourceType: $0.resourceType, resourceName: $0.resourceName)
@@ -57,7 +57,7 @@ import ToolTestSupport
         let asked = try request.decoded(ElectLeadersRequest.self)
         record.elections.withLock { $0.append(asked) }
         let topics = asked.topicPartitions ?? [.init(topic: "t", partitions: [0, 1])]
-        return try request.answer(
+        return try request.respond(
             ElectLeadersResponse(
                 replicaElectionResults: topics.map { topic in
                     .init(
@@ -83,7 +83,7 @@ import ToolTestSupport
         return (code, console.output, console.capturedErrors)
     }
 
-    @Test func clientMetricsSubscriptions() throws {
+    @Test func managesClientMetricsSubscriptions() throws {
         let record = Record()
         let broker = try broker(record)
         defer { broker.stop() }
@@ -126,7 +126,7 @@ import ToolTestSupport
         }
     }
 
-    @Test func leaderElections() throws {
+    @Test func triggersLeaderElections() throws {
         let record = Record()
         let broker = try broker(record)
         defer { broker.stop() }

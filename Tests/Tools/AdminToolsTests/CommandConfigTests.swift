@@ -10,16 +10,16 @@ import ToolTestSupport
 
 /// Tests `--command-config`.
 @Suite struct CommandConfigTests {
-    @Test func toolsAuthenticateAsTheirSettingsSay() throws {
+    @Test func authenticatesWithCommandConfig() throws {
         let proofs = Mutex<[String]>([])
         let broker = try FakeBroker.cluster([("t", 1)]) { request in
             switch request.key {
             case .saslHandshake:
-                return try request.answer(SaslHandshakeResponse(mechanisms: ["PLAIN"]))
+                return try request.respond(SaslHandshakeResponse(mechanisms: ["PLAIN"]))
             case .saslAuthenticate:
                 let asked = try request.decoded(SaslAuthenticateRequest.self)
                 proofs.withLock { $0.append(String(decoding: asked.authBytes, as: UTF8.self)) }
-                return try request.answer(SaslAuthenticateResponse())
+                return try request.respond(SaslAuthenticateResponse())
             default: return nil
             }
         }
@@ -39,7 +39,7 @@ import ToolTestSupport
         #expect(Set(proofs.withLock { $0 }) == ["\0alice\0sesame"])
     }
 
-    @Test func settingsThatCannotBeAreRefused() throws {
+    @Test func rejectsInvalidClientConfigs() throws {
         let directory = try TemporaryDirectory()
         for wrong in ["security.protocol=SASL_SSL", "request.timeout.ms=soon"] {
             let file = try directory.write("client.properties", Array(wrong.utf8))

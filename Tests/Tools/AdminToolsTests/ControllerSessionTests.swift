@@ -19,13 +19,13 @@ import ToolTestSupport
                 asked.requests.withLock { $0.append((id, request.key)) }
                 switch request.key {
                 case .apiVersions:
-                    return try request.answer(
+                    return try request.respond(
                         FakeBroker.versions(
                             APIKey.allCases.filter { $0.listeners.contains(.controller) }))
                 case .describeCluster:
                     let type = try request.decoded(DescribeClusterRequest.self).endpointType
                     let known = ports.withLock { $0 }
-                    return try request.answer(
+                    return try request.respond(
                         DescribeClusterResponse(
                             errorCode: type == 2 ? 0 : KafkaError.mismatchedEndpointType.rawValue,
                             endpointType: 2, clusterID: "c", controllerID: 2,
@@ -34,7 +34,7 @@ import ToolTestSupport
                             }))
                 case .unregisterBroker:
                     let code: KafkaError = id == 2 ? .none : .notController
-                    return try request.answer(
+                    return try request.respond(
                         UnregisterBrokerResponse(errorCode: code.rawValue))
                 default: return nil
                 }
@@ -48,7 +48,7 @@ import ToolTestSupport
         let requests = Mutex<[(node: Int32, key: APIKey)]>([])
     }
 
-    @Test(arguments: [0, 1]) func theActiveControllerIsAsked(_ first: Int) throws {
+    @Test(arguments: [0, 1]) func sendsRequestsToActiveController(_ first: Int) throws {
         let asked = Asked()
         let nodes = try quorum(asked)
         defer { for node in nodes { node.stop() } }
@@ -63,10 +63,10 @@ import ToolTestSupport
         #expect(told.map(\.node) == [2])
     }
 
-    @Test func nodesThatAreNoControllersAreRefused() throws {
+    @Test func rejectsBrokerAsBootstrapController() throws {
         let broker = try FakeBroker.cluster([]) { request in
             guard request.key == .describeCluster else { return nil }
-            return try request.answer(
+            return try request.respond(
                 DescribeClusterResponse(
                     errorCode: KafkaError.unsupportedEndpointType.rawValue,
                     errorMessage: "Only brokers are known here."))
@@ -77,7 +77,7 @@ import ToolTestSupport
         defer { cluster.close() }
         for target in [AdminTarget.controller, .broker(BrokerID(1))] {
             let error = #expect(throws: ClientError.self) {
-                try cluster.ask {
+                try cluster.call {
                     try await $0.send(UnregisterBrokerRequest(brokerID: 9), to: target)
                 }
             }

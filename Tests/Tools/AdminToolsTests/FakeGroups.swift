@@ -52,7 +52,7 @@ final class FakeGroups: Sendable {
         case .listGroups:
             let asked = try request.decoded(ListGroupsRequest.self)
             record.lists.withLock { $0.append(asked) }
-            return try request.answer(list(asked))
+            return try request.respond(list(asked))
         case .consumerGroupDescribe: return try describe(request)
         case .describeGroups: return try describeClassic(request)
         case .offsetFetch: return try fetch(request)
@@ -92,7 +92,7 @@ final class FakeGroups: Sendable {
                 topicPartitions: numbers.isEmpty
                     ? [] : [.init(topicID: .zero, topicName: "t", partitions: numbers)])
         }
-        return try request.answer(
+        return try request.respond(
             ConsumerGroupDescribeResponse(
                 groups: asked.groupIDs.map { id in
                     guard id == "mixed" else {
@@ -125,7 +125,7 @@ final class FakeGroups: Sendable {
             assignedPartitions: [.init(topic: "t", partitions: [1, 0])]
         ).encode(to: &assignment, version: 3)
         let bytes = assignment.toArray()
-        return try request.answer(
+        return try request.respond(
             DescribeGroupsResponse(
                 groups: asked.groups.map { id in
                     switch id {
@@ -166,7 +166,7 @@ final class FakeGroups: Sendable {
         let offsets = [
             topic("t", [(0, 40, 3), (1, 120, -1), (2, -1, -1)]), topic("gone", [(0, 7, -1)]),
         ]
-        return try request.answer(
+        return try request.respond(
             OffsetFetchResponse(
                 groups: asked.groups.map { group in
                     .init(groupID: group.groupID, topics: group.groupID == "new" ? [] : offsets)
@@ -185,7 +185,7 @@ final class FakeGroups: Sendable {
                 }
             }
         }
-        return try request.answer(
+        return try request.respond(
             OffsetCommitResponse(
                 topics: asked.topics.map { topic in
                     .init(
@@ -199,11 +199,11 @@ final class FakeGroups: Sendable {
     private static func deleteOffsets(_ request: FakeBroker.Request) throws -> [UInt8] {
         let asked = try request.decoded(OffsetDeleteRequest.self)
         guard asked.groupID == "old" || asked.groupID == "idle" else {
-            return try request.answer(
+            return try request.respond(
                 OffsetDeleteResponse(errorCode: KafkaError.groupIDNotFound.rawValue))
         }
         let code = asked.groupID == "old" ? KafkaError.groupSubscribedToTopic.rawValue : 0
-        return try request.answer(
+        return try request.respond(
             OffsetDeleteResponse(
                 topics: asked.topics.map { topic in
                     .init(
@@ -218,7 +218,7 @@ final class FakeGroups: Sendable {
 
     private static func delete(_ request: FakeBroker.Request) throws -> [UInt8] {
         let asked = try request.decoded(DeleteGroupsRequest.self)
-        return try request.answer(
+        return try request.respond(
             DeleteGroupsResponse(
                 results: asked.groupsNames.map { name in
                     .init(

@@ -9,7 +9,7 @@ import ToolTestSupport
 
 /// Tests the output of `consumer-groups` and `groups`, column by column.
 @Suite struct GroupToolTests {
-    @Test func listsGroupsOfConsumers() throws {
+    @Test func listsConsumerGroups() throws {
         let groups = try FakeGroups()
         #expect(groups.run("--list") == (0, "idle\nmixed\nold\n", ""))
         let types = groups.run("--list", "--type", "--state")
@@ -157,7 +157,7 @@ import ToolTestSupport
                 == ["GROUP", "idle", "GROUP", "mixed", "GROUP", "old"])
     }
 
-    @Test func groupsThatDoNotExist() throws {
+    @Test func reportsUnknownGroups() throws {
         let groups = try FakeGroups()
         let unknown = groups.run("--describe", "--group", "nobody", "--group", "old", "--state")
         #expect(unknown.code == 1)
@@ -238,7 +238,7 @@ import ToolTestSupport
                 == (0, "The regular expression `a(b` is invalid: missing closing ).\n", ""))
     }
 
-    @Test func optionsThatDoNotGoTogether() {
+    @Test func rejectsConflictingOptions() {
         func refused(_ arguments: String...) -> Bool {
             let console = Console(captures: true)
             // Nothing listens on this port, so a connection attempt would fail with a different

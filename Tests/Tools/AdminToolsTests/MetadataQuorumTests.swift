@@ -49,28 +49,28 @@ import ToolTestSupport
         try FakeBroker.cluster([]) { request in
             switch request.key {
             case .describeCluster:
-                return try request.answer(DescribeClusterResponse(clusterID: "theCluster"))
+                return try request.respond(DescribeClusterResponse(clusterID: "theCluster"))
             case .describeQuorum:
                 // The first request finds no active controller.
                 let isFirst = record.refusals.withLock {
                     $0 -= 1
                     return $0 >= 0
                 }
-                return try request.answer(
+                return try request.respond(
                     isFirst
                         ? DescribeQuorumResponse(errorCode: KafkaError.notController.rawValue)
                         : description)
             case .addRaftVoter:
                 let asked = try request.decoded(AddRaftVoterRequest.self)
                 record.added.withLock { $0.append(asked) }
-                return try request.answer(AddRaftVoterResponse())
+                return try request.respond(AddRaftVoterResponse())
             case .removeRaftVoter:
                 let asked = try request.decoded(RemoveRaftVoterRequest.self)
                 record.removed.withLock { $0.append(asked) }
                 let error: KafkaError = asked.voterID == 5 ? .voterNotFound : .none
-                return try request.answer(RemoveRaftVoterResponse(errorCode: error.rawValue))
+                return try request.respond(RemoveRaftVoterResponse(errorCode: error.rawValue))
             case .unregisterController:
-                return try request.answer(UnregisterControllerResponse())
+                return try request.respond(UnregisterControllerResponse())
             default: return nil
             }
         }
@@ -125,7 +125,7 @@ import ToolTestSupport
         #expect(json["members"]?.array?.count == 3 && json["leaderId"] == .integer(2))
     }
 
-    @Test func saysWhatCannotBeDescribed() throws {
+    @Test func reportsDescribeErrors() throws {
         let node = try node(Record(), Self.description(77))
         defer { node.stop() }
         #expect(run(node, "describe", "--status").errors.contains("leader 77 is not in the"))

@@ -25,7 +25,7 @@ import ToolTestSupport
             })
     }
 
-    @Test func allWaysToFindOffsets() throws {
+    @Test func supportsAllResetStrategies() throws {
         let groups = try FakeGroups()
         let all = ["t-0", "t-1", "t-2"]
         func expect(_ arguments: [String], _ offsets: [Int64]) throws {
@@ -51,7 +51,7 @@ import ToolTestSupport
         #expect(groups.commits.isEmpty)
     }
 
-    @Test func offsetsOutsideOfTheLogAreBroughtBack() throws {
+    @Test func clampsOffsetsToLogRange() throws {
         let groups = try FakeGroups()
         let high = groups.run(
             "--reset-offsets", "--group", "idle", "--topic", "t:1,2", "--to-offset", "101",
@@ -81,7 +81,7 @@ import ToolTestSupport
         #expect(none.errors.contains("Cannot shift offset for partition t-2"))
     }
 
-    @Test func executesAndSaysSo() throws {
+    @Test func executeCommitsAndPrintsOffsets() throws {
         let groups = try FakeGroups()
         let done = groups.run(
             "--reset-offsets", "--group", "idle", "--group", "new", "--topic", "t", "--topic",
@@ -97,7 +97,7 @@ import ToolTestSupport
         #expect(empty.out == "\nGROUP           TOPIC           PARTITION  NEW-OFFSET\n")
     }
 
-    @Test func whatCannotBeReset() throws {
+    @Test func rejectsInvalidResets() throws {
         let groups = try FakeGroups()
         func reset(_ group: String, _ topic: String...) -> (
             code: Int32, out: String, errors: String
@@ -150,7 +150,7 @@ import ToolTestSupport
         #expect(missing.errors == "\nError: No reset plan for group idle found.\n")
     }
 
-    @Test func planFiles() throws {
+    @Test func parsesPlanFiles() throws {
         let quoted = try OffsetPlanFile("\"a,\"\"b\"\"\",t,0,5\n\n", "f", groups: ["x", "y"])
         #expect(
             quoted.offsets(of: #"a,"b""#) == [TopicPartition(topic: "t", partition: 0): Offset(5)])

@@ -9,7 +9,7 @@ import ToolTestSupport
 
 /// Tests `configs` for users, clients and IPs against fake brokers.
 @Suite struct QuotaToolTests {
-    @Test func quotasOfUsersAndClients() throws {
+    @Test func managesUserAndClientQuotas() throws {
         let node = try QuotaBroker()
         let set = node.run(
             "configs", "--alter", "--entity-type", "users", "--entity-name", "alice",
@@ -49,7 +49,7 @@ import ToolTestSupport
                 + "\n")
     }
 
-    @Test func quotasOfAddresses() throws {
+    @Test func managesIPQuotas() throws {
         let node = try QuotaBroker()
         let set = node.run(
             "configs", "--alter", "--ip", "127.0.0.9", "--add-config",
@@ -65,7 +65,7 @@ import ToolTestSupport
                 + "Quota configs for the default ip are connection_creation_rate=500.0\n")
     }
 
-    @Test func credentialsOfUsers() throws {
+    @Test func managesSCRAMCredentials() throws {
         let altered = Mutex<[AlterUserScramCredentialsRequest]>([])
         let broker = try FakeBroker.cluster([]) { request in
             switch request.key {
@@ -74,14 +74,14 @@ import ToolTestSupport
                 altered.withLock { $0.append(asked) }
                 let user = (asked.upsertions.map(\.name) + asked.deletions.map(\.name)).first ?? ""
                 let code: KafkaError = user == "carol" ? .resourceNotFound : .none
-                return try request.answer(
+                return try request.respond(
                     AlterUserScramCredentialsResponse(
                         results: [.init(user: user, errorCode: code.rawValue)]))
             case .describeUserScramCredentials:
                 let asked = try request.decoded(DescribeUserScramCredentialsRequest.self)
-                return try request.answer(Self.credentials(of: asked.users?.map(\.name)))
+                return try request.respond(Self.credentials(of: asked.users?.map(\.name)))
             case .describeClientQuotas:
-                return try request.answer(DescribeClientQuotasResponse(entries: []))
+                return try request.respond(DescribeClientQuotasResponse(entries: []))
             default: return nil
             }
         }
@@ -184,7 +184,7 @@ import ToolTestSupport
                 "More entity names specified than entity types"
             ),
         ] as [([String], String)])
-    func whatCannotBeChanged(_ arguments: [String], _ message: String) {
+    func rejectsInvalidChanges(_ arguments: [String], _ message: String) {
         let console = Console(captures: true)
         // Nothing listens on this port, so a connection attempt would fail with a different
         // message.
@@ -198,7 +198,7 @@ import ToolTestSupport
         #expect(console.capturedErrors.hasPrefix(message), "\(console.capturedErrors)")
     }
 
-    @Test func credentialsAreRead() throws {
+    @Test func parsesCredentialArguments() throws {
         func credential(_ text: String) throws -> (Int32, Int) {
             let found = try QuotaConfigs.credential(.sha256, "SCRAM-SHA-256", text)
             return (found.iterations, found.saltedPassword.count)
@@ -237,7 +237,7 @@ private final class QuotaBroker: Sendable {
                         if kept[entity]?.isEmpty == true { kept[entity] = nil }
                     }
                 }
-                return try request.answer(
+                return try request.respond(
                     AlterClientQuotasResponse(
                         entries: asked.entries.map { entry in
                             .init(
@@ -248,7 +248,7 @@ private final class QuotaBroker: Sendable {
             case .describeClientQuotas:
                 let asked = try request.decoded(DescribeClientQuotasRequest.self)
                 let found = kept.withLock { $0 }.filter { Self.matches($0.key, asked) }
-                return try request.answer(
+                return try request.respond(
                     DescribeClientQuotasResponse(
                         entries: found.map { entity, values in
                             .init(
@@ -256,7 +256,7 @@ private final class QuotaBroker: Sendable {
                                 values: values.map { .init(key: $0, value: $1) })
                         }))
             case .describeUserScramCredentials:
-                return try request.answer(DescribeUserScramCredentialsResponse())
+                return try request.respond(DescribeUserScramCredentialsResponse())
             default: return nil
             }
         }

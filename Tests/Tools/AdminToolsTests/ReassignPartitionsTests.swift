@@ -24,14 +24,14 @@ import ToolTestSupport
         try FakeBroker.cluster([("t", 2)], brokers: [1, 2, 3]) { request in
             switch request.key {
             case .describeCluster:
-                return try request.answer(
+                return try request.respond(
                     DescribeClusterResponse(
                         brokers: [3, 1, 2].map {
                             .init(brokerID: $0, rack: $0 == 3 ? nil : "r\($0)")
                         }))
             case .listPartitionReassignments:
                 let partitions = cluster.ongoing.withLock { $0 }
-                return try request.answer(
+                return try request.respond(
                     ListPartitionReassignmentsResponse(
                         topics: partitions.isEmpty
                             ? []
@@ -72,7 +72,7 @@ import ToolTestSupport
                 })
         }
         let future = cluster.future.withLock { $0 }.map { [directory($0, isFuture: true)] } ?? []
-        return try request.answer(
+        return try request.respond(
             DescribeLogDirsResponse(results: [directory("/a", isFuture: false)] + future))
     }
 
@@ -81,7 +81,7 @@ import ToolTestSupport
     ) throws -> [UInt8] {
         let asked = try request.decoded(AlterPartitionReassignmentsRequest.self)
         cluster.altered.withLock { $0.append(asked) }
-        return try request.answer(
+        return try request.respond(
             AlterPartitionReassignmentsResponse(
                 responses: asked.topics.map { topic in
                     .init(
@@ -109,7 +109,7 @@ import ToolTestSupport
                 cluster.changes.withLock { $0.append(change) }
             }
         }
-        return try request.answer(
+        return try request.respond(
             IncrementalAlterConfigsResponse(
                 responses: asked.resources.map {
                     .init(resourceType: $0.resourceType, resourceName: $0.resourceName)
@@ -121,7 +121,7 @@ import ToolTestSupport
     ) throws -> [UInt8] {
         let asked = try request.decoded(AlterReplicaLogDirsRequest.self)
         let error = cluster.moves.withLock { $0.count > 1 ? $0.removeFirst() : $0[0] }
-        return try request.answer(
+        return try request.respond(
             AlterReplicaLogDirsResponse(
                 results: asked.dirs.flatMap(\.topics).map { topic in
                     .init(
@@ -201,7 +201,7 @@ import ToolTestSupport
         #expect(asked[0].topics[0].partitions.map(\.replicas) == [[2, 3], [1]])
     }
 
-    @Test func whatIsNotExecuted() throws {
+    @Test func rejectsInvalidPlans() throws {
         let cluster = Cluster()
         let broker = try broker(cluster)
         defer { broker.stop() }
@@ -284,7 +284,7 @@ import ToolTestSupport
         #expect(cluster.changes.withLock { $0.count } == 13)
     }
 
-    @Test func cancelsWhatIsUnderWay() throws {
+    @Test func cancelsActiveReassignments() throws {
         let cluster = Cluster()
         let broker = try broker(cluster)
         defer { broker.stop() }
@@ -351,7 +351,7 @@ import ToolTestSupport
                 .contains("duplicate entries: 1"))
     }
 
-    @Test func optionsThatDoNotGoTogether() throws {
+    @Test func rejectsConflictingOptions() throws {
         let broker = try broker(Cluster())
         defer { broker.stop() }
         for wrong in [

@@ -11,7 +11,7 @@ import ToolSupport
         TopicPartition(topic: "t", partition: number)
     }
 
-    @Test func progressIsReadFromTheCluster() {
+    @Test func derivesProgressFromClusterState() {
         let plan = ReassignmentPlan([
             partition(0): [1, 4], partition(1): [4, 2], partition(2): [1, 4], partition(3): [2, 1],
             partition(4): [1, 2], partition(5): [1, 2],
@@ -30,12 +30,12 @@ import ToolSupport
             ])
         #expect(progress.done == [partition(0), partition(5)])
         #expect(progress.gone == [partition(5)])
-        #expect(Array(progress.underWay.keys) == [partition(1)])
+        #expect(Array(progress.inProgress.keys) == [partition(1)])
         #expect(progress.waiting == [partition(2), partition(3)])
         #expect(progress.diverted == [partition(4)])
     }
 
-    @Test func theDisplayCountsWhatIsCopied() {
+    @Test func displaysCopiedBytes() {
         let plan = ReassignmentPlan([partition(0): [1, 4], partition(1): [4, 2]])
         let ongoing = [
             partition(0): OngoingReassignment(replicas: [1, 3, 4], adding: [4], removing: [3]),
@@ -49,9 +49,9 @@ import ToolSupport
         display.show(
             first,
             [
-                ReplicaPlace(broker: 1, partition: partition(0)): 4_000_000,
-                ReplicaPlace(broker: 4, partition: partition(0)): 1_000_000,
-                ReplicaPlace(broker: 2, partition: partition(1)): 2_000_000,
+                ReplicaID(broker: 1, partition: partition(0)): 4_000_000,
+                ReplicaID(broker: 4, partition: partition(0)): 1_000_000,
+                ReplicaID(broker: 2, partition: partition(1)): 2_000_000,
             ])
         #expect(
             console.output
@@ -66,11 +66,11 @@ import ToolSupport
         (Int64(0), "0 B"), (999, "999 B"), (1000, "1.0 kB"), (99_949, "99.9 kB"),
         (123_456, "123 kB"), (999_600, "1.0 MB"), (1_500_000_000, "1.5 GB"),
     ])
-    func bytesAreShort(_ count: Int64, _ text: String) {
+    func formatsByteCounts(_ count: Int64, _ text: String) {
         #expect(RebalanceReport.bytes(count) == text)
     }
 
-    @Test func aPlanIsPutInWords() throws {
+    @Test func formatsPlan() throws {
         let layout = ClusterLayout(
             brokers: [LayoutBroker(id: 1, rack: "a"), LayoutBroker(id: 2, takesReplicas: false)],
             partitions: [LayoutPartition(id: partition(0), replicas: [1, 2], size: 5000)])
@@ -87,7 +87,7 @@ import ToolSupport
         #expect(report.json["brokers"]?.array?.count == 2)
     }
 
-    @Test func goalsAreChecked() throws {
+    @Test func validatesGoals() throws {
         func goals(_ arguments: String...) throws -> RebalanceGoals {
             let specs = RebalanceTool.options + RebalanceTool.verbs.flatMap(\.options)
             return try RebalanceTool.goals(ParsedOptions(arguments, specs: specs))

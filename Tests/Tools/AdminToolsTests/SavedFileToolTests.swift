@@ -14,17 +14,19 @@ import ToolTestSupport
 
     init() throws { directory = try TemporaryDirectory() }
 
-    private func path(_ text: String, _ form: SavedForm) throws -> String {
+    private func path(_ text: String, _ form: FileEncoding) throws -> String {
         try directory.write("file", form.bytes(text))
     }
 
-    @Test(arguments: SavedForm.allCases) func documents(form: SavedForm) throws {
+    @Test(arguments: FileEncoding.allCases) func readsJSONInAnyEncoding(form: FileEncoding) throws {
         let text = "{\n \"partitions\": [\n  {\"topic\": \"größe\", \"partition\": 1}\n ]\n}\n"
         let found = try LeaderElectionTool.parse(try TextFile.read(try path(text, form)))
         #expect(found == [TopicPartition(topic: "größe", partition: 1)])
     }
 
-    @Test(arguments: SavedForm.allCases) func plansOfOffsets(form: SavedForm) throws {
+    @Test(arguments: FileEncoding.allCases) func readsOffsetPlansInAnyEncoding(form: FileEncoding)
+        throws
+    {
         let file = try path("größe,t,0,5\ngröße,t,1,7,\n\n", form)
         let plan = try OffsetPlanFile(try TextFile.read(file), file, groups: [])
         #expect(
@@ -39,7 +41,7 @@ import ToolTestSupport
         "g;t;0;5\ng;t;1;7\n", "g\tt\t0\t5\r\ng\tt\t1\t7\r\n", "g, t, 0, 5\ng, t, 1, 7",
         "\"g\",\"t\",\"0\",\"5\"\n\ng,t,1,7,,\n,,,\n", "\ng,t,0,5\n  \ng,t,1,7\n",
     ])
-    func plansOfOffsetsFromSpreadsheets(text: String) throws {
+    func readsOffsetPlansFromSpreadsheets(text: String) throws {
         let plan = try OffsetPlanFile(text, "f", groups: [])
         #expect(
             plan.offsets(of: "g") == [
@@ -51,7 +53,7 @@ import ToolTestSupport
 
 /// A separator may end a list, in each option that takes one.
 @Suite struct ListArgumentTests {
-    @Test func configs() throws {
+    @Test func configListMayEndWithSeparator() throws {
         let pairs = try ConfigChanges.additions("retention.ms=5000,")
         #expect(pairs.map(\.name) == ["retention.ms"] && pairs.map(\.value) == ["5000"])
         #expect(try ConfigChanges.additions("a=[b,c],d=,,").map(\.value) == ["b,c", ""])
@@ -60,7 +62,7 @@ import ToolTestSupport
         }
     }
 
-    @Test func replicaAssignment() throws {
+    @Test func replicaAssignmentMayEndWithSeparator() throws {
         func assignment(_ text: String) throws -> [[Int32]]? {
             try TopicCreation.assignment(
                 try ParsedOptions(["--replica-assignment", text], specs: TopicsTool.options))?

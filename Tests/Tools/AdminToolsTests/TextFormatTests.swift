@@ -7,7 +7,7 @@ import ToolSupport
 @testable import AdminTools
 
 @Suite struct ConfigArgumentTests {
-    @Test func bracketsGroup() throws {
+    @Test func bracketsGroupListValues() throws {
         let pairs = try ConfigChanges.additions("a=1, b=[x,y] ,c=,d=[k=v,l=w]")
         #expect(pairs.map(\.name) == ["a", "b", "c", "d"])
         #expect(pairs.map(\.value) == ["1", "x,y", "", "k=v,l=w"])
@@ -15,7 +15,7 @@ import ToolSupport
         #expect(throws: Failure.self) { try ConfigChanges.additions("a=1=2") }
     }
 
-    @Test func entitiesByEitherSpelling() throws {
+    @Test func parsesBothEntitySyntaxes() throws {
         func entity(_ arguments: String...) throws -> [ConfigEntity] {
             try ConfigEntity.parse(try ParsedOptions(arguments, specs: ConfigsTool.options))
         }
@@ -33,7 +33,7 @@ import ToolSupport
         #expect(throws: Failure.self) { try entity() }
     }
 
-    @Test func entryLines() {
+    @Test func formatsConfigEntries() {
         let entry = ConfigEntry(
             name: "retention.ms", value: "-1", source: .topic, isReadOnly: false,
             isSensitive: false,
@@ -50,7 +50,7 @@ import ToolSupport
 }
 
 @Suite struct TopicTextTests {
-    @Test func describedAsKafkaDoes() {
+    @Test func formatsDescriptionLikeKafka() {
         func config(
             _ name: String, _ value: String, _ source: ConfigEntry.Source
         ) -> ConfigEntry {
@@ -88,7 +88,7 @@ import ToolSupport
                 + "\tLastKnownElr: N/A")
     }
 
-    @Test func createArguments() throws {
+    @Test func parsesCreateArguments() throws {
         func options(_ arguments: String...) throws -> ParsedOptions {
             try ParsedOptions(arguments, specs: TopicsTool.options)
         }
@@ -109,7 +109,7 @@ import ToolSupport
         }
     }
 
-    @Test func patterns() throws {
+    @Test func matchesTopicPatterns() throws {
         #expect(try TopicPattern("a.*").matches("abc"))
         #expect(try !TopicPattern("a").matches("abc"))
         #expect(try TopicPattern("a, b").matches("b"))
@@ -119,7 +119,7 @@ import ToolSupport
 }
 
 @Suite struct OffsetArgumentTests {
-    @Test func times() throws {
+    @Test func parsesTimes() throws {
         #expect(try OffsetSpec.parse("latest") == .latest)
         #expect(try OffsetSpec.parse("-2") == .earliest)
         #expect(try OffsetSpec.parse("earliest-pending-upload") == .earliestPendingUpload)
@@ -127,7 +127,7 @@ import ToolSupport
         #expect(throws: Failure.self) { try OffsetSpec.parse("now") }
     }
 
-    @Test func rules() throws {
+    @Test func parsesPartitionRules() throws {
         let all: [Int32] = [0, 1, 2, 3, 4, 5]
         for (text, topic, expected) in [
             ("t", "t", all), ("t:2", "t", [2]), ("t:1-3", "t", [1, 2]), ("t:4-", "t", [4, 5]),
@@ -142,7 +142,7 @@ import ToolSupport
         }
     }
 
-    @Test func recordsToDelete() throws {
+    @Test func parsesDeleteRecordsFile() throws {
         let offsets = try DeleteRecordsTool.parse(
             #"{"partitions": [{"topic": "foo", "partition": 1, "offset": 7}], "version":1}"#)
         #expect(offsets == [TopicPartition(topic: "foo", partition: 1): Offset(7)])

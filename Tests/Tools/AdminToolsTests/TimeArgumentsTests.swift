@@ -11,7 +11,7 @@ import ToolSupport
         ("2100-03-01T00:00:00.000-01", 4_107_546_000_000),
         ("1999-12-31T23:30:00.000-0030", 946_684_800_000),
     ])
-    func times(text: String, milliseconds: Int64) throws {
+    func parsesTimes(text: String, milliseconds: Int64) throws {
         #expect(try TimeArguments.dateTime(text) == milliseconds)
     }
 
@@ -20,7 +20,7 @@ import ToolSupport
         "2017-01-01T24:00:00.000", "2017-01-01T00:60:00.000", "2017-01-01T00:00:00.1",
         "2017-01-01T00:00:00.000+25:00", "2017-01-01T00:00:00.000 ",
     ])
-    func noTimes(text: String) {
+    func rejectsInvalidTimes(text: String) {
         #expect(throws: Failure.self) { try TimeArguments.dateTime(text) }
     }
 
@@ -31,7 +31,7 @@ import ToolSupport
             ("PT0.0009S", 0), ("P", nil), ("PT", nil), ("1D", nil), ("P1M", nil),
             ("P200000000000D", nil), ("", nil),
         ] as [(String, Int64?)])
-    func durations(text: String, milliseconds: Int64?) throws {
+    func parsesDurations(text: String, milliseconds: Int64?) throws {
         if let milliseconds {
             #expect(try TimeArguments.duration(text) == milliseconds)
         } else {

@@ -26,7 +26,7 @@ import ToolTestSupport
             case .listTransactions:
                 let asked = try request.decoded(ListTransactionsRequest.self)
                 record.lists.withLock { $0.append(asked) }
-                return try request.answer(
+                return try request.respond(
                     ListTransactionsResponse(
                         transactionStates: [
                             .init(
@@ -41,7 +41,7 @@ import ToolTestSupport
             case .writeTxnMarkers:
                 let asked = try request.decoded(WriteTxnMarkersRequest.self)
                 record.markers.withLock { $0 += asked.markers }
-                return try request.answer(
+                return try request.respond(
                     WriteTxnMarkersResponse(
                         markers: asked.markers.map { marker in
                             .init(
@@ -60,7 +60,7 @@ import ToolTestSupport
             case .initProducerID:
                 let asked = try request.decoded(InitProducerIDRequest.self)
                 record.terminated.withLock { $0.append(asked.transactionalID ?? "none") }
-                return try request.answer(InitProducerIDResponse(producerID: 7, producerEpoch: 3))
+                return try request.respond(InitProducerIDResponse(producerID: 7, producerEpoch: 3))
             default: return nil
             }
         }
@@ -68,7 +68,7 @@ import ToolTestSupport
 
     private static func describe(_ request: FakeBroker.Request) throws -> [UInt8] {
         let asked = try request.decoded(DescribeTransactionsRequest.self)
-        return try request.answer(
+        return try request.respond(
             DescribeTransactionsResponse(
                 transactionStates: asked.transactionalIDs.map { id in
                     switch id {
@@ -107,7 +107,7 @@ import ToolTestSupport
                 producerID: 10, producerEpoch: 0, lastSequence: 9, lastTimestamp: Clocks.wall,
                 coordinatorEpoch: 5, currentTxnStartOffset: 20),
         ]
-        return try request.answer(
+        return try request.respond(
             DescribeProducersResponse(
                 topics: asked.topics.map { topic in
                     .init(
@@ -127,7 +127,7 @@ import ToolTestSupport
         return (code, console.output, console.capturedErrors)
     }
 
-    @Test func lists() throws {
+    @Test func listsTransactions() throws {
         let record = Record()
         let broker = try broker(record)
         defer { broker.stop() }
@@ -149,7 +149,7 @@ import ToolTestSupport
                 #"[{"transactionalId":"tx-a","coordinator":1,"producerId":7,"state":"Ongoing"}"#))
     }
 
-    @Test func describes() throws {
+    @Test func describesTransaction() throws {
         let broker = try broker(Record())
         defer { broker.stop() }
         let ongoing = run(broker, "describe", "--transactional-id", "tx-a").out
@@ -229,7 +229,7 @@ import ToolTestSupport
         #expect(fenced.code == 1 && fenced.errors.contains("INVALID_PRODUCER_EPOCH"))
     }
 
-    @Test func findsWhatHangs() throws {
+    @Test func findsHangingTransactions() throws {
         let record = Record()
         let broker = try broker(record)
         defer { broker.stop() }
@@ -264,7 +264,7 @@ import ToolTestSupport
         #expect(gone.code == 1 && gone.errors.hasPrefix("Failed to describe topic nope: "))
     }
 
-    @Test func terminates() throws {
+    @Test func forceTerminatesTransaction() throws {
         let record = Record()
         let broker = try broker(record)
         defer { broker.stop() }

@@ -49,7 +49,7 @@ struct ContainerSetupTests {
             "listener.name.sasl_ssl.ssl.client.auth"
         ),
     ])
-    func variablesSpellKeys(variable: String, key: String) throws {
+    func mapsVariableNamesToKeys(variable: String, key: String) throws {
         let configs = try configs([variable: "x"])
         #expect(configs[key] == "x")
         #expect(configs["process.roles"] == "broker,controller")
@@ -167,7 +167,7 @@ struct ContainerSetupTests {
         (["KAFKA_CFG_LISTENERS": "SSL://:9092"], "kafka.truststore.jks"),
         (["KAFKA_BROKER_RACK": "\\u12"], "KAFKA_BROKER_RACK"),
     ])
-    func rejectsByName(environment: [String: String], name: String) {
+    func errorsNameTheInvalidVariable(environment: [String: String], name: String) {
         let failure = #expect(throws: Failure.self) { try setup(environment) }
         #expect(failure?.description.contains(name) == true)
     }

@@ -5,7 +5,7 @@ import Testing
 
 /// Tests that each check, and no other, detects its problem in an otherwise healthy cluster.
 @Suite struct DoctorChecksTests {
-    typealias Picture = ClusterPicture
+    typealias Picture = ClusterSnapshot
 
     private static let orders = TopicPartition(topic: "orders", partition: 0)
     private static let day: Int64 = 86_400_000
@@ -13,35 +13,35 @@ import Testing
 
     /// Three brokers, a topic of six partitions that a group reads.
     static let healthy: Picture = {
-        var picture = Picture()
-        picture.brokers = (Int32(1)...3).map { id in
+        var snapshot = Picture()
+        snapshot.brokers = (Int32(1)...3).map { id in
             var broker = Picture.Broker(id: id, address: "127.0.0.1:\(9092 + id)")
             broker.settings = [
                 "listeners": "PLAINTEXT://127.0.0.1:9092,CONTROLLER://localhost:9093",
                 "unclean.leader.election.enable": "false", "log.cleaner.backoff.ms": "15000",
             ]
             broker.directories["/data"] = .init(totalBytes: 1 << 40, freeBytes: 1 << 39)
-            broker.measures = NodeMeasures(
-                clock: -5...5, openFiles: 100, mostFiles: 1000, devices: ["/data": 1],
+            broker.metrics = NodeMetrics(
+                clock: -5...5, openFiles: 100, maxFiles: 1000, devices: ["/data": 1],
                 uncleanableLogs: 0, cleanerAge: 10_000)
             return broker
         }
-        picture.topics["orders"] = .init(minInSyncReplicas: 2, retentionMs: 7 * day)
-        picture.now.time = now
+        snapshot.topics["orders"] = .init(minInSyncReplicas: 2, retentionMs: 7 * day)
+        snapshot.now.time = now
         for number in 0..<Int32(6) {
             let first = number % 3 + 1
             let replicas = [first, first % 3 + 1, (first + 1) % 3 + 1]
-            picture.now.partitions[TopicPartition(topic: "orders", partition: number)] = .init(
+            snapshot.now.partitions[TopicPartition(topic: "orders", partition: number)] = .init(
                 leader: first, replicas: replicas, inSync: replicas, start: 0, end: 5000)
         }
-        picture.now.groups = [
+        snapshot.now.groups = [
             .init(
                 id: "readers", assigned: [orders], hasMembers: true, committed: [orders: 5000])
         ]
-        picture.now.voters = (1...3).map { .init(id: $0, silentMs: 100) }
-        picture.before = picture.now
-        picture.before?.time -= 6000
-        return picture
+        snapshot.now.voters = (1...3).map { .init(id: $0, silentMs: 100) }
+        snapshot.before = snapshot.now
+        snapshot.before?.time -= 6000
+        return snapshot
     }()
 
     struct Plant: Sendable, CustomTestStringConvertible {
@@ -60,10 +60,10 @@ import Testing
             DoctorReport(Self.healthy).text == "Nothing found in 3 brokers, 1 topic, 1 group.\n")
     }
 
-    @Test(arguments: plants) func aPlantIsFoundAlone(_ plant: Plant) {
-        var picture = Self.healthy
-        plant.change(&picture)
-        let findings = DoctorReport(picture).findings
+    @Test(arguments: plants) func injectedFaultTriggersOnlyItsCheck(_ plant: Plant) {
+        var snapshot = Self.healthy
+        plant.change(&snapshot)
+        let findings = DoctorReport(snapshot).findings
         #expect(findings.map(\.check) == [plant.check])
         for (_, finding) in findings {
             let texts = [finding.subject, finding.cause, finding.effect, finding.remedy]
@@ -71,15 +71,15 @@ import Testing
         }
     }
 
-    @Test func eachCheckHasAPlant() {
+    @Test func everyCheckHasAnInjectedFault() {
         #expect(Set(Self.plants.map(\.check)) == Set(Check.all.map(\.name)))
         #expect(Set(Check.all.map(\.name)).count == Check.all.count)
     }
 
     private static let replicaPlants = [
-        Plant("broker-away") { $0.brokers[2].reach = .isAway },
-        Plant("advertised-address") { $0.brokers[2].reach = .unknownHost },
-        Plant("advertised-address") { $0.brokers[2].reach = .leadsElsewhere("broker 1") },
+        Plant("broker-away") { $0.brokers[2].reachability = .isOffline },
+        Plant("advertised-address") { $0.brokers[2].reachability = .unknownHost },
+        Plant("advertised-address") { $0.brokers[2].reachability = .wrongNode("broker 1") },
         Plant("no-leader") { $0.now.partitions[orders]?.leader = nil },
         Plant("out-of-sync") {
             $0.before?.partitions[orders]?.inSync = [1, 2]
@@ -108,14 +108,14 @@ import Testing
     private static let machinePlants = [
         Plant("directory-failed") { $0.brokers[0].directories["/data"]?.hasFailed = true },
         Plant("disk-nearly-full") { $0.brokers[0].directories["/data"]?.freeBytes = 1 << 36 },
-        Plant("shared-disk") { $0.brokers[0].measures?.devices["/other"] = 1 },
-        Plant("file-descriptors") { $0.brokers[0].measures?.openFiles = 701 },
-        Plant("clocks-apart") { $0.brokers[0].measures?.clock = 1006...1016 },
+        Plant("shared-disk") { $0.brokers[0].metrics?.devices["/other"] = 1 },
+        Plant("file-descriptors") { $0.brokers[0].metrics?.openFiles = 701 },
+        Plant("clocks-apart") { $0.brokers[0].metrics?.clock = 1006...1016 },
         Plant("cleaner") { $0.brokers[0].settings["log.cleaner.enable"] = "false" },
-        Plant("cleaner") { $0.brokers[0].measures?.uncleanableLogs = 1 },
-        Plant("cleaner") { $0.brokers[0].measures?.cleanerAge = 3_600_001 },
+        Plant("cleaner") { $0.brokers[0].metrics?.uncleanableLogs = 1 },
+        Plant("cleaner") { $0.brokers[0].metrics?.cleanerAge = 3_600_001 },
         Plant("ignored-setting") { $0.brokers[0].unknownSettings = ["log.retenton.ms"] },
-        Plant("ignored-setting") { $0.brokers[0].idleSettings = ["background.threads"] },
+        Plant("ignored-setting") { $0.brokers[0].ineffectiveSettings = ["background.threads"] },
         Plant("open-listener") {
             $0.brokers[0].settings["listeners"] = "OUTSIDE://:9092"
             $0.brokers[0].settings["listener.security.protocol.map"] = "OUTSIDE:PLAINTEXT"
@@ -168,9 +168,9 @@ import Testing
         },
         Plant("voter-away") { $0.now.voters[1].silentMs = 10_000 },
         Plant("voter-away") { $0.now.voters[1].silentMs = nil },
-        Plant("file-descriptors") { $0.brokers[0].measures?.openFiles = 700 },
-        Plant("clocks-apart") { $0.brokers[0].measures?.clock = 1005...1015 },
-        Plant("cleaner") { $0.brokers[0].measures?.cleanerAge = 3_600_000 },
+        Plant("file-descriptors") { $0.brokers[0].metrics?.openFiles = 700 },
+        Plant("clocks-apart") { $0.brokers[0].metrics?.clock = 1005...1015 },
+        Plant("cleaner") { $0.brokers[0].metrics?.cleanerAge = 3_600_000 },
         Plant("certificate") { $0.certificates = [.init(address: "a:1", end: now + 30 * day)] },
         Plant("losing-records") {
             // The group reads a thousand records per second and has only one record left that is
@@ -186,34 +186,34 @@ import Testing
             $0.now.partitions[orders]?.end = 5001
             $0.ages[orders] = .init(lastMinute: 4000, safe: 0)
         },
-        Plant("one-replica") { picture in
-            picture.brokers.removeLast(2)
-            for id in picture.now.partitions.keys {
-                picture.now.partitions[id]?.replicas = [1]
-                picture.now.partitions[id]?.inSync = [1]
-                picture.now.partitions[id]?.leader = 1
+        Plant("one-replica") { snapshot in
+            snapshot.brokers.removeLast(2)
+            for id in snapshot.now.partitions.keys {
+                snapshot.now.partitions[id]?.replicas = [1]
+                snapshot.now.partitions[id]?.inSync = [1]
+                snapshot.now.partitions[id]?.leader = 1
             }
-            picture.before = picture.now
-            picture.topics["orders"]?.minInSyncReplicas = 1
+            snapshot.before = snapshot.now
+            snapshot.topics["orders"]?.minInSyncReplicas = 1
         },
     ]
 
     @Test(arguments: [true, false])
-    func whoStandsInIsSkewedOnceAnElectionHelps(_ isBack: Bool) {
-        var picture = Self.healthy
+    func reportsLeaderSkewOnlyIfAnElectionFixesIt(_ isBack: Bool) {
+        var snapshot = Self.healthy
         for number in 6..<Int32(36) {
             let first = number % 3 + 1
-            picture.now.partitions[TopicPartition(topic: "orders", partition: number)] = .init(
+            snapshot.now.partitions[TopicPartition(topic: "orders", partition: number)] = .init(
                 leader: first == 3 ? 1 : first,
                 replicas: [first] + [1, 2, 3].filter { $0 != first },
                 inSync: isBack ? [1, 2, 3] : [1, 2], start: 0, end: 5000)
         }
-        #expect(picture.leaderSkew().map(\.subject) == (isBack ? ["broker 1"] : []))
+        #expect(snapshot.leaderSkew().map(\.subject) == (isBack ? ["broker 1"] : []))
     }
 
-    @Test(arguments: limits) func whatIsAtTheLimitIsHealthy(_ plant: Plant) {
-        var picture = Self.healthy
-        plant.change(&picture)
-        #expect(DoctorReport(picture).findings.map(\.check) == [])
+    @Test(arguments: limits) func valuesAtTheThresholdAreHealthy(_ plant: Plant) {
+        var snapshot = Self.healthy
+        plant.change(&snapshot)
+        #expect(DoctorReport(snapshot).findings.map(\.check) == [])
     }
 }

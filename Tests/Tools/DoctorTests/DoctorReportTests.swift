@@ -11,10 +11,10 @@ import ToolSupport
         command: "martlet x")
 
     private func report(_ count: Int) -> DoctorReport {
-        var picture = ClusterPicture()
-        picture.gaps = [.init(source: .metrics, subject: "broker 2", reason: "it hung up")]
+        var snapshot = ClusterSnapshot()
+        snapshot.gaps = [.init(source: .metrics, subject: "broker 2", reason: "it hung up")]
         return DoctorReport(
-            picture,
+            snapshot,
             checks: [Check("a-check", "") { _ in Array(repeating: Self.finding, count: count) }])
     }
 
@@ -33,7 +33,7 @@ import ToolSupport
                 """)
     }
 
-    @Test func manyAlikeAreCounted() {
+    @Test func summarizesRepeatedFindings() {
         #expect(!report(DoctorReport.shown).text.contains("more similar findings"))
         #expect(report(DoctorReport.shown + 1).text.contains("a-check: 1 more similar findings"))
         #expect(
@@ -41,7 +41,7 @@ import ToolSupport
                 == DoctorReport.shown + 1)
     }
 
-    @Test func documentsHaveAllParts() {
+    @Test func jsonContainsAllFields() {
         #expect(
             report(1).json.description
                 == #"{"healthy":false,"findings":[{"check":"a-check","subject":"topic t","#
@@ -51,7 +51,7 @@ import ToolSupport
         #expect(report(0).json["healthy"] == .boolean(true))
     }
 
-    @Test func measuresComeFromMetrics() {
+    @Test func parsesNodeMetrics() {
         let text = """
             # HELP process_open_fds Open file descriptors.
             process_open_fds 12
@@ -65,16 +65,16 @@ import ToolSupport
             other{a="b"} 3
             """
         #expect(
-            NodeMeasures(text, asked: 100_000...100_200)
-                == NodeMeasures(
+            NodeMetrics(text, queried: 100_000...100_200)
+                == NodeMetrics(
                     brokerID: 3, address: "host:9092", clock: 300...500, openFiles: 12,
-                    mostFiles: 1024, devices: [#"/a "b\c""#: 7], uncleanableLogs: 3,
+                    maxFiles: 1024, devices: [#"/a "b\c""#: 7], uncleanableLogs: 3,
                     cleanerAge: nil))
         let broken = "process_open_fds\nprocess_max_fds{a=\"b 1\nprocess_max_fds{} x"
-        #expect(NodeMeasures(broken, asked: 0...0) == NodeMeasures())
+        #expect(NodeMetrics(broken, queried: 0...0) == NodeMetrics())
     }
 
-    @Test func listenersOpenToANetwork() {
+    @Test func detectsExposedListeners() {
         func open(_ listeners: String) -> [String] {
             ListenerText.all([
                 "listeners": listeners,
@@ -89,11 +89,12 @@ import ToolSupport
             ])
     }
 
-    @Test func wordsForPeople() {
-        #expect(Words.list([1, 2, 3]) == "1, 2 and 3" && Words.list([Int]()) == "")
-        #expect(Words.list(Array(1...9)) == "1, 2, 3, 4, 5, 6, 7 and 2 more")
-        #expect(Words.bytes(999) == "999 bytes" && Words.bytes(1_250_000) == "1.3 MB")
-        #expect(Words.duration(119_999) == "119 s" && Words.duration(7_200_000) == "2 h")
-        #expect(Words.quoted("a b'c") == #"'a b'\''c'"# && Words.quoted("a-b:9") == "a-b:9")
+    @Test func formatsNumbersAndLists() {
+        #expect(Formatting.list([1, 2, 3]) == "1, 2 and 3" && Formatting.list([Int]()) == "")
+        #expect(Formatting.list(Array(1...9)) == "1, 2, 3, 4, 5, 6, 7 and 2 more")
+        #expect(Formatting.bytes(999) == "999 bytes" && Formatting.bytes(1_250_000) == "1.3 MB")
+        #expect(Formatting.duration(119_999) == "119 s" && Formatting.duration(7_200_000) == "2 h")
+        #expect(
+            Formatting.quoted("a b'c") == #"'a b'\''c'"# && Formatting.quoted("a-b:9") == "a-b:9")
     }
 }

@@ -30,14 +30,14 @@ import ToolTestSupport
         return (code, console)
     }
 
-    @Test func aGoodHistory() throws {
+    @Test func acceptsValidHistory() throws {
         let (code, console) = try run(good)
         #expect(code == 0)
         #expect(console.output.hasSuffix("No anomaly.\n"))
         #expect(console.output.contains("1 records sent, 1 acknowledged (0 of them not read)"))
     }
 
-    @Test func anAnomalyComesWithItsLines() throws {
+    @Test func printsAnomalyWithItsLines() throws {
         let lost = good.split(separator: "\n", omittingEmptySubsequences: false)
             .filter { !$0.contains("\"read\"") }.joined(separator: "\n")
         let (code, console) = try run(lost)
@@ -55,7 +55,7 @@ import ToolTestSupport
         #expect(report["anomalies"]?.array?.first?["lines"]?.array?.count == 3)
     }
 
-    @Test func aLineThatIsNoneIsNamed() throws {
+    @Test func reportsInvalidLine() throws {
         for (line, reason) in [
             ("{", "not a valid JSON"), ("{}", "a 'type'"), ("{\"type\":\"x\"}", "event type 'x'"),
             ("{\"type\":\"acked\",\"value\":\"a\"}", "the field 'partition'"),

@@ -49,7 +49,7 @@ import ToolTestSupport
                 == "No damage in 3 files.\n")
     }
 
-    @Test func damageMakesTheExitCodeOne() throws {
+    @Test func corruptionExitsWithOne() throws {
         let directory = try TemporaryDirectory()
         var bytes = try batch(0, ["abc"], timestamp: 10)
         bytes[bytes.count - 3] ^= 1
@@ -77,7 +77,7 @@ import ToolTestSupport
         #expect(late.errors.contains("Index timestamp: 99, log timestamp: 10"))
     }
 
-    @Test func javaDecodersAreRefused() {
+    @Test func rejectsJavaDecoders() {
         let result = tools.capture(
             "dump-log", "--files", "x.log", "--value-decoder-class", "com.example.D")
         #expect(result.code == 1 && result.errors.contains("cannot load"))

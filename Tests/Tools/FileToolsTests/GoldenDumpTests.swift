@@ -36,7 +36,7 @@ struct GoldenDumpTests {
 
     /// Every line that Kafka's own tool printed, in the same order.
     @Test(arguments: ["clean", "crashed"])
-    func printsWhatKafkaPrinted(name: String) throws {
+    func matchesKafkaOutput(name: String) throws {
         let golden = try #require(golden)
         let directory = try TemporaryDirectory()
         _ = try run(["tar", "xSzf", "\(golden)/\(name).tar.gz"], in: directory.path)
@@ -85,7 +85,7 @@ struct GoldenDumpTests {
     }
 
     @Test(arguments: ["clean", "crashed"])
-    func findsNoDamage(name: String) throws {
+    func findsNoCorruption(name: String) throws {
         let golden = try #require(golden)
         let directory = try TemporaryDirectory()
         _ = try run(["tar", "xSzf", "\(golden)/\(name).tar.gz"], in: directory.path)

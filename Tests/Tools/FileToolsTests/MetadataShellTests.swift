@@ -22,11 +22,11 @@ import ToolTestSupport
         ("\\*", "x", false), ("x.y", "xzy", false), ("{a,{b}}", "{a,{b}}", true),
         ("[a", "[a", true),
     ])
-    func globs(_ pattern: String, _ name: String, _ isMatch: Bool) {
+    func matchesGlobs(_ pattern: String, _ name: String, _ isMatch: Bool) {
         #expect(Glob(pattern).matches(name) == isMatch)
     }
 
-    @Test func literalsAreKnown() {
+    @Test func recognizesLiteralGlobs() {
         #expect(Glob("topics").literal == "topics" && Glob("a\\*").literal == "a*")
         #expect(Glob("[a").literal == "[a" && Glob("t*").literal == nil)
     }
@@ -39,7 +39,7 @@ import ToolTestSupport
         #expect(ShellPath(".", in: home).last == "topics" && ShellPath("/").last == "/")
     }
 
-    @Test func wordsMayBeQuoted() {
+    @Test func parsesQuotedArguments() {
         #expect(
             ShellCommands.words(" ls  a\\ b 'c d' \"e'f\" \\* ''") == [
                 "ls", "a b", "c d", "e'f", "\\*", "",
@@ -47,14 +47,14 @@ import ToolTestSupport
         #expect(ShellCommands.words("  ").isEmpty)
     }
 
-    @Test func namesComeInColumns() {
+    @Test func listsNamesInColumns() {
         #expect(ShellCommands.rows(["a", "b", "c"], nil) == ["a", "b", "c"])
         #expect(ShellCommands.rows(["aa", "bb", "cc", "dd"], 9) == ["aa  cc", "bb  dd"])
         #expect(ShellCommands.rows(["a long name", "b"], 4) == ["a long name", "b"])
         #expect(ShellCommands.rows([], 80).isEmpty)
     }
 
-    @Test func timesAreWrittenAsJavaDoes() {
+    @Test func formatsTimesLikeJava() {
         #expect(ISOInstant(milliseconds: 0).text(.shortest) == "1970-01-01T00:00:00Z")
         #expect(
             ISOInstant(milliseconds: 1_709_210_096_120).text(.shortest) == "2024-02-29T12:34:56.12Z"
@@ -126,7 +126,7 @@ import ToolTestSupport
         return (code, console.output, console.capturedErrors)
     }
 
-    @Test func theTreeHasKafkasNames() throws {
+    @Test func treeUsesKafkaNames() throws {
         let directory = try TemporaryDirectory()
         let file = try snapshot(in: directory)
         func ls(_ path: String) -> [String] {
@@ -148,7 +148,7 @@ import ToolTestSupport
         #expect(ls("/image/features") == ["metadataVersion"])
     }
 
-    @Test func filesSayWhatKafkasSay() throws {
+    @Test func fileContentsMatchKafka() throws {
         let directory = try TemporaryDirectory()
         let file = try snapshot(in: directory)
         func cat(_ path: String) -> String { run(["-s", file, "cat", path]).out.trimmed }
@@ -182,7 +182,7 @@ import ToolTestSupport
                 + "principal=User:alice, host=*, operation=READ, permissionType=ALLOW]")
     }
 
-    @Test func commandsOfOneLine() throws {
+    @Test func runsSingleCommands() throws {
         let directory = try TemporaryDirectory()
         let file = try snapshot(in: directory)
         #expect(
@@ -202,7 +202,7 @@ import ToolTestSupport
         #expect(run(["-s", "\(directory.path)/none", "ls"]).errors.hasPrefix("Cannot open"))
     }
 
-    @Test func aConversation() throws {
+    @Test func runsInteractiveSession() throws {
         let directory = try TemporaryDirectory()
         let file = try snapshot(in: directory)
         let input = try directory.write(

@@ -6,7 +6,7 @@ import ToolSupport
 
 /// Tools that read a node's `server.properties` see it as the node does.
 @Suite struct ProvidedPropertiesTests {
-    @Test func variablesAndCapitalsCountForToolsToo() throws {
+    @Test func toolsResolveVariablesAndIgnoreCase() throws {
         let folder = FileManager.default.temporaryDirectory
             .appendingPathComponent("martlet-properties-\(UUID().uuidString)")
         try FileManager.default.createDirectory(at: folder, withIntermediateDirectories: true)

@@ -33,7 +33,7 @@ import ToolTestSupport
     }
 
     /// Otherwise `storage format` would format directories other than those that the node opens.
-    @Test func theEnvironmentWinsOverTheFileAsForTheNode() throws {
+    @Test func environmentOverridesFile() throws {
         let directory = try TemporaryDirectory()
         let node = try NodeProperties(
             file: try config(directory),
@@ -64,7 +64,7 @@ import ToolTestSupport
         #expect(tools.capture("storage", "@\(directory.path)/none").code == 1)
     }
 
-    @Test func formatsOnceAndShowsIt() throws {
+    @Test func formatsOnceAndPrintsInfo() throws {
         let directory = try TemporaryDirectory()
         let file = try config(directory)
         let format = ["storage", "format", "-t", "theCluster", "-c", file]
@@ -118,7 +118,7 @@ import ToolTestSupport
     }
 
     /// The expected keys are those that other implementations derive from the example in RFC 7677.
-    @Test func usersAreWrittenThatTheClusterBeginsWith() throws {
+    @Test func writesInitialSCRAMCredentials() throws {
         let directory = try TemporaryDirectory()
         let file = try config(directory)
         let salt = "W22ZaJ0SNY7soEsUEjb6gQ=="
@@ -148,7 +148,7 @@ import ToolTestSupport
         #expect(shown.contains(#""iterations":8192"#))
     }
 
-    @Test func refusesWhatDoesNotFit() throws {
+    @Test func rejectsInvalidFormatOptions() throws {
         let directory = try TemporaryDirectory()
         let file = try config(directory, "controller.quorum.voters=7@127.0.0.1:9093")
         let both = tools.capture(

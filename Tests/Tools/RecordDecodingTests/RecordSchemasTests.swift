@@ -5,7 +5,7 @@ import Testing
 @testable import RecordDecoding
 
 @Suite struct RecordSchemasTests {
-    @Test func schemasAreThoseOfTheRepository() throws {
+    @Test func generatedSchemasAreUpToDate() throws {
         let package = Repository.root
         let text = try RecordSchemasFile.text(package.appendingPathComponent("Schemas"))
         if ProcessInfo.processInfo.environment["REWRITE"] == "1" {

@@ -23,7 +23,7 @@ import ToolSupport
         #expect(try headers(line, ["headers.separator": separator]) == ["h1=v1", "h2=v2"])
     }
 
-    @Test func separatorsAtTheEnd() throws {
+    @Test func handlesTrailingSeparators() throws {
         #expect(try headers("h1:v1,h2:v2,") == ["h1=v1", "h2=v2"])
         #expect(try headers(",") == [])
         #expect(throws: Failure.self) { try headers("h1:v1,,h2:v2") }
@@ -31,7 +31,7 @@ import ToolSupport
     }
 
     /// As in Kafka, only `headers.separator` is a regular expression.
-    @Test func theOthersAreText() throws {
+    @Test func otherSeparatorsAreLiteral() throws {
         let line = "h1.*v1\\t"
         let parser = try LineParser([
             "parse.headers": "true", "headers.key.separator": ".*", "headers.delimiter": "\\t",
@@ -41,13 +41,13 @@ import ToolSupport
         #expect(record.value == Array("v".utf8))
     }
 
-    @Test func bytesBetweenPlainSeparatorsStayAsTheyAre() throws {
+    @Test func preservesBytesBetweenLiteralSeparators() throws {
         let parser = try LineParser(["parse.headers": "true"])
         let record = try parser.record([0x61, 0x3A, 0xFF, 0x2C, 0x62, 0x3A, 0x09], number: 1)
         #expect(record.headers.map(\.value) == [[0xFF], []])
     }
 
-    @Test func whatIsNoSeparator() {
+    @Test func rejectsInvalidSeparators() {
         for wrong in ["", "(", "[a"] {
             #expect(throws: Failure.self) { try LineParser(["headers.separator": wrong]) }
         }
@@ -77,7 +77,7 @@ import ToolSupport
             "0f0e0d0c-0b0a-4908-8706-050403020100"
         ),
     ])
-    func valuesAsText(name: String, bytes: [UInt8], expected: String) throws {
+    func formatsValues(name: String, bytes: [UInt8], expected: String) throws {
         let package = "org.apache.kafka.common.serialization."
         for form in [name, "\(name)Deserializer", "\(package)\(name)Deserializer"] {
             #expect(try text(form, bytes) == expected)
@@ -88,11 +88,11 @@ import ToolSupport
         ("Long", 7), ("Integer", 8), ("Short", 0), ("Double", 4), ("Float", 8), ("Boolean", 2),
         ("UUID", 16), ("Void", 0), ("Void", 1),
     ])
-    func valuesOfAnotherType(name: String, size: Int) {
+    func rejectsValuesOfWrongType(name: String, size: Int) {
         #expect(throws: Failure.self) { try text(name, Array(repeating: 2, count: size)) }
     }
 
-    @Test func classesOfOthers() {
+    @Test func rejectsCustomClasses() {
         #expect(Deserializer(className: "com.example.MyStringDeserializer") == .string)
         for name in [
             "com.example.LongDeserializer", "ListDeserializer", "Avro", "", "Deserializer",

@@ -16,7 +16,7 @@ import ToolSupport
         #expect(try parser.record([0xFF, 0x00], number: 1).value == [0xFF, 0x00])
     }
 
-    @Test func keysHeadersAndNulls() throws {
+    @Test func parsesKeysHeadersAndNulls() throws {
         let parser = try LineParser([
             "parse.key": "true", "parse.headers": "true", "null.marker": "NULL",
             "key.separator": "::",
@@ -32,7 +32,7 @@ import ToolSupport
         #expect(nulls.key == nil && nulls.value == nil && nulls.headers.isEmpty)
     }
 
-    @Test func missingSeparators() throws {
+    @Test func handlesMissingSeparators() throws {
         let strict = try LineParser(["parse.key": "true"])
         let failure = #expect(throws: Failure.self) {
             try strict.record(bytes("no key"), number: 7)
@@ -66,7 +66,7 @@ import ToolSupport
         return String(decoding: out, as: UTF8.self)
     }
 
-    @Test func columns() throws {
+    @Test func printsSelectedFields() throws {
         #expect(try text([:]) == "v\n")
         #expect(try text(["print.key": "true", "null.literal": "-"]) == "-\tv\n")
         #expect(
@@ -81,7 +81,7 @@ import ToolSupport
 }
 
 @Suite struct ConsoleOptionTests {
-    @Test func producerSettings() throws {
+    @Test func mapsOptionsToProducerSettings() throws {
         func settings(_ arguments: String..., properties: [String: String] = [:]) throws
             -> ProducerSettings
         {
@@ -105,7 +105,7 @@ import ToolSupport
         #expect(throws: Failure.self) { try settings("--timeout", "soon") }
     }
 
-    @Test func consumptionPlan() throws {
+    @Test func buildsConsumptionPlan() throws {
         func plan(_ arguments: String...) throws -> ConsumptionPlan {
             try ConsumptionPlan(
                 try ParsedOptions(

@@ -34,7 +34,7 @@ import ToolTestSupport
         }
     }
 
-    @Test func committedOffsets() throws {
+    @Test func formatsCommittedOffsets() throws {
         let value = try bytes(3) {
             try OffsetCommitValue(
                 offset: 42, leaderEpoch: 7, metadata: "m", commitTimestamp: 99
@@ -61,7 +61,7 @@ import ToolTestSupport
         }
     }
 
-    @Test func transactionsWithTheirStatusByName() throws {
+    @Test func formatsTransactionStatusByName() throws {
         let key = try bytes(0) {
             try TransactionLogKey(transactionalID: "tx").encode(to: &$0, version: 0)
         }
@@ -76,7 +76,7 @@ import ToolTestSupport
         #expect(line.contains(#""transactionStatus":"Ongoing""#))
     }
 
-    @Test func formattersByTheirClassNames() throws {
+    @Test func selectsFormatterByClassName() throws {
         func formatter(_ name: String) throws -> any RecordFormatter {
             let invocation = try ParsedOptions(
                 ["--topic", "t", "--bootstrap-server", "h:1", "--formatter", name],
@@ -92,7 +92,7 @@ import ToolTestSupport
         #expect(throws: Failure.self) { try formatter("com.example.Mine") }
     }
 
-    @Test func oldFlagsAreTakenWithAWarning() {
+    @Test func acceptsDeprecatedFlagsWithWarning() {
         let consumer = tools.capture(
             "console-consumer", "--topic", "t", "--bootstrap-server", "127.0.0.1:1", "--property",
             "print.key=true")

@@ -10,11 +10,11 @@ import ToolTestSupport
 
     init() throws { directory = try TemporaryDirectory() }
 
-    private func path(_ text: String, _ form: SavedForm) throws -> String {
+    private func path(_ text: String, _ form: FileEncoding) throws -> String {
         try directory.write("file", form.bytes(text))
     }
 
-    private func payloads(_ text: String, _ form: SavedForm, _ delimiter: String?) throws
+    private func payloads(_ text: String, _ form: FileEncoding, _ delimiter: String?) throws
         -> Set<String>
     {
         let options = try ParsedOptions(
@@ -26,7 +26,7 @@ import ToolTestSupport
     }
 
     /// Matches Java's `Scanner` in Kafka's tool, which treats CR as part of the line.
-    @Test func linesOfPayloads() throws {
+    @Test func splitsPayloadsAtLineFeeds() throws {
         #expect(try payloads("a\nb\n", .asWritten, nil) == ["a", "b"])
         #expect(try payloads("a\nb\n", .windowsLines, nil) == ["a\r", "b\r"])
         #expect(try payloads("a\nb\n", .windowsLines, "\\r?\\n") == ["a", "b"])
@@ -38,11 +38,11 @@ import ToolTestSupport
         ("a\tb", "\\t"), ("a||b||", "||"), ("a||b", "\\|\\|"), ("a|b", "|"), ("aENDb", "END"),
         ("a--;;-b", "[-;]+"), ("a\r\n\r\nb", "\\R{2}"), ("a😀b", "😀"),
     ])
-    func delimitersOfPayloads(text: String, delimiter: String) throws {
+    func splitsPayloadsAtDelimiter(text: String, delimiter: String) throws {
         #expect(try payloads(text, .asWritten, delimiter) == ["a", "b"])
     }
 
-    @Test func payloadsThatCannotBe() throws {
+    @Test func rejectsInvalidPayloadFiles() throws {
         #expect(throws: Failure.self) { try payloads("a", .asWritten, "(") }
         #expect(throws: Failure.self) { try payloads("\n", .asWritten, nil) }
     }

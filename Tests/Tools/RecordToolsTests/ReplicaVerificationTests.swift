@@ -16,7 +16,7 @@ import Testing
             batches: batches.map { Batch(lastOffset: $0.0, checksum: $0.1) })
     }
 
-    @Test func goesAsFarAsAllReplicasAre() {
+    @Test func comparesUpToSlowestReplica() {
         var it = comparison()
         #expect(
             it.compare([
@@ -28,13 +28,13 @@ import Testing
         #expect(it.compare([]).isEmpty)
     }
 
-    @Test func aBatchBeyondTheHighWatermarkDoesNotCount() {
+    @Test func ignoresBatchesBeyondHighWatermark() {
         var it = comparison()
         let found = it.compare([fetched(1, 5, (4, 7), (9, 8)), fetched(2, 5, (4, 7), (9, 99))])
         #expect(found.isEmpty && it.offset == 5 && it.lag == 0)
     }
 
-    @Test func differencesAreNamed() {
+    @Test func reportsDifferences() {
         var it = comparison()
         #expect(
             it.compare([
@@ -45,7 +45,7 @@ import Testing
             ])
     }
 
-    @Test func whatIsDeletedIsPassedOver() {
+    @Test func skipsDeletedRecords() {
         var it = comparison(5)
         it.skip(to: 3)
         #expect(it.offset == 5)

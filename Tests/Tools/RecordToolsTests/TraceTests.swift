@@ -24,7 +24,7 @@ import Testing
         return history
     }
 
-    @Test func theFirstCommitBeyondARecordCounts() throws {
+    @Test func findsFirstCommitPastRecord() throws {
         let history = try history([(5, 100), (8, 200), (20, 300)])
         #expect(history.time(of: "g", beyond: 5) == .at(200))
         #expect(history.time(of: "g", beyond: 7) == .at(200))
@@ -35,7 +35,7 @@ import Testing
         #expect(history.time(of: "other", beyond: 4) == nil)
     }
 
-    @Test func otherPartitionsAndRecordsDoNotCount() throws {
+    @Test func ignoresUnrelatedRecords() throws {
         var history = CommitHistory(Self.partition)
         try history.take(
             RecordBatchHeader(),
@@ -46,7 +46,7 @@ import Testing
         #expect(history.commits.isEmpty)
     }
 
-    @Test(arguments: [true, false]) func commitsOfTransactionsCountOnceCommitted(
+    @Test(arguments: [true, false]) func transactionalCommitsApplyOnCommit(
         _ isCommit: Bool
     ) throws {
         var history = CommitHistory(Self.partition)
@@ -66,7 +66,7 @@ import Testing
     private var trace: RecordTrace {
         var trace = RecordTrace(partition: Self.partition, offset: 7, leader: 1, leaderEpoch: 4)
         trace.state = .present(
-            RecordSeen(
+            RecordInfo(
                 timestamp: 1000, timestampType: .createTime, leaderEpoch: 4, producerID: -1,
                 producerEpoch: -1, checksum: 1))
         trace.highWatermark = 8
@@ -82,7 +82,7 @@ import Testing
         return trace
     }
 
-    @Test func textSaysWhatIsKnownAndWhatIsNot() {
+    @Test func textListsKnownAndUnknownFacts() {
         let text = TraceReport(trace: trace).text
         for line in [
             "orders-3 at offset 7: present",
@@ -99,7 +99,7 @@ import Testing
         #expect(text.contains("no node was sampling") && text.contains("  unknown     "))
     }
 
-    @Test func aRecordThatIsNotThereHasNoStory() {
+    @Test func missingRecordPrintsOnlyItsState() {
         var trace = trace
         trace.state = .deleted(start: 100)
         #expect(

@@ -13,7 +13,7 @@ import ToolTestSupport
     private func topics(_ address: String, timeout: Int = 20_000) throws -> [String] {
         let cluster = try AdminSession(servers: address, [:], id: "test", timeout: timeout)
         defer { cluster.close() }
-        return try cluster.ask { try await $0.listTopics() }.map(\.name)
+        return try cluster.call { try await $0.listTopics() }.map(\.name)
     }
 
     private func failure(_ address: String, timeout: Int = 20_000) -> String? {
@@ -31,9 +31,9 @@ import ToolTestSupport
             versions.apiKeys[index].maxVersion = 9
         }
         let broker = try FakeBroker { [versions] request in
-            guard request.key == .metadata else { return try request.answer(versions) }
+            guard request.key == .metadata else { return try request.respond(versions) }
             used.withLock { _ = $0.insert(request.version) }
-            return try request.answer(
+            return try request.respond(
                 MetadataResponse(topics: [.init(name: "t", partitions: [])]))
         }
         defer { broker.stop() }
@@ -41,23 +41,23 @@ import ToolTestSupport
         #expect(used.withLock { $0 } == [9])
     }
 
-    @Test func oldNodesRefuseTheNewestQuestion() throws {
+    @Test func fallsBackToOlderApiVersionsRequest() throws {
         let broker = try FakeBroker { request in
             guard request.key == .apiVersions else {
-                return try request.answer(MetadataResponse(topics: [.init(name: "t")]))
+                return try request.respond(MetadataResponse(topics: [.init(name: "t")]))
             }
             if request.version > 0 {
                 let refusal = ApiVersionsResponse(errorCode: KafkaError.unsupportedVersion.rawValue)
-                return try request.answer(refusal, version: 0)
+                return try request.respond(refusal, version: 0)
             }
-            return try request.answer(FakeBroker.versions([.apiVersions, .metadata]))
+            return try request.respond(FakeBroker.versions([.apiVersions, .metadata]))
         }
         defer { broker.stop() }
         #expect(try topics(broker.address) == ["t"])
         let cluster = try AdminSession(servers: broker.address, [:], id: "test")
         defer { cluster.close() }
         let error = #expect(throws: ClientError.self) {
-            try cluster.ask { try await $0.describeACLs(AccessRule()) }
+            try cluster.call { try await $0.describeACLs(AccessRule()) }
         }
         guard case .unsupportedRequest(.describeAcls, _)? = error else {
             Issue.record("\(String(describing: error))")
@@ -65,7 +65,7 @@ import ToolTestSupport
         }
     }
 
-    @Test func nobodyListens() throws {
+    @Test func reportsRefusedConnection() throws {
         // Uses a port that was just released.
         let gone = try FakeBroker { _ in nil }
         gone.stop()
@@ -74,12 +74,12 @@ import ToolTestSupport
         #expect(refused?.contains("a Kafka node is running") == true)
     }
 
-    @Test func nodesThatSpeakSomethingElse() throws {
+    @Test func reportsNonKafkaResponses() throws {
         let closing = try FakeBroker { _ in nil }
         defer { closing.stop() }
         #expect(failure(closing.address)?.contains("closed the connection") == true)
         let wrong = try FakeBroker { request in
-            var answer = try request.answer(FakeBroker.versions())
+            var answer = try request.respond(FakeBroker.versions())
             answer[3] &+= 1
             return answer
         }
@@ -90,7 +90,7 @@ import ToolTestSupport
         #expect(failure(empty.address)?.contains("size of 0 bytes") == true)
     }
 
-    @Test func nobodyWaitsLongerThanAsked() throws {
+    @Test func timesOutUnansweredRequests() throws {
         let release = DispatchSemaphore(value: 0)
         let broker = try FakeBroker { request in
             guard request.key == .apiVersions else {
@@ -98,7 +98,7 @@ import ToolTestSupport
                 release.signal()
                 return nil
             }
-            return try request.answer(FakeBroker.versions())
+            return try request.respond(FakeBroker.versions())
         }
         defer {
             release.signal()
@@ -107,16 +107,16 @@ import ToolTestSupport
         #expect(failure(broker.address, timeout: 2000)?.hasPrefix("Timed out: Metadata") == true)
     }
 
-    @Test func aBrokerThatIsAwayIsSaid() throws {
+    @Test func reportsUnreachableBroker() throws {
         let gone = try FakeBroker { _ in nil }
         gone.stop()
         let broker = try FakeBroker.cluster([]) { _ in nil }
         defer { broker.stop() }
         let two = try FakeBroker { [port = broker.port] request in
             guard request.key == .metadata else {
-                return try request.answer(FakeBroker.versions())
+                return try request.respond(FakeBroker.versions())
             }
-            return try request.answer(
+            return try request.respond(
                 MetadataResponse(
                     brokers: [
                         .init(nodeID: 1, host: "127.0.0.1", port: Int32(port)),
@@ -127,8 +127,8 @@ import ToolTestSupport
         let cluster = try AdminSession(servers: two.address, [:], id: "test")
         defer { cluster.close() }
         let error = #expect(throws: ClientError.self) {
-            try cluster.ask { try await $0.apiVersions(of: BrokerID(2)) }
+            try cluster.call { try await $0.apiVersions(of: BrokerID(2)) }
         }
-        #expect(error?.isPassing == true)
+        #expect(error?.isTransient == true)
     }
 }

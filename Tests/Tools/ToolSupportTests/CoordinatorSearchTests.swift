@@ -43,7 +43,7 @@ import ToolTestSupport
                 // A `nil` entry closes the connection.
                 guard let error else { return nil }
                 let asked = try request.decoded(DeleteGroupsRequest.self)
-                return try request.answer(
+                return try request.respond(
                     DeleteGroupsResponse(
                         results: asked.groupsNames.map {
                             .init(groupID: $0, errorCode: error.rawValue)
@@ -59,7 +59,7 @@ import ToolTestSupport
         let cluster = try AdminSession(
             servers: broker.address, [:], id: "test", timeout: 20_000)
         defer { cluster.close() }
-        return try cluster.ask { await $0.deleteGroups(groups) }
+        return try cluster.call { await $0.deleteGroups(groups) }
     }
 
     private func error(_ result: Result<Void, ClientError>?) -> KafkaError? {
@@ -67,7 +67,7 @@ import ToolTestSupport
         return error.kafkaError
     }
 
-    @Test func asksAgainUntilTheCoordinatorIsReady() throws {
+    @Test func retriesUntilCoordinatorIsReady() throws {
         let script = Script([.coordinatorLoadInProgress, .notCoordinator, KafkaError.none])
         let broker = try broker(script)
         defer { broker.stop() }
@@ -77,7 +77,7 @@ import ToolTestSupport
         #expect(script.searches.withLock { $0 } == 2)
     }
 
-    @Test func asksAgainWhenTheCoordinatorHangsUp() throws {
+    @Test func retriesWhenCoordinatorDisconnects() throws {
         let script = Script([nil, KafkaError.none])
         let broker = try broker(script)
         defer { broker.stop() }
@@ -95,7 +95,7 @@ import ToolTestSupport
         #expect(script.tries.withLock { $0 } == 1)
     }
 
-    @Test func givesUpWhenTheTimeIsOver() async throws {
+    @Test func failsAfterTimeout() async throws {
         let script = Script([.coordinatorLoadInProgress])
         let broker = try broker(script)
         defer { broker.stop() }
@@ -107,7 +107,7 @@ import ToolTestSupport
         #expect(script.tries.withLock { $0 } > 1)
     }
 
-    @Test func errorsThatStayAreReportedAtOnce() throws {
+    @Test func doesNotRetryFatalErrors() throws {
         let script = Script([.nonEmptyGroup])
         let broker = try broker(script)
         defer { broker.stop() }
@@ -117,7 +117,7 @@ import ToolTestSupport
         #expect(error(try delete(refusing, ["g"])["g"]) == .groupAuthorizationFailed)
     }
 
-    @Test func brokersThatKnowNoBatches() throws {
+    @Test func supportsBrokersWithoutBatchedLookup() throws {
         let script = Script([KafkaError.none])
         let broker = try broker(script, findCoordinatorVersion: 3)
         defer { broker.stop() }

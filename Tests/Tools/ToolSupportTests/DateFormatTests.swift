@@ -23,11 +23,11 @@ import Testing
         ("yyyy-MM-dd HH:mm:ss:SSS", "2024-07-03 07:16:40:007"),
         ("", ""), ("HH 'Uhr'", "07 Uhr"),
     ])
-    func asJavaWritesIt(pattern: String, expected: String) throws {
+    func formatsLikeJava(pattern: String, expected: String) throws {
         #expect(try text(pattern) == expected)
     }
 
-    @Test func midnightAndNoon() throws {
+    @Test func formatsMidnightAndNoon() throws {
         #expect(try text("H k K h a", hour: 0) == "0 24 0 12 AM")
         #expect(try text("H k K h a", hour: 12) == "12 12 0 12 PM")
     }
@@ -35,7 +35,7 @@ import Testing
     @Test(arguments: [
         ("q", "'q'"), ("YYYY", "'YYYY'"), ("ww", "'ww'"), ("XXXX", "'XXXX'"), ("'a", "quote"),
     ])
-    func whatIsNotSupportedIsNamed(pattern: String, name: String) {
+    func reportsUnsupportedFields(pattern: String, name: String) {
         let failure = #expect(throws: Failure.self) { try LocalDateFormat(pattern) }
         #expect(failure?.message.contains(name) == true)
     }

@@ -26,7 +26,7 @@ import Testing
         return lines
     }
 
-    @Test func endsOfLines() throws {
+    @Test func handlesAllLineEndings() throws {
         #expect(try lines(["a\nb\r\nc\rd"]) == ["a", "b", "c", "d"])
         #expect(try lines(["a\r", "\nb\n\nc"]) == ["a", "b", "", "c"])
         #expect(try lines([]) == [])
@@ -34,7 +34,7 @@ import Testing
         #expect(try lines(["ab", "cd\n"]) == ["abcd"])
     }
 
-    @Test func longLine() throws {
+    @Test func readsLineLongerThanBuffer() throws {
         let long = String(repeating: "x", count: 60_000)
         #expect(try lines([long, long + "\n"]) == [long + long])
     }

@@ -34,13 +34,13 @@ import Testing
         #expect(bare.value("--codec") == nil)
     }
 
-    @Test func defaultsAndRepeats() throws {
+    @Test func handlesDefaultsAndRepeatedOptions() throws {
         #expect(try parse().value("--time") == "latest")
         #expect(try parse("--config", "a=1", "--config", "b=2").values("--config").count == 2)
         #expect(throws: Failure.self) { try parse("--topic", "a", "--topic", "b") }
     }
 
-    @Test func mistakesAreNamed() {
+    @Test func errorsNameTheInvalidArgument() {
         for (arguments, part) in [
             (["--topc", "a"], "--topc is not a recognized option"),
             (["--top", "a"], "--top is not a recognized option"),
@@ -55,7 +55,7 @@ import Testing
         }
     }
 
-    @Test func beginningsOfNamesWillDoWhereTheyAreAllowed() throws {
+    @Test func acceptsAbbreviationsIfEnabled() throws {
         func parse(_ arguments: String...) throws -> ParsedOptions {
             try ParsedOptions(arguments, specs: Self.specs, allowsAbbreviations: true)
         }
@@ -66,7 +66,7 @@ import Testing
         #expect(throws: Failure.self) { try parse("-l") }
     }
 
-    @Test func integersHaveRanges() throws {
+    @Test func validatesIntegerRanges() throws {
         let options = try ParsedOptions(["--topic", "12"], specs: Self.specs)
         #expect(try options.integer("--topic", Int32(1)...12) == 12)
         #expect(throws: Failure.self) { try options.integer("--topic", Int32(1)...11) }

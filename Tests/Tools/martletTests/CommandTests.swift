@@ -6,7 +6,7 @@ import ToolTestSupport
 
 @Suite struct CommandTests {
 
-    @Test func everyToolExplainsItself() {
+    @Test func everyToolPrintsHelpAndVersion() {
         for tool in tools.all {
             let (code, out, errors) = tools.capture(tool.name, "--help")
             #expect(code == 0 && errors.isEmpty)
@@ -16,7 +16,7 @@ import ToolTestSupport
         }
     }
 
-    @Test func scriptsThatAreNotThereSaySo() {
+    @Test func reportsUnsupportedScripts() {
         let console = Console(captures: true)
         #expect(tools.run(["bin/connect-plugin-path.sh", "list"], console) == 1)
         #expect(console.capturedErrors.contains("/connector-plugins"))
@@ -25,7 +25,7 @@ import ToolTestSupport
         for name in MissingTools.linkNames { #expect(tools.named(name) == nil, "\(name)") }
     }
 
-    @Test func linksChooseTheTool() {
+    @Test func linkNameSelectsTool() {
         let console = Console(captures: true)
         #expect(tools.run(["/opt/bin/kafka-topics.sh", "--help"], console) == 0)
         #expect(console.output.contains("martlet topics"))
@@ -35,7 +35,7 @@ import ToolTestSupport
         #expect(Set(names).count == names.count)
     }
 
-    @Test func mistakesExitWithOneOnStandardError() {
+    @Test func usageErrorsExitWithOne() {
         let unknown = tools.capture("topcs")
         #expect(unknown.code == 1 && unknown.out.isEmpty && unknown.errors.contains("topcs"))
         let none = tools.capture("topics", "--list")
@@ -50,7 +50,7 @@ import ToolTestSupport
         #expect(both.code == 1 && both.errors.contains("can't be used with"))
     }
 
-    @Test func aGroupIsNamedOnceAndReadsAllPartitions() {
+    @Test func rejectsConflictingGroupOptions() {
         let part = tools.capture(
             "console-consumer", "--topic", "t", "--group", "g", "--bootstrap-server", "x:1",
             "--partition", "0")
@@ -61,7 +61,7 @@ import ToolTestSupport
         #expect(two.code == 1 && two.errors.contains("'g', 'h'"))
     }
 
-    @Test func featuresByRelease() {
+    @Test func printsFeatureMappingAndDependencies() {
         let mapping = tools.capture("features", "version-mapping", "--release-version", "4.0")
         let expected = """
             metadata.version=25 (4.0)

@@ -8,7 +8,7 @@ import ToolTestSupport
 
 /// Commands of Kafka's documentation and of scripts written for it, against a node.
 @Suite struct KafkaCommandTests {
-    @Test func countsOfTheStreamsTutorial() throws {
+    @Test func printsCountsOfKafkaStreamsTutorial() throws {
         let node = try RealServerTests.Node()
         defer { do { try node.stop() } catch { Issue.record(error) } }
         let topic = "streams-wordcount-output"
@@ -40,16 +40,16 @@ import ToolTestSupport
         }
     }
 
-    @Test func filesAndListsAsTheyComeFromElsewhere() throws {
+    @Test func acceptsLatin1FilesAndTrailingSeparators() throws {
         let node = try RealServerTests.Node()
         defer { do { try node.stop() } catch { Issue.record(error) } }
         let made = try node.run(
             "topics", "--create", "--topic", "n", "--replica-assignment", "1,1,")
         #expect(made == (0, "Created topic n.\n", ""))
         let settings = try node.directory.write(
-            "client.properties", SavedForm.latin1.bytes("# für alle\nclient.id=prüfer\n"))
+            "client.properties", FileEncoding.latin1.bytes("# für alle\nclient.id=prüfer\n"))
         let config = try node.directory.write(
-            "topic.properties", SavedForm.latin1.bytes("# Schlüssel\nretention.ms=7000\n"))
+            "topic.properties", FileEncoding.latin1.bytes("# Schlüssel\nretention.ms=7000\n"))
         for change in [
             ["--add-config", "max.message.bytes=5000,"], ["--add-config-file", config],
         ] {

@@ -61,7 +61,7 @@ import ToolTestSupport
         try node.stop()
     }
 
-    @Test func topicsAndTheirConfigs() throws {
+    @Test func managesTopicsAndConfigs() throws {
         try withNode { node in
             let made = try node.run(
                 "topics", "--create", "--topic", "orders", "--partitions", "2", "--config",
@@ -102,7 +102,7 @@ import ToolTestSupport
     }
 
     @Test(arguments: ["none", "gzip", "snappy", "lz4", "zstd"])
-    func linesComeBack(codec: String) throws {
+    func consumesProducedLines(codec: String) throws {
         try withNode { node in
             _ = try node.run("topics", "--create", "--topic", "t", "--partitions", "1")
             var input: [UInt8] = []
@@ -123,7 +123,7 @@ import ToolTestSupport
         }
     }
 
-    @Test func keysAndHeadersGoToTheirPartitions() throws {
+    @Test func roundTripsKeysAndHeaders() throws {
         try withNode { node in
             _ = try node.run("topics", "--create", "--topic", "k", "--partitions", "3")
             let lines = (0..<30).map { "h:\($0)\tkey\($0 % 5)\tvalue \($0)\n" }.joined()
@@ -152,7 +152,7 @@ import ToolTestSupport
         }
     }
 
-    @Test func offsetsDeletionAndOneRecordOfOnePartition() throws {
+    @Test func getsOffsetsDeletesRecordsAndReadsPartition() throws {
         try withNode { node in
             _ = try node.run(
                 "console-producer", "--topic", "auto", "--sync", input: Array("a\nb\nc\nd\n".utf8))
@@ -176,7 +176,7 @@ import ToolTestSupport
         }
     }
 
-    @Test func theConsumerWaitsForATopicAsLongAsItIsTold() throws {
+    @Test func consumerWaitsForTopicUntilTimeout() throws {
         try withNode { node in
             let begun = ContinuousClock.now
             let read = try node.run(
@@ -188,7 +188,7 @@ import ToolTestSupport
         }
     }
 
-    @Test func offsetsOfAGroupWithoutMembers() throws {
+    @Test func managesOffsetsOfInactiveGroup() throws {
         try withNode { node in
             _ = try node.run(
                 "console-producer", "--topic", "t", input: Array("a\nb\nc\n".utf8))
@@ -225,7 +225,7 @@ import ToolTestSupport
         }
     }
 
-    @Test func producersOfAPartition() throws {
+    @Test func describesProducersOfPartition() throws {
         try withNode { node in
             _ = try node.run(
                 "console-producer", "--topic", "t", input: Array("a\nb\nc\n".utf8))
@@ -240,7 +240,7 @@ import ToolTestSupport
         }
     }
 
-    @Test func theNodeAndItsFiles() throws {
+    @Test func inspectsNodeAndItsFiles() throws {
         let node = try Node()
         var running = true
         defer { if running { do { try node.stop() } catch { Issue.record(error) } } }

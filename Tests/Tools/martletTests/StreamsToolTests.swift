@@ -32,7 +32,7 @@ import Testing
         try await producer.close()
     }
 
-    @Test func anApplicationBeginsAnew() async throws {
+    @Test func resetsStreamsApplication() async throws {
         let node = try RealServerTests.Node()
         for topic in ["words", "counts"] {
             #expect(try node.run("topics", "--create", "--topic", topic).code == 0)

@@ -8,12 +8,12 @@ enum ACLsTool: Tool {
     static let kafkaNames = ["kafka-acls"]
     static let summary = "List, add and remove access control lists (ACLs)."
     static let options: [OptionSpec] =
-        [.bootstrapServer, .bootstrapController, .commandConfig] + RuleOptions.specs + [.json]
+        [.bootstrapServer, .bootstrapController, .commandConfig] + ACLOptions.specs + [.json]
 
     static func run(_ invocation: Invocation, _ console: Console) throws -> Int32 {
         let options = invocation.options
         let action = try options.exactlyOne(of: ["--add", "--remove", "--list"], "Command")
-        let wanted = try RuleOptions(options, action: action)
+        let wanted = try ACLOptions(options, action: action)
         let cluster = try AdminSession(options, id: "acls-tool")
         defer { cluster.close() }
         do {
@@ -32,10 +32,10 @@ enum ACLsTool: Tool {
     // MARK: Add
 
     private static func add(
-        _ wanted: RuleOptions, _ cluster: AdminSession, _ console: Console
+        _ wanted: ACLOptions, _ cluster: AdminSession, _ console: Console
     ) throws {
         for (resource, rules) in wanted.rules {
-            let known = Set(try cluster.ask { try await $0.describeACLs(resource) })
+            let known = Set(try cluster.call { try await $0.describeACLs(resource) })
             for rule in rules where known.contains(rule) {
                 console.print(
                     "Acl (pattern=\(rule.resourceText), entry=\(rule.entryText)) already exists.")
@@ -44,16 +44,16 @@ enum ACLsTool: Tool {
             guard !new.isEmpty else { continue }
             console.print("Adding ACLs for resource `\(resource.resourceText)`: ")
             console.print(" " + new.map { "\t\($0.entryText)" }.joined(separator: "\n") + "\n")
-            for result in try cluster.ask({ try await $0.createACLs(new) }) { try result.get() }
+            for result in try cluster.call({ try await $0.createACLs(new) }) { try result.get() }
         }
     }
 
     // MARK: Remove
 
     private static func remove(
-        _ wanted: RuleOptions, isConfirmed: Bool, _ cluster: AdminSession, _ console: Console
+        _ wanted: ACLOptions, isConfirmed: Bool, _ cluster: AdminSession, _ console: Console
     ) throws {
-        var answers = InputLines(descriptor: console.input)
+        var input = InputLines(descriptor: console.input)
         for (resource, rules) in wanted.rules {
             let question =
                 rules.isEmpty
@@ -62,20 +62,20 @@ enum ACLsTool: Tool {
                 : "Are you sure you want to remove ACLs: \n "
                     + rules.map { "\t\($0.entryText)" }.joined(separator: "\n")
                     + "\n from resource filter `\(resource.filterText)`? (y/n)"
-            guard try isConfirmed || confirms(question, &answers, console) else { continue }
+            guard try isConfirmed || confirms(question, &input, console) else { continue }
             let filters = rules.isEmpty ? [resource] : rules
-            for result in try cluster.ask({ try await $0.deleteACLs(filters) }) {
+            for result in try cluster.call({ try await $0.deleteACLs(filters) }) {
                 _ = try result.get()
             }
         }
     }
 
     private static func confirms(
-        _ question: String, _ answers: inout InputLines, _ console: Console
+        _ question: String, _ input: inout InputLines, _ console: Console
     ) throws -> Bool {
         console.print(question)
         console.flush()
-        guard case .line(let bytes) = try answers.next(milliseconds: -1) else {
+        guard case .line(let bytes) = try input.next(milliseconds: -1) else {
             throw Failure(
                 "Standard input ended before the removal was confirmed.",
                 remedy: "Add --force to remove ACLs without confirmation.")
@@ -86,11 +86,11 @@ enum ACLsTool: Tool {
     // MARK: List
 
     private static func list(
-        _ wanted: RuleOptions, asJSON: Bool, _ cluster: AdminSession, _ console: Console
+        _ wanted: ACLOptions, asJSON: Bool, _ cluster: AdminSession, _ console: Console
     ) throws {
         var found: Set<AccessRule> = []
         for filter in wanted.resources.isEmpty ? [AccessRule(pattern: nil)] : wanted.resources {
-            found.formUnion(try cluster.ask { try await $0.describeACLs(filter) })
+            found.formUnion(try cluster.call { try await $0.describeACLs(filter) })
         }
         let sorted = found.sorted {
             (UTF8Key($0.resourceText), UTF8Key($0.entryText)) < (

@@ -21,12 +21,12 @@ enum BrokerAPIVersionsTool: Tool {
 enum APIVersionsReport {
     /// Prints the report for all brokers, or for the controllers if the session connects to them.
     static func run(_ cluster: AdminSession, _ console: Console) throws {
-        for node in try cluster.ask({ try await $0.describeCluster() }).nodes {
+        for node in try cluster.call({ try await $0.describeCluster() }).nodes {
             let name =
                 "\(node.address) (id: \(node.id) rack: \(node.rack ?? "null") "
                 + "isFenced: \(node.isFenced))"
             do {
-                let versions = try cluster.ask { try await $0.apiVersions(of: node.id) }
+                let versions = try cluster.call { try await $0.apiVersions(of: node.id) }
                 console.print("\(name) -> \(text(versions))")
             } catch {
                 console.print("\(name) -> ERROR: \(error.cause)")

@@ -51,14 +51,14 @@ enum ClusterTool: Tool {
         defer { cluster.close() }
         switch invocation.verb {
         case "cluster-id":
-            let id = try cluster.ask { try await $0.describeCluster().clusterID }
+            let id = try cluster.call { try await $0.describeCluster().clusterID }
             console.print(
                 options.has("--json")
                     ? JSONValue.members(["clusterId": .string(id)]).description
                     : "Cluster ID: \(id)")
         case "unregister":
             let id = try requiredID(options)
-            do { try cluster.ask { try await $0.unregisterBroker(id) } } catch {
+            do { try cluster.call { try await $0.unregisterBroker(id) } } catch {
                 guard case .unsupportedRequest? = error as? ClientError else { throw error }
                 throw Failure("The target cluster does not support the broker unregistration API.")
             }
@@ -90,7 +90,7 @@ enum ClusterTool: Tool {
                 "The option --include-fenced-brokers is only supported with --bootstrap-server "
                     + "option")
         }
-        let nodes = try cluster.ask {
+        let nodes = try cluster.call {
             try await $0.describeCluster(includingFenced: fenced).nodes
         }
         if options.has("--json") {
@@ -127,7 +127,7 @@ enum ClusterTool: Tool {
 extension AdminSession {
     /// Removes a controller's registration (KIP-1312).
     func unregisterController(_ id: BrokerID) throws {
-        do { try ask { try await $0.unregisterController(id) } } catch let error as ClientError {
+        do { try call { try await $0.unregisterController(id) } } catch let error as ClientError {
             switch error {
             // The nodes may support the API while the cluster's metadata.version does not.
             case .unsupportedRequest, .broker(.unsupportedVersion, _):

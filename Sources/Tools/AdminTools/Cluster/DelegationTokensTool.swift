@@ -67,7 +67,7 @@ enum DelegationTokensTool: Tool {
         default:
             let code = try code(options)
             let period = period ?? nil
-            let end = try cluster.ask {
+            let end = try cluster.call {
                 action == "--renew"
                     ? try await $0.renewDelegationToken(code, for: period)
                     : try await $0.expireDelegationToken(code, after: period)
@@ -92,7 +92,7 @@ enum DelegationTokensTool: Tool {
     ) throws {
         let owner = options.values("--owner-principal").first
         let renewers = options.values("--renewer-principal")
-        let token = try cluster.ask {
+        let token = try cluster.call {
             try await $0.createDelegationToken(
                 owner: owner, renewers: renewers, lifetime: lifetime)
         }
@@ -105,7 +105,7 @@ enum DelegationTokensTool: Tool {
         _ options: ParsedOptions, _ cluster: AdminSession, _ console: Console
     ) throws {
         let owners = options.values("--owner-principal")
-        let tokens = try cluster.ask {
+        let tokens = try cluster.call {
             try await $0.describeDelegationTokens(owners: owners.isEmpty ? nil : owners)
         }
         if options.has("--json") {

@@ -29,12 +29,12 @@ enum LogDirsTool: Tool {
             (options.value("--topic-list") ?? "").split(separator: ",").map(String.init))
         let cluster = try AdminSession(options, id: name)
         defer { cluster.close() }
-        let known = try cluster.ask { try await $0.describeCluster().nodes.map(\.id) }
+        let known = try cluster.call { try await $0.describeCluster().nodes.map(\.id) }
         let brokers = try brokers(options, known)
         let list = brokers.map(\.description).joined(separator: ",")
         let isQuiet = options.has("--json")
         if !isQuiet { console.print("Querying brokers for log directories information") }
-        let found = try cluster.ask { try await $0.describeLogDirs(of: brokers) }
+        let found = try cluster.call { try await $0.describeLogDirs(of: brokers) }
         let documents = try brokers.map { broker in
             JSONValue.members([
                 "broker": .integer(broker.rawValue),

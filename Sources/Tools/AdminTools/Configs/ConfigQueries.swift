@@ -42,8 +42,8 @@ extension AdminSession {
     /// Returns all configs of each resource, with synonyms.
     func configs(of resources: [ConfigResource]) throws -> [ConfigResource: [ConfigEntry]] {
         guard !resources.isEmpty else { return [:] }
-        return try ask { try await $0.describeConfigs(resources, includingSynonyms: true) }
-            .whole(\.name)
+        return try call { try await $0.describeConfigs(resources, includingSynonyms: true) }
+            .unwrapped(\.name)
     }
 
     /// Sets configs of one resource. A `nil` value deletes the config.
@@ -53,11 +53,11 @@ extension AdminSession {
         var wanted: [String: ConfigChange] = [:]
         for (name, value) in changes { wanted[name] = value.map { .set($0) } ?? .delete }
         let all = [resource: wanted]
-        try ask { try await $0.alterConfigs(all) }[resource]?.get()
+        try call { try await $0.alterConfigs(all) }[resource]?.get()
     }
 
     /// Returns the names of all resources of a kind that have configs (KIP-1142).
     func names(of kind: ConfigResource.Kind) throws -> [String] {
-        try ask { try await $0.listConfigResources([kind]) }.map(\.name)
+        try call { try await $0.listConfigResources([kind]) }.map(\.name)
     }
 }

@@ -146,9 +146,9 @@ enum ConfigsTool: Tool {
     ) throws -> [String] {
         switch kind {
         case .topic:
-            try cluster.ask { try await $0.listTopics(includingInternal: true) }.map(\.name)
+            try cluster.call { try await $0.listTopics(includingInternal: true) }.map(\.name)
         case .broker, .brokerLogger:
-            try cluster.ask { try await $0.describeCluster().nodes }.map(\.id.description) + [""]
+            try cluster.call { try await $0.describeCluster().nodes }.map(\.id.description) + [""]
         case .clientMetrics, .group: try cluster.names(of: kind)
         }
     }

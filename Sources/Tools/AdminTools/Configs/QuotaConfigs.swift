@@ -4,11 +4,11 @@ import ToolSupport
 
 /// `configs` of users, clients and ips: their quotas, and the SCRAM credentials of users.
 struct QuotaConfigs {
-    private static let ofClients = [
+    private static let clientQuotaKeys = [
         "producer_byte_rate", "consumer_byte_rate", "request_percentage",
         "controller_mutation_rate",
     ]
-    private static let ofAddresses = ["connection_creation_rate"]
+    private static let ipQuotaKeys = ["connection_creation_rate"]
     /// Maps each entity type to its protocol name and Kafka's display name.
     private static let types = [
         "users": ("user", "user-principal"), "clients": ("client-id", "client-id"),
@@ -20,7 +20,7 @@ struct QuotaConfigs {
 
     private let entities: [ConfigEntity]
     private let console: Console
-    private var isOfUsersAlone: Bool { entities.map(\.type) == ["users"] }
+    private var isUsersOnly: Bool { entities.map(\.type) == ["users"] }
 
     init(_ entities: [ConfigEntity], _ console: Console) {
         self.entities = entities
@@ -34,9 +34,9 @@ struct QuotaConfigs {
             (entity: entity, values: values.sorted { $0.key < $1.key })
         }.sorted { UTF8Key(Self.subject($0.entity)) < UTF8Key(Self.subject($1.entity)) }
         var credentials: UTF8Dictionary<Result<[ScramMechanism: Int32], ClientError>> = [:]
-        if isOfUsersAlone, entities[0].name != "" {
+        if isUsersOnly, entities[0].name != "" {
             let users = entities[0].name.map { [$0] }
-            credentials = try cluster.ask {
+            credentials = try cluster.call {
                 try await $0.describeScramCredentials(exactUsers: users)
             }
         }
@@ -74,7 +74,7 @@ struct QuotaConfigs {
             matches[type] = entity.name.map { $0.isEmpty ? .default : .name($0) } ?? .any
         }
         let wanted = matches
-        return try cluster.ask { try await $0.listClientQuotas(wanted, isStrict: true) }
+        return try cluster.call { try await $0.listClientQuotas(wanted, isStrict: true) }
     }
 
     /// Formats an entity, such as `user-principal 'alice', the default client-id`.
@@ -129,22 +129,22 @@ struct QuotaConfigs {
     /// Throws unless the changes are valid for these entities and can be applied in one request.
     func check(_ changes: [(name: String, value: String?)]) throws(Failure) {
         if entities[0].type == "ips" {
-            return try refuse(changes.map(\.name), "connection quota configs", "added", ", ") {
-                Self.ofAddresses.contains($0)
+            return try reject(changes.map(\.name), "connection quota configs", "added", ", ") {
+                Self.ipQuotaKeys.contains($0)
             }
         }
-        let isQuota = { (name: String) in Self.ofClients.contains(name) }
+        let isQuota = { (name: String) in Self.clientQuotaKeys.contains(name) }
         let isCredential = { (name: String) in Self.mechanisms[name] != nil }
         for (part, verb) in [
             (changes.filter { $0.value != nil }, "added"),
             (changes.filter { $0.value == nil }, "deleted"),
         ] {
-            if isOfUsersAlone {
-                try refuse(part.map(\.name), "quota and SCRAM credential configs", verb) {
+            if isUsersOnly {
+                try reject(part.map(\.name), "quota and SCRAM credential configs", verb) {
                     isQuota($0) || isCredential($0)
                 }
             } else {
-                try refuse(part.map(\.name), "quota configs", verb, unless: isQuota)
+                try reject(part.map(\.name), "quota configs", verb, unless: isQuota)
             }
         }
         guard changes.contains(where: { isCredential($0.name) }) else { return }
@@ -160,7 +160,7 @@ struct QuotaConfigs {
         }
     }
 
-    private func refuse(
+    private func reject(
         _ names: [String], _ what: String, _ verb: String, _ separator: String = ",",
         unless isKnown: (String) -> Bool
     ) throws(Failure) {
@@ -199,7 +199,7 @@ struct QuotaConfigs {
             entity.updateValue(part.name.flatMap { $0.isEmpty ? nil : $0 }, forKey: type)
         }
         let all = [entity: values]
-        for (_, result) in try cluster.ask({ try await $0.alterClientQuotas(all) }) {
+        for (_, result) in try cluster.call({ try await $0.alterClientQuotas(all) }) {
             try result.get()
         }
     }
@@ -218,7 +218,7 @@ struct QuotaConfigs {
             }
         }
         let (added, removed) = ([user: set], [user: deleted])
-        let results = try cluster.ask {
+        let results = try cluster.call {
             try await $0.alterScramCredentials(set: added, delete: removed)
         }
         try results[user]?.get()
@@ -228,26 +228,26 @@ struct QuotaConfigs {
     static func credential(
         _ mechanism: ScramMechanism, _ name: String, _ text: String
     ) throws(Failure) -> ScramCredential {
-        let (least, most) = (ScramHash.iterations.lowerBound, ScramHash.iterations.upperBound)
+        let (minimum, maximum) = (ScramHash.iterations.lowerBound, ScramHash.iterations.upperBound)
         let invalid = Failure(
             "Invalid credential property \(name)=\(text.isEmpty ? "" : "...").",
-            remedy: "Use the format \(name)=[iterations=\(least),password=secret].")
+            remedy: "Use the format \(name)=[iterations=\(minimum),password=secret].")
         var rest = text[...]
-        var iterations = least
+        var iterations = minimum
         if rest.hasPrefix("iterations=") {
             let number = rest.dropFirst("iterations=".count).prefix { $0 != "," }
             guard let count = Int32(number) else { throw invalid }
-            iterations = count == -1 ? least : Int(count)
+            iterations = count == -1 ? minimum : Int(count)
             rest = rest.dropFirst("iterations=".count + number.count + 1)
         }
         guard let password = rest.droppingBytePrefix("password=") else { throw invalid }
-        guard iterations >= least else {
+        guard iterations >= minimum else {
             throw Failure(
-                "Iterations \(iterations) is less than the minimum \(least) required for \(name)")
+                "Iterations \(iterations) is less than the minimum \(minimum) required for \(name)")
         }
-        guard iterations <= most else {
+        guard iterations <= maximum else {
             throw Failure(
-                "Iterations \(iterations) is more than the maximum \(most) allowed for \(name)")
+                "Iterations \(iterations) is more than the maximum \(maximum) allowed for \(name)")
         }
         return ScramCredential(
             mechanism, password: Secret(String(password)),

@@ -67,7 +67,7 @@ enum FeaturesTool: Tool {
         defer { cluster.close() }
         let id: Int32? = try options.integer("--node-id", 0...Int32.max)
         let node = id.map { BrokerID($0) }
-        let features = try cluster.ask { try await $0.describeFeatures(at: node) }
+        let features = try cluster.call { try await $0.describeFeatures(at: node) }
         var documents: [JSONValue] = []
         for (name, range) in features.supported.sorted(by: { $0.key < $1.key }) {
             let finalized = features.finalized[name] ?? 0
@@ -145,23 +145,23 @@ enum FeaturesTool: Tool {
             verb == "upgrade"
             ? .upgrade : options.has("--unsafe") ? .unsafeDowngrade : .safeDowngrade
         let wanted = updates.mapValues { FeatureUpdate(level: $0, kind: kind) }
-        var refusal: ClientError?
+        var rejection: ClientError?
         do {
-            try cluster.ask { try await $0.updateFeatures(wanted, validateOnly: isDryRun) }
+            try cluster.call { try await $0.updateFeatures(wanted, validateOnly: isDryRun) }
         } catch let error as ClientError where error.kafkaError != nil {
-            refusal = error
+            rejection = error
         }
         // The updates are atomic, so they all have the same result.
         for (name, level) in updates.sorted(by: { $0.key < $1.key }) {
-            if let refusal {
+            if let rejection {
                 let what = verb == "disable" ? "disable \(name)" : "\(verb) \(name) to \(level)"
-                console.print("\(isDryRun ? "Can not" : "Could not") \(what). \(refusal.cause)")
+                console.print("\(isDryRun ? "Can not" : "Could not") \(what). \(rejection.cause)")
             } else {
                 let done = verb == "disable" ? "disabled." : "\(verb)d to \(level)."
                 console.print("\(name)\(isDryRun ? " can be " : " was ")\(done)")
             }
         }
-        if refusal != nil {
+        if rejection != nil {
             throw Failure("\(updates.count) out of \(updates.count) operation(s) failed.")
         }
     }

@@ -25,8 +25,11 @@ enum ApplicationResetTool: Tool {
             .flag("--force", help: "Remove the group's remaining members before the reset."),
             .flag("--dry-run", help: "Print the planned actions without performing them."),
             .value("--config-file", label: "file", help: "An alias of --command-config."),
-        ] + OffsetReset.options.filter { $0.name.hasPrefix("--to-") || aims.contains($0.name) }
-    private static let aims = ["--shift-by", "--by-duration", "--from-file"]
+        ]
+        + OffsetReset.options.filter {
+            $0.name.hasPrefix("--to-") || resetOptions.contains($0.name)
+        }
+    private static let resetOptions = ["--shift-by", "--by-duration", "--from-file"]
 
     static func run(_ invocation: Invocation, _ console: Console) throws -> Int32 {
         let options = invocation.options
@@ -36,26 +39,26 @@ enum ApplicationResetTool: Tool {
             options, id: "streams-reset-tool", timeout: 30_000)
         defer { cluster.close() }
         try end(id, options, cluster, console)
-        let isDry = options.has("--dry-run")
-        if isDry {
+        let isDryRun = options.has("--dry-run")
+        if isDryRun {
             console.print(
                 "----Dry run displays the actions which will be performed when running Streams "
                     + "Reset Tool----")
         }
-        let topics = UTF8Set(try cluster.ask { try await $0.listTopics() }.map(\.name))
+        let topics = UTF8Set(try cluster.call { try await $0.listTopics() }.map(\.name))
         let inputs = list("--input-topics", options)
-        let middles = list("--intermediate-topics", options)
+        let intermediates = list("--intermediate-topics", options)
         var code: Int32 = 0
-        if inputs.isEmpty, middles.isEmpty {
+        if inputs.isEmpty, intermediates.isEmpty {
             console.print("No input or intermediate topics specified. Skipping seek.")
         } else {
-            for topic in inputs + middles where !topics.contains(topic) {
+            for topic in inputs + intermediates where !topics.contains(topic) {
                 console.error("Topic \(topic) does not exist; skipping it.")
                 code = 1
             }
             let planner = OffsetPlanner(cluster, id, console)
             var offsets: [TopicPartition: Offset] = [:]
-            for (names, aim) in [(inputs, scenario ?? .earliest), (middles, .latest)] {
+            for (names, aim) in [(inputs, scenario ?? .earliest), (intermediates, .latest)] {
                 let known = names.filter(topics.contains)
                 guard !known.isEmpty else { continue }
                 let partitions = try TopicArguments.partitions(known, cluster).get()
@@ -66,14 +69,14 @@ enum ApplicationResetTool: Tool {
                 console.print(
                     "Topic: \(partition.topic) Partition: \(partition.partition) Offset: \(offset)")
             }
-            if !isDry, !offsets.isEmpty {
+            if !isDryRun, !offsets.isEmpty {
                 let commits = offsets.mapValues { CommittedOffset($0) }
-                _ = try cluster.ask { try await $0.alterGroupOffsets(id, commits) }
-                    .whole { "Partition \($0)" }
+                _ = try cluster.call { try await $0.alterGroupOffsets(id, commits) }
+                    .unwrapped { "Partition \($0)" }
             }
         }
-        let own = topics.filter { isOwn($0, of: id) && !(inputs + middles).contains($0) }
-        try delete(own.sorted(), options, isDry: isDry, cluster, console)
+        let own = topics.filter { isOwn($0, of: id) && !(inputs + intermediates).contains($0) }
+        try delete(own.sorted(), options, isDryRun: isDryRun, cluster, console)
         return code
     }
 
@@ -102,8 +105,8 @@ enum ApplicationResetTool: Tool {
         }
         console.print("Force deleting all active members in the group: \(id)")
         let members = group.members.map(\.id)
-        _ = try cluster.ask { try await $0.removeMembers(ids: members, of: id) }
-            .whole { "Member \($0)" }
+        _ = try cluster.call { try await $0.removeMembers(ids: members, of: id) }
+            .unwrapped { "Member \($0)" }
     }
 
     /// Returns whether the topic is an internal topic of the application.
@@ -116,7 +119,7 @@ enum ApplicationResetTool: Tool {
     }
 
     private static func delete(
-        _ own: [String], _ options: ParsedOptions, isDry: Bool, _ cluster: AdminSession,
+        _ own: [String], _ options: ParsedOptions, isDryRun: Bool, _ cluster: AdminSession,
         _ console: Console
     ) throws {
         let named = list("--internal-topics", options)
@@ -128,8 +131,8 @@ enum ApplicationResetTool: Tool {
         }
         let gone = named.isEmpty ? own : named
         console.print("Deleting internal topics [\(gone.joined(separator: ", "))]")
-        if !isDry, !gone.isEmpty {
-            _ = try cluster.ask { try await $0.deleteTopics(gone) }.whole { "Topic \($0)" }
+        if !isDryRun, !gone.isEmpty {
+            _ = try cluster.call { try await $0.deleteTopics(gone) }.unwrapped { "Topic \($0)" }
         }
         console.print("Done.")
     }

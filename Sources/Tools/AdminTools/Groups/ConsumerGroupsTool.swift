@@ -92,8 +92,8 @@ enum ConsumerGroupsTool: Tool {
             return UTF8Set(options.values("--group")).sortedByBytes()
         }
         let types = [GroupType.classic, .consumer].map(\.rawValue)
-        return try cluster.ask { try await $0.listGroups(types: types) }
-            .filter(\.isOfConsumers).map(\.id)
+        return try cluster.call { try await $0.listGroups(types: types) }
+            .filter(\.isConsumerGroup).map(\.id)
     }
 
     private static func check(_ options: ParsedOptions, _ action: String) throws(Failure) {
@@ -133,10 +133,10 @@ enum ConsumerGroupsTool: Tool {
         let states = text.listParts().map {
             GroupState(named: String($0).trimmed)
         }
-        guard states.allSatisfy(GroupState.ofConsumerGroups.contains) else {
+        guard states.allSatisfy(GroupState.consumerGroupStates.contains) else {
             throw .usage(
                 "Invalid state list '\(text)'. Valid states are: "
-                    + GroupState.ofConsumerGroups.map(\.rawValue).joined(separator: ", "))
+                    + GroupState.consumerGroupStates.map(\.rawValue).joined(separator: ", "))
         }
         return states
     }

@@ -10,7 +10,7 @@ enum GroupDeletion {
     static func deleteGroups(
         _ groups: [String], _ kind: String, _ cluster: AdminSession, _ console: Console
     ) throws -> Int32 {
-        let results = try cluster.ask { await $0.deleteGroups(exactIDs: groups) }
+        let results = try cluster.call { await $0.deleteGroups(exactIDs: groups) }
         var deleted: [String] = []
         var failures: [String] = []
         for group in groups {
@@ -48,7 +48,7 @@ enum GroupDeletion {
         var fault = topics.failures.isEmpty ? nil : partialFailure
         let partitions = topics.partitions
         do {
-            let results = try cluster.ask { try await $0.deleteGroupOffsets(group, partitions) }
+            let results = try cluster.call { try await $0.deleteGroupOffsets(group, partitions) }
             for partition in partitions {
                 var reason: String?
                 if case .failure(let error)? = results[partition] { reason = error.cause }

@@ -9,11 +9,11 @@ enum GroupListings {
         _ cluster: AdminSession, _ console: Console
     ) throws {
         let (stateNames, typeNames) = (states.map(\.rawValue), types.map(\.rawValue))
-        let groups = try cluster.ask {
+        let groups = try cluster.call {
             try await $0.listGroups(states: stateNames, types: typeNames)
         }.filter { group in
             // Brokers that predate KIP-848 ignore the type filter.
-            group.isOfConsumers && group.groupType.map(types.contains) ?? true
+            group.isConsumerGroup && group.groupType.map(types.contains) ?? true
         }
         if options.has("--json") {
             console.print(JSONValue.array(groups.map(json)).description)

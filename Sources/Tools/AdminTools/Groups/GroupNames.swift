@@ -3,12 +3,12 @@ import MartletClient
 import ToolSupport
 
 /// An enumeration whose values brokers send as strings.
-protocol BrokerWord: RawRepresentable, CaseIterable where RawValue == String {
+protocol BrokerStringEnum: RawRepresentable, CaseIterable where RawValue == String {
     /// The case for unrecognized strings.
     static var unknown: Self { get }
 }
 
-extension BrokerWord {
+extension BrokerStringEnum {
     /// Creates the case with this name, ignoring letter case, or else `unknown`.
     init(named name: String) {
         self = Self.allCases.first { $0.rawValue.lowercased() == name.lowercased() } ?? .unknown
@@ -16,7 +16,7 @@ extension BrokerWord {
 }
 
 /// State of a group, as brokers spell it.
-enum GroupState: String, BrokerWord {
+enum GroupState: String, BrokerStringEnum {
     case unknown = "Unknown"
     case preparingRebalance = "PreparingRebalance"
     case completingRebalance = "CompletingRebalance"
@@ -28,13 +28,13 @@ enum GroupState: String, BrokerWord {
     case notReady = "NotReady"
 
     /// The states that classic groups and consumer groups go through.
-    static let ofConsumerGroups: [GroupState] = [
+    static let consumerGroupStates: [GroupState] = [
         .preparingRebalance, .completingRebalance, .stable, .dead, .empty, .assigning, .reconciling,
     ]
 }
 
 /// Type of a group, as brokers spell it.
-enum GroupType: String, BrokerWord {
+enum GroupType: String, BrokerStringEnum {
     case unknown = "Unknown"
     case consumer = "Consumer"
     case classic = "Classic"
@@ -55,9 +55,9 @@ extension AdminSession {
     func describeConsumerGroups(
         _ ids: [String]
     ) throws -> UTF8Dictionary<Result<GroupDescription, ClientError>> {
-        try ask { await $0.describeGroups(exactIDs: ids) }.mapValues { result in
+        try call { await $0.describeGroups(exactIDs: ids) }.mapValues { result in
             result.flatMap { group in
-                guard group.isOfConsumers else {
+                guard group.isConsumerGroup else {
                     let message =
                         "Group '\(group.id)' is not a consumer group: its protocol type is "
                         + "'\(group.protocolType)'."
@@ -73,5 +73,5 @@ extension GroupDescription {
     var groupState: GroupState { GroupState(named: state) }
 
     /// Whether this is a consumer group, or a group whose protocol type is unknown.
-    fileprivate var isOfConsumers: Bool { ["", "consumer"].contains(protocolType) }
+    fileprivate var isConsumerGroup: Bool { ["", "consumer"].contains(protocolType) }
 }

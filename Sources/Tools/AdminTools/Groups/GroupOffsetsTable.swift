@@ -40,7 +40,7 @@ struct GroupOffsetsTable {
         of group: GroupDescription, _ cluster: AdminSession
     ) throws -> [Row] {
         guard group.groupState != .dead else { return [] }
-        let committed = try cluster.ask { try await $0.listGroupOffsets(group.id) }
+        let committed = try cluster.call { try await $0.listGroupOffsets(group.id) }
         let members = group.members.filter { !$0.assignment.isEmpty }.sorted {
             ($1.assignment.count, $0.id) < ($0.assignment.count, $1.id)
         }
@@ -48,7 +48,7 @@ struct GroupOffsetsTable {
         let free = Set(committed.keys).subtracting(assigned.map(\.0)).sorted()
         let wanted = Dictionary(
             (assigned.map(\.0) + free).map { ($0, OffsetSpec.latest) }, uniquingKeysWith: { $1 })
-        let ends = try cluster.ask { try await $0.listOffsets(wanted) }
+        let ends = try cluster.call { try await $0.listOffsets(wanted) }
         func row(_ partition: TopicPartition, _ member: GroupDescription.Member?) -> Row {
             Row(
                 partition: partition, committed: committed[partition],

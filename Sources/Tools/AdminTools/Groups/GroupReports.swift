@@ -72,7 +72,7 @@ struct GroupReports {
     }
 
     private func coordinator(of group: GroupDescription) throws -> BrokerAddress? {
-        try cluster.ask { try await $0.describeCluster().nodes }
+        try cluster.call { try await $0.describeCluster().nodes }
             .first { $0.id == group.coordinator }?.address
     }
 

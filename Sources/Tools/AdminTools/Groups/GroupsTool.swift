@@ -37,7 +37,7 @@ enum GroupsTool: Tool {
         let cluster = try AdminSession(options, id: "groups-tool")
         defer { cluster.close() }
         do {
-            let groups = try cluster.ask { try await $0.listGroups() }
+            let groups = try cluster.call { try await $0.listGroups() }
             show(groups.filter { matches($0, type, options) }, options, console)
         } catch {
             throw Failure("Error while executing groups command : \(error.cause)")
@@ -48,7 +48,7 @@ enum GroupsTool: Tool {
     private static func matches(
         _ group: GroupListing, _ type: GroupType?, _ options: ParsedOptions
     ) -> Bool {
-        if options.has("--consumer") { return group.isOfConsumers }
+        if options.has("--consumer") { return group.isConsumerGroup }
         if options.has("--share") { return group.groupType == .share }
         if options.has("--streams") { return group.groupType == .streams }
         let name = options.value("--protocol")

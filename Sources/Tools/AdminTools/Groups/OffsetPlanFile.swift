@@ -15,8 +15,8 @@ struct OffsetPlanFile: Equatable {
         let separator = CSVLine.separator(in: lines.first?.element ?? "")
         var isShort: Bool?
         for (index, line) in lines {
-            let place = "\(path), line \(index + 1)"
-            let cells = try CSVLine.cells(String(line), place, separator: separator)
+            let location = "\(path), line \(index + 1)"
+            let cells = try CSVLine.cells(String(line), location, separator: separator)
             if cells.isEmpty { continue }
             let isShortLine = cells.count == 3
             guard cells.count == 4 || isShortLine, isShort ?? isShortLine == isShortLine,
@@ -24,13 +24,13 @@ struct OffsetPlanFile: Equatable {
                 let offset = Int64(cells[cells.count - 1].trimmed), offset >= 0
             else {
                 throw Failure(
-                    "\(place): invalid line '\(line)'. Expected topic,partition,offset or "
+                    "\(location): invalid line '\(line)'. Expected topic,partition,offset or "
                         + "group,topic,partition,offset, in the same format on every line.")
             }
             isShort = isShortLine
             guard !isShortLine || groups.count == 1 else {
                 throw Failure(
-                    "\(place): a file without a group column requires exactly one --group.",
+                    "\(location): a file without a group column requires exactly one --group.",
                     remedy: "For several groups, use lines of group,topic,partition,offset.")
             }
             let group = isShortLine ? groups[0] : cells[0]
@@ -67,9 +67,9 @@ enum CSVLine {
         [",", ";", "\t"].first(where: line.unicodeScalars.contains) ?? ","
     }
 
-    /// Splits a line into cells, dropping trailing empty ones. `place` is used in error messages.
+    /// Splits a line into cells, dropping trailing empty ones. `location` is used in error messages.
     static func cells(
-        _ line: String, _ place: String, separator: Unicode.Scalar = ","
+        _ line: String, _ location: String, separator: Unicode.Scalar = ","
     ) throws(Failure) -> [String] {
         var cells = [""]
         var isQuoted = false
@@ -88,7 +88,7 @@ enum CSVLine {
                 cells[cells.count - 1].unicodeScalars.append(next)
             }
         }
-        guard !isQuoted else { throw Failure("\(place): a quoted field has no closing quote.") }
+        guard !isQuoted else { throw Failure("\(location): a quoted field has no closing quote.") }
         while cells.last?.isEmpty == true { cells.removeLast() }
         return cells
     }

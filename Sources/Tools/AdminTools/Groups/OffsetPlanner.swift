@@ -17,7 +17,7 @@ struct OffsetPlanner {
     func check(_ partitions: [TopicPartition]) throws {
         guard !partitions.isEmpty else { return }
         let topics = Set(partitions.map(\.topic)).sorted()
-        let found = try cluster.ask { try await $0.describeTopics(topics) }
+        let found = try cluster.call { try await $0.describeTopics(topics) }
         let known = found.compactMapValues { try? $0.get() }.byPartition
         func names(_ isAtFault: (TopicPartition) -> Bool) -> String {
             partitions.sorted().filter(isAtFault).map(\.description).joined(separator: ",")
@@ -26,9 +26,9 @@ struct OffsetPlanner {
         guard missing.isEmpty else {
             throw Failure("Error: The partitions \"\(missing)\" do not exist")
         }
-        let headless = names { known[$0]?.leader == nil }
-        guard headless.isEmpty else {
-            throw Failure("Error: The partitions \"\(headless)\" have no leader")
+        let leaderless = names { known[$0]?.leader == nil }
+        guard leaderless.isEmpty else {
+            throw Failure("Error: The partitions \"\(leaderless)\" have no leader")
         }
     }
 
@@ -71,7 +71,7 @@ struct OffsetPlanner {
 
     private func committed() throws -> [TopicPartition: CommittedOffset] {
         let group = group
-        return try cluster.ask { try await $0.listGroupOffsets(group) }
+        return try cluster.call { try await $0.listGroupOffsets(group) }
     }
 
     private func current(_ partitions: [TopicPartition]) throws -> [TopicPartition: Offset] {

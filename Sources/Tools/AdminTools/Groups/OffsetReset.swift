@@ -23,7 +23,7 @@ struct OffsetReset {
                 try cluster.describeConsumerGroups(groups).mapValues { $0.map(\.groupState) }
             },
             partitions: { cluster, group in
-                Array(try cluster.ask { try await $0.listGroupOffsets(group) }.keys)
+                Array(try cluster.call { try await $0.listGroupOffsets(group) }.keys)
             })
     }
 
@@ -179,8 +179,8 @@ struct OffsetReset {
         guard let offsets = try planner.offsets(for: partitions, scenario) else { return nil }
         if executes {
             let commits = offsets.mapValues { CommittedOffset($0) }
-            _ = try cluster.ask { try await $0.alterGroupOffsets(group, commits) }
-                .whole { "Partition \($0)" }
+            _ = try cluster.call { try await $0.alterGroupOffsets(group, commits) }
+                .unwrapped { "Partition \($0)" }
         }
         return offsets
     }

@@ -85,7 +85,7 @@ struct StreamsGroupReports {
 
     private func places(of group: StreamsGroupDescription) throws -> [Place] {
         let topics = group.inputTopics.union(group.subtopologies.flatMap(\.repartitionSourceTopics))
-        let committed = try cluster.ask { try await $0.listGroupOffsets(group.id) }
+        let committed = try cluster.call { try await $0.listGroupOffsets(group.id) }
             .filter { topics.contains($0.key.topic) }
         let ends = try cluster.offsets(.latest, of: Array(committed.keys))
         return committed.keys.sorted().map {

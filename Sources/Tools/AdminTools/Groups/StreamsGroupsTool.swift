@@ -78,12 +78,12 @@ enum StreamsGroupsTool: Tool {
             let groups = try groups(options, cluster)
             // Look up the internal topics first: they cannot be determined once the group is
             // deleted.
-            let own = try ownTopics(of: groups, options, cluster)
+            let own = try internalTopics(of: groups, options, cluster)
             let code =
                 try reset?.run(groups, cluster)
                 ?? GroupDeletion.deleteGroups(groups, "streams", cluster, console)
             if code == 0, !own.isEmpty {
-                _ = try cluster.ask { try await $0.deleteTopics(own) }.whole { "Topic \($0)" }
+                _ = try cluster.call { try await $0.deleteTopics(own) }.unwrapped { "Topic \($0)" }
             }
             return code
         } catch let failure as Failure { throw failure } catch {
@@ -97,7 +97,7 @@ enum StreamsGroupsTool: Tool {
         guard options.has("--all-groups") else {
             return UTF8Set(options.values("--group")).sortedByBytes()
         }
-        return try cluster.ask { try await $0.listGroups(types: [GroupType.streams.rawValue]) }
+        return try cluster.call { try await $0.listGroups(types: [GroupType.streams.rawValue]) }
             .map(\.id)
     }
 
@@ -141,7 +141,7 @@ enum StreamsGroupsTool: Tool {
             throw Failure.usage(
                 "Invalid state '\(state)': it is not a state of streams groups.")
         }
-        let groups = try cluster.ask {
+        let groups = try cluster.call {
             try await $0.listGroups(states: states, types: [GroupType.streams.rawValue])
         }
         if options.has("--json") {
@@ -167,14 +167,14 @@ enum StreamsGroupsTool: Tool {
     }
 
     /// Returns the groups' internal topics that the options select for deletion.
-    private static func ownTopics(
+    private static func internalTopics(
         of groups: [String], _ options: ParsedOptions, _ cluster: AdminSession
     ) throws -> [String] {
         guard options.has("--delete") || options.has("--execute") else { return [] }
         let named = options.values("--delete-internal-topic")
         guard options.has("--delete-all-internal-topics") else { return named }
         return Set(
-            try cluster.describeStreamsGroups(groups).values.flatMap { try $0.get().ownTopics }
+            try cluster.describeStreamsGroups(groups).values.flatMap { try $0.get().internalTopics }
         ).sorted()
     }
 }
@@ -189,7 +189,7 @@ extension OffsetReset.Kind {
         },
         partitions: { cluster, group in
             let inputs = try cluster.describeStreamsGroups([group])[group]?.get().inputTopics ?? []
-            return try cluster.ask { try await $0.listGroupOffsets(group) }.keys
+            return try cluster.call { try await $0.listGroupOffsets(group) }.keys
                 .filter { inputs.contains($0.topic) }
         })
 }
@@ -198,7 +198,7 @@ extension AdminSession {
     func describeStreamsGroups(
         _ ids: [String]
     ) throws -> UTF8Dictionary<Result<StreamsGroupDescription, ClientError>> {
-        try ask { await $0.describeStreamsGroups(exactIDs: ids) }
+        try call { await $0.describeStreamsGroups(exactIDs: ids) }
     }
 }
 
@@ -206,7 +206,7 @@ extension StreamsGroupDescription {
     /// The source topics that the group does not write itself.
     var inputTopics: Set<String> { Set(subtopologies.flatMap(\.sourceTopics)) }
     /// The group's repartition and changelog topics.
-    var ownTopics: [String] {
+    var internalTopics: [String] {
         subtopologies.flatMap { $0.repartitionSourceTopics + $0.changelogTopics }
     }
 }

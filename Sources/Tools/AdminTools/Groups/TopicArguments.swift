@@ -23,7 +23,7 @@ struct TopicArguments {
             }
         }
         let names = whole
-        let topics = names.isEmpty ? [:] : try cluster.ask { try await $0.describeTopics(names) }
+        let topics = names.isEmpty ? [:] : try cluster.call { try await $0.describeTopics(names) }
         for (name, topic) in topics.sorted(by: { $0.key < $1.key }) {
             switch topic {
             case .success(let topic):

@@ -24,7 +24,7 @@ enum DeleteRecordsTool: Tool {
         let cluster = try AdminSession(options, id: "delete-records-tool")
         defer { cluster.close() }
         console.print("Executing records delete operation")
-        let results = try cluster.ask { try await $0.deleteRecords(before: offsets) }
+        let results = try cluster.call { try await $0.deleteRecords(before: offsets) }
         console.print("Records delete operation completed:")
         for (partition, result) in results.sorted(by: { $0.key < $1.key }) {
             switch result {

@@ -44,7 +44,7 @@ enum GetOffsetsTool: Tool {
         guard !specs.isEmpty else {
             throw Failure("Could not match any topic-partitions with the specified filters")
         }
-        show(try cluster.ask { try await $0.listOffsets(specs) }, options, console)
+        show(try cluster.call { try await $0.listOffsets(specs) }, options, console)
         return 0
     }
 

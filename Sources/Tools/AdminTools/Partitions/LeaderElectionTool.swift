@@ -44,7 +44,7 @@ enum LeaderElectionTool: Tool {
         }
         let cluster = try AdminSession(options, id: "leader-election-tool")
         defer { cluster.close() }
-        let results = try cluster.ask { try await $0.electLeaders(kind, partitions) }
+        let results = try cluster.call { try await $0.electLeaders(kind, partitions) }
         return try show(results, kind, options, console)
     }
 

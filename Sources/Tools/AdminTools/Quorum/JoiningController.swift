@@ -108,7 +108,7 @@ struct JoiningController {
         let (id, directory) = (BrokerID(nodeID), directoryID)
         let listeners = Dictionary(
             endpoints.map { ($0.listener, $0.address) }, uniquingKeysWith: { $1 })
-        try cluster.ask {
+        try cluster.call {
             try await $0.addRaftVoter(id, directory: directory, endpoints: listeners)
         }
     }

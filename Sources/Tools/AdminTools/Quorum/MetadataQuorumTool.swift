@@ -76,9 +76,9 @@ enum MetadataQuorumTool: Tool {
         }
         let cluster = try AdminSession(options, id: "metadata-quorum-tool")
         defer { cluster.close() }
-        let quorum = QuorumReport(try cluster.ask { try await $0.describeQuorum() })
+        let quorum = QuorumReport(try cluster.call { try await $0.describeQuorum() })
         func clusterID() throws -> String {
-            try cluster.ask { try await $0.describeCluster().clusterID }
+            try cluster.call { try await $0.describeCluster().clusterID }
         }
         if options.has("--json") {
             return console.print(try quorum.json(clusterID: try clusterID()).description)

@@ -12,7 +12,7 @@ struct QuorumRemoval {
     /// the removal.
     func run(_ cluster: AdminSession) throws {
         let (id, directory) = (nodeID, directoryID)
-        do { try cluster.ask { try await $0.removeRaftVoter(id, directory: directory) } } catch {
+        do { try cluster.call { try await $0.removeRaftVoter(id, directory: directory) } } catch {
             guard unregisters else { throw error }
             throw Failure("Failed to remove KRaft voter \(id): \(error.cause).", remedy: remedy)
         }

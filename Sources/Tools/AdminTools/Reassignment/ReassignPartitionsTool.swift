@@ -164,7 +164,7 @@ enum ReassignPartitionsTool: Tool {
             throw Failure("Topic \(missing) not found.")
         }
         let places = current.flatMap { partition, brokers in
-            brokers.map { ReplicaPlace(broker: $0, partition: partition) }
+            brokers.map { ReplicaID(broker: $0, partition: partition) }
         }
         let directories = try queries.directories(of: places).compactMapValues(\.current)
         let usesRacks = !options.has("--disable-rack-aware")
@@ -177,7 +177,7 @@ enum ReassignPartitionsTool: Tool {
                 "Not all brokers have rack information.",
                 remedy: "Add --disable-rack-aware to ignore racks.")
         }
-        let proposed = try place(current, brokers)
+        let proposed = try replicaID(current, brokers)
         console.print(
             "Current partition replica assignment\n"
                 + ReassignmentPlan(current, directories: directories).json + "\n\n"
@@ -200,7 +200,7 @@ enum ReassignPartitionsTool: Tool {
 
     /// Proposes new assignments topic by topic. Every partition gets the replication factor of its
     /// topic's partition 0.
-    private static func place(
+    private static func replicaID(
         _ current: [TopicPartition: [Int32]], _ brokers: [UsableBroker]
     ) throws -> [TopicPartition: [Int32]] {
         var generator = SystemRandomNumberGenerator()

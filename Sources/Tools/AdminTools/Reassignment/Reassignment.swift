@@ -75,7 +75,7 @@ struct Reassignment {
 
     private func printCurrent(_ current: [TopicPartition: [Int32]]) throws {
         let places = current.flatMap { partition, brokers in
-            brokers.map { ReplicaPlace(broker: $0, partition: partition) }
+            brokers.map { ReplicaID(broker: $0, partition: partition) }
         }
         let directories = try queries.directories(of: places).compactMapValues(\.current)
         console.print(
@@ -104,15 +104,15 @@ struct Reassignment {
     }
 
     /// Starts the directory moves, retrying until every broker has the replica to move.
-    private func move(_ directories: [ReplicaPlace: String], milliseconds: Int) throws {
+    private func move(_ directories: [ReplicaID: String], milliseconds: Int) throws {
         let deadline = Deadline(milliseconds: milliseconds)
         var pending = directories
         while !pending.isEmpty {
-            for place in try queries.move(pending) {
-                guard let directory = pending.removeValue(forKey: place) else { continue }
+            for replicaID in try queries.move(pending) {
+                guard let directory = pending.removeValue(forKey: replicaID) else { continue }
                 console.print(
                     "Successfully started moving log directory to \(directory) for replica "
-                        + "\(place.partition) with broker \(place.broker) ")
+                        + "\(replicaID.partition) with broker \(replicaID.broker) ")
             }
             guard !pending.isEmpty else { return }
             guard !deadline.hasPassed else {
@@ -138,8 +138,8 @@ struct Reassignment {
                 Self.status(partition, target, current[partition] ?? [], ongoing[partition] != nil))
         }
         let states = try queries.directories(of: plan.directories.keys.sorted())
-        let lines = plan.directories.sorted { $0.key < $1.key }.map { place, target in
-            Self.status(place, target, states[place] ?? ReplicaDirectories())
+        let lines = plan.directories.sorted { $0.key < $1.key }.map { replicaID, target in
+            Self.status(replicaID, target, states[replicaID] ?? ReplicaDirectories())
         }
         console.print(lines.map(\.text).joined(separator: "\n"))
         guard ongoing.isEmpty, lines.allSatisfy(\.isDone), !preservesThrottles else { return }
@@ -156,24 +156,24 @@ struct Reassignment {
     }
 
     private static func status(
-        _ place: ReplicaPlace, _ target: String, _ state: ReplicaDirectories
+        _ replicaID: ReplicaID, _ target: String, _ state: ReplicaDirectories
     ) -> (text: String, isDone: Bool) {
-        let subject = "Partition \(place.partition) on broker \(place.broker)"
+        let subject = "Partition \(replicaID.partition) on broker \(replicaID.broker)"
         guard let current = state.current else {
             return (
-                "Partition \(place.partition) is not found in any live log dir on broker "
-                    + "\(place.broker). There is likely an offline log directory on the broker.",
+                "Partition \(replicaID.partition) is not found in any live log dir on broker "
+                    + "\(replicaID.broker). There is likely an offline log directory on the broker.",
                 false
             )
         }
         if let future = state.future {
             if future == target {
-                return ("Reassignment of replica \(place) is still in progress.", false)
+                return ("Reassignment of replica \(replicaID) is still in progress.", false)
             }
             return ("\(subject) is being moved to log dir \(future) instead of \(target).", false)
         }
         if current == target {
-            return ("Reassignment of replica \(place) completed successfully.", true)
+            return ("Reassignment of replica \(replicaID) completed successfully.", true)
         }
         return ("\(subject) is not being moved from log dir \(current) to \(target).", true)
     }

@@ -3,11 +3,11 @@ import KafkaWire
 import ToolSupport
 
 /// A replica: a partition on a broker.
-struct ReplicaPlace: Hashable, Comparable, CustomStringConvertible {
+struct ReplicaID: Hashable, Comparable, CustomStringConvertible {
     var broker: Int32
     var partition: TopicPartition
 
-    static func < (a: ReplicaPlace, b: ReplicaPlace) -> Bool {
+    static func < (a: ReplicaID, b: ReplicaID) -> Bool {
         (a.broker, a.partition) < (b.broker, b.partition)
     }
     /// `topic-partition-broker`.
@@ -23,7 +23,7 @@ struct ReassignmentPlan: Equatable {
     /// The brokers of each partition, its preferred leader first; in the order of the file.
     var targets: [(partition: TopicPartition, replicas: [Int32])] = []
     /// The target directories of replicas, where the plan specifies one.
-    var directories: [ReplicaPlace: String] = [:]
+    var directories: [ReplicaID: String] = [:]
 
     var partitions: [TopicPartition] { targets.map(\.partition).sorted() }
     var replicas: [TopicPartition: [Int32]] {
@@ -33,7 +33,7 @@ struct ReassignmentPlan: Equatable {
     static func == (a: ReassignmentPlan, b: ReassignmentPlan) -> Bool { a.json == b.json }
 
     /// Creates a plan from a replica assignment.
-    init(_ replicas: [TopicPartition: [Int32]], directories: [ReplicaPlace: String] = [:]) {
+    init(_ replicas: [TopicPartition: [Int32]], directories: [ReplicaID: String] = [:]) {
         targets = replicas.sorted { $0.key < $1.key }.map { ($0.key, $0.value) }
         self.directories = directories
     }
@@ -69,7 +69,7 @@ struct ReassignmentPlan: Equatable {
                     + "\(list) for partition \(partition)")
         }
         for (broker, directory) in zip(replicas, directories) where directory != Self.anyDirectory {
-            self.directories[ReplicaPlace(broker: broker, partition: partition)] = directory
+            self.directories[ReplicaID(broker: broker, partition: partition)] = directory
         }
     }
 
@@ -145,8 +145,8 @@ struct ReassignmentPlan: Equatable {
                 "replicas": .array(target.replicas.map { .integer($0) }),
                 "log_dirs": .array(
                     target.replicas.map { broker in
-                        let place = ReplicaPlace(broker: broker, partition: target.partition)
-                        return .string(directories[place] ?? Self.anyDirectory)
+                        let replicaID = ReplicaID(broker: broker, partition: target.partition)
+                        return .string(directories[replicaID] ?? Self.anyDirectory)
                     }),
             ])
         }

@@ -26,7 +26,7 @@ struct ReassignmentQueries {
 
     /// Returns all reassignments in progress.
     func ongoing() throws -> [TopicPartition: OngoingReassignment] {
-        try cluster.ask { try await $0.listPartitionReassignments() }.mapValues {
+        try cluster.call { try await $0.listPartitionReassignments() }.mapValues {
             OngoingReassignment(
                 replicas: $0.replicas.map(\.rawValue), adding: $0.adding.map(\.rawValue),
                 removing: $0.removing.map(\.rawValue))
@@ -36,59 +36,59 @@ struct ReassignmentQueries {
     /// Returns the replicas of each partition of the topics, skipping topics that do not exist.
     func replicas(ofTopics topics: [String]) throws -> [TopicPartition: [Int32]] {
         guard !topics.isEmpty else { return [:] }
-        let known = try cluster.ask { try await $0.describeTopics(topics) }.filter { _, topic in
+        let known = try cluster.call { try await $0.describeTopics(topics) }.filter { _, topic in
             guard case .failure(let error) = topic else { return true }
             return error.kafkaError != .unknownTopicOrPartition
         }
-        return try known.whole { "Topic '\($0)'" }.byPartition.mapValues {
+        return try known.unwrapped { "Topic '\($0)'" }.byPartition.mapValues {
             $0.replicas.map(\.rawValue)
         }
     }
 
     /// Returns the IDs and racks of the cluster's brokers.
     func brokers() throws -> [(id: Int32, rack: String?)] {
-        try cluster.ask { try await $0.describeCluster().nodes }.map { ($0.id.rawValue, $0.rack) }
+        try cluster.call { try await $0.describeCluster().nodes }.map { ($0.id.rawValue, $0.rack) }
     }
 
     /// Returns the log directories of the replicas. A replica that no broker reports has no
     /// directory.
-    func directories(of places: [ReplicaPlace]) throws -> [ReplicaPlace: ReplicaDirectories] {
+    func directories(of places: [ReplicaID]) throws -> [ReplicaID: ReplicaDirectories] {
         var found = Dictionary(uniqueKeysWithValues: places.map { ($0, ReplicaDirectories()) })
-        for (place, path, replica) in try replicas(at: places) {
+        for (replicaID, path, replica) in try replicas(at: places) {
             if replica.isFuture {
-                found[place]?.future = path
+                found[replicaID]?.future = path
             } else {
-                found[place]?.current = path
+                found[replicaID]?.current = path
             }
         }
         return found
     }
 
     /// Returns the size of each replica in bytes, omitting replicas that do not exist yet.
-    func sizes(of places: [ReplicaPlace]) throws -> [ReplicaPlace: Int64] {
-        var sizes: [ReplicaPlace: Int64] = [:]
-        for (place, _, replica) in try replicas(at: places) where !replica.isFuture {
-            sizes[place] = replica.size
+    func sizes(of places: [ReplicaID]) throws -> [ReplicaID: Int64] {
+        var sizes: [ReplicaID: Int64] = [:]
+        for (replicaID, _, replica) in try replicas(at: places) where !replica.isFuture {
+            sizes[replicaID] = replica.size
         }
         return sizes
     }
 
     private func replicas(
-        at places: [ReplicaPlace]
-    ) throws -> [(place: ReplicaPlace, directory: String, replica: LogDirDescription.Replica)] {
-        var found: [(place: ReplicaPlace, directory: String, replica: LogDirDescription.Replica)] =
+        at places: [ReplicaID]
+    ) throws -> [(replicaID: ReplicaID, directory: String, replica: LogDirDescription.Replica)] {
+        var found: [(replicaID: ReplicaID, directory: String, replica: LogDirDescription.Replica)] =
             []
         for (broker, places) in Self.byBroker(places) {
             let id = BrokerID(broker)
             let partitions = places.map(\.partition)
             let directories =
-                try cluster.ask {
+                try cluster.call {
                     try await $0.describeLogDirs(of: [id], partitions)
                 }[id]?.get() ?? [:]
             for (path, directory) in directories.sorted(by: { $0.key < $1.key }) {
                 for (partition, replica) in directory.replicas {
                     found.append(
-                        (ReplicaPlace(broker: broker, partition: partition), path, replica))
+                        (ReplicaID(broker: broker, partition: partition), path, replica))
                 }
             }
         }
@@ -101,7 +101,7 @@ struct ReassignmentQueries {
         _ targets: [TopicPartition: [Int32]?], allowsReplicationFactorChange: Bool
     ) throws -> [(partition: TopicPartition, error: ClientError)] {
         let wanted = targets.mapValues { replicas in replicas?.map { BrokerID($0) } }
-        return try cluster.ask {
+        return try cluster.call {
             try await $0.alterPartitionReassignments(
                 wanted, allowsFactorChange: allowsReplicationFactorChange)
         }.sorted { $0.key < $1.key }.compactMap { partition, result in
@@ -112,21 +112,21 @@ struct ReassignmentQueries {
 
     /// Requests replica moves between log directories and returns those that started. Replicas that
     /// a broker does not have yet are omitted. Throws for any other error.
-    func move(_ directories: [ReplicaPlace: String]) throws -> [ReplicaPlace] {
-        var started: [ReplicaPlace] = []
+    func move(_ directories: [ReplicaID: String]) throws -> [ReplicaID] {
+        var started: [ReplicaID] = []
         for (broker, places) in Self.byBroker(Array(directories.keys)) {
             let moves = Dictionary(
                 places.map { ($0.partition, directories[$0] ?? "") }, uniquingKeysWith: { $1 })
-            let results = try cluster.ask {
+            let results = try cluster.call {
                 try await $0.alterReplicaLogDirs(moves, on: BrokerID(broker))
             }
             for (partition, result) in results.sorted(by: { $0.key < $1.key }) {
-                let place = ReplicaPlace(broker: broker, partition: partition)
+                let replicaID = ReplicaID(broker: broker, partition: partition)
                 switch result {
-                case .success: started.append(place)
+                case .success: started.append(replicaID)
                 case .failure(let error) where error.kafkaError == .replicaNotAvailable: break
                 case .failure(let error):
-                    throw Failure("Failed to alter dir for \(place): \(error.cause)")
+                    throw Failure("Failed to alter dir for \(replicaID): \(error.cause)")
                 }
             }
         }
@@ -134,8 +134,8 @@ struct ReassignmentQueries {
     }
 
     private static func byBroker(
-        _ places: [ReplicaPlace]
-    ) -> [(broker: Int32, places: [ReplicaPlace])] {
+        _ places: [ReplicaID]
+    ) -> [(broker: Int32, places: [ReplicaID])] {
         Dictionary(grouping: places, by: \.broker).sorted { $0.key < $1.key }
             .map { ($0.key, $0.value.sorted()) }
     }

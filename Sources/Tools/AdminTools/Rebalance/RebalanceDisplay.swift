@@ -21,25 +21,25 @@ struct RebalanceDisplay {
     }
 
     /// Returns the replicas whose sizes `show` needs.
-    func places(_ progress: RebalanceExecution.Progress) -> [ReplicaPlace] {
-        progress.underWay.flatMap { partition, one in
-            one.replicas.map { ReplicaPlace(broker: $0, partition: partition) }
+    func places(_ progress: RebalanceExecution.Progress) -> [ReplicaID] {
+        progress.inProgress.flatMap { partition, one in
+            one.replicas.map { ReplicaID(broker: $0, partition: partition) }
         }
     }
 
     /// Writes the progress line if it has changed.
     mutating func show(
-        _ progress: RebalanceExecution.Progress, _ found: [ReplicaPlace: Int64]
+        _ progress: RebalanceExecution.Progress, _ found: [ReplicaID: Int64]
     ) {
-        for (place, size) in found {
-            sizes[place.partition] = max(sizes[place.partition] ?? 0, size)
+        for (replicaID, size) in found {
+            sizes[replicaID.partition] = max(sizes[replicaID.partition] ?? 0, size)
         }
         var copied: Int64 = 0
         var whole: Int64 = 0
-        for (partition, one) in progress.underWay {
+        for (partition, one) in progress.inProgress {
             copies[partition] = one.adding
             for broker in one.adding {
-                copied += found[ReplicaPlace(broker: broker, partition: partition)] ?? 0
+                copied += found[ReplicaID(broker: broker, partition: partition)] ?? 0
             }
         }
         for (partition, brokers) in copies {
@@ -50,7 +50,7 @@ struct RebalanceDisplay {
         var line =
             "\(progress.done.count) of "
             + "\(RebalanceReport.count(plan.targets.count, "partition")) done, "
-            + "\(progress.underWay.count) in progress"
+            + "\(progress.inProgress.count) in progress"
         if whole > 0 {
             line +=
                 ", \(RebalanceReport.bytes(min(copied, whole))) of "

@@ -14,7 +14,7 @@ struct RebalanceExecution {
         /// The polling interval, in milliseconds.
         var pollMilliseconds = 500
         /// How long to retry transient failures, in milliseconds.
-        var patienceMilliseconds = 120_000
+        var retryTimeoutMilliseconds = 120_000
     }
 
     /// The progress of a plan.
@@ -22,7 +22,7 @@ struct RebalanceExecution {
         /// The partitions that match the plan, including deleted ones.
         var done: Set<TopicPartition> = []
         /// The partitions being reassigned to their planned replicas.
-        var underWay: [TopicPartition: OngoingReassignment] = [:]
+        var inProgress: [TopicPartition: OngoingReassignment] = [:]
         /// The partitions whose reassignment has not started.
         var waiting: [TopicPartition] = []
         /// Partitions that do not exist any more.
@@ -43,7 +43,7 @@ struct RebalanceExecution {
                 if let one = ongoing[partition] {
                     let goal = Set(one.replicas).subtracting(one.removing)
                     if goal == Set(target) {
-                        underWay[partition] = one
+                        inProgress[partition] = one
                     } else {
                         diverted.append(partition)
                     }
@@ -102,10 +102,10 @@ struct RebalanceExecution {
         Interruption.watch()
         while progress.done.count < plan.targets.count {
             guard !Interruption.isRequested else { return false }
-            try patiently(settings) { try start(progress, settings) }
+            try retrying(settings) { try start(progress, settings) }
             Clocks.pause(milliseconds: settings.pollMilliseconds)
-            progress = try patiently(settings) { try self.progress() }
-            try patiently(settings) {
+            progress = try retrying(settings) { try self.progress() }
+            try retrying(settings) {
                 let sizes = try queries.sizes(of: display.places(progress))
                 display.show(progress, sizes)
             }
@@ -122,7 +122,7 @@ struct RebalanceExecution {
         // An offline broker sends no data and cannot be reconfigured.
         let alive = Set(try queries.brokers().map(\.id))
         let moves = ReplicationThrottles.moves(
-            ongoing: progress.underWay, targets: rest, current: current
+            ongoing: progress.inProgress, targets: rest, current: current
         ).filter { !$0.value.destinations.isEmpty }.mapValues { move in
             ReplicationThrottles.Move(
                 sources: move.sources.intersection(alive), destinations: move.destinations)
@@ -132,7 +132,7 @@ struct RebalanceExecution {
 
     /// Starts waiting reassignments, up to the concurrency limit.
     private func start(_ progress: Progress, _ settings: Settings) throws {
-        let room = settings.concurrency - progress.underWay.count
+        let room = settings.concurrency - progress.inProgress.count
         guard room > 0, !progress.waiting.isEmpty else { return }
         let targets = plan.replicas
         var next: [TopicPartition: [Int32]?] = [:]
@@ -149,13 +149,13 @@ struct RebalanceExecution {
     }
 
     /// Runs `body`, retrying transient errors such as unreachable brokers until the timeout.
-    private func patiently<Value>(
+    private func retrying<Value>(
         _ settings: Settings, _ body: () throws -> Value
     ) throws -> Value {
-        let deadline = Deadline(milliseconds: settings.patienceMilliseconds)
+        let deadline = Deadline(milliseconds: settings.retryTimeoutMilliseconds)
         while true {
             do { return try body() } catch let error as ClientError {
-                guard error.isPassing, !deadline.hasPassed, !Interruption.isRequested else {
+                guard error.isTransient, !deadline.hasPassed, !Interruption.isRequested else {
                     throw error
                 }
                 Clocks.pause(milliseconds: settings.pollMilliseconds)
@@ -164,9 +164,9 @@ struct RebalanceExecution {
     }
 
     private func finish(_ settings: Settings) throws {
-        let notes = try patiently(settings) { try rebalancing.electPreferred(plan.partitions) }
+        let notes = try retrying(settings) { try rebalancing.electPreferred(plan.partitions) }
         for note in notes { console.error(note) }
-        try patiently(settings) {
+        try retrying(settings) {
             try throttles.clear(plan, brokers: try queries.brokers().map(\.id))
         }
     }
@@ -183,7 +183,7 @@ struct RebalanceExecution {
                     "no longer exists"
                 } else if progress.done.contains(partition) {
                     "is on \(names)"
-                } else if let one = progress.underWay[partition] {
+                } else if let one = progress.inProgress[partition] {
                     "is being copied to \(one.adding.map(String.init).joined(separator: ","))"
                 } else {
                     "is waiting to be moved to \(names)"
@@ -194,14 +194,14 @@ struct RebalanceExecution {
         console.print(
             "\(progress.done.count) of "
                 + "\(RebalanceReport.count(plan.targets.count, "partition")) done, "
-                + "\(progress.underWay.count) in progress.")
+                + "\(progress.inProgress.count) in progress.")
         if isDone { try throttles.clear(plan, brokers: try queries.brokers().map(\.id)) }
         return isDone
     }
 
     /// Cancels the reassignments in progress. Those partitions keep their original replicas.
     func cancel() throws {
-        let active = try progress().underWay.keys.sorted()
+        let active = try progress().inProgress.keys.sorted()
         let none: [TopicPartition: [Int32]?] = Dictionary(
             uniqueKeysWithValues: active.map { ($0, nil) })
         let failures = try queries.alter(none, allowsReplicationFactorChange: true).filter {

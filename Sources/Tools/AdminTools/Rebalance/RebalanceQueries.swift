@@ -12,13 +12,15 @@ struct RebalanceQueries {
     ///
     /// - Parameter isMovable: which topics a plan may change.
     func layout(_ isMovable: (String) -> Bool) throws -> ClusterLayout {
-        let nodes = try cluster.ask {
+        let nodes = try cluster.call {
             try await $0.describeCluster(includingFenced: true).nodes
         }
         let alive = nodes.filter { !$0.isFenced }.map(\.id)
-        let disks = try cluster.ask { try await $0.describeLogDirs(of: alive) }
-            .whole { "Broker \($0)" }
-        let topics = try cluster.ask { try await $0.describeTopics(nil) }.whole { "Topic '\($0)'" }
+        let disks = try cluster.call { try await $0.describeLogDirs(of: alive) }
+            .unwrapped { "Broker \($0)" }
+        let topics = try cluster.call { try await $0.describeTopics(nil) }.unwrapped {
+            "Topic '\($0)'"
+        }
         return ClusterLayout(nodes, disks: disks, topics: topics.values, isMovable: isMovable)
     }
 
@@ -26,7 +28,7 @@ struct RebalanceQueries {
     /// failure.
     func electPreferred(_ partitions: [TopicPartition]) throws -> [String] {
         guard !partitions.isEmpty else { return [] }
-        let results = try cluster.ask { try await $0.electLeaders(.preferred, partitions) }
+        let results = try cluster.call { try await $0.electLeaders(.preferred, partitions) }
         return results.sorted { $0.key < $1.key }.compactMap { partition, result in
             guard case .failure(let error) = result, error.kafkaError != .electionNotNeeded else {
                 return nil

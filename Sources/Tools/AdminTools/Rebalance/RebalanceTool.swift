@@ -162,7 +162,7 @@ enum RebalanceTool: Tool {
         var problems: [String] = []
         let plan: ReassignmentPlan
         if let file, TextFile.exists(file), !options.has("--dry-run") {
-            try refuseGoals(options)
+            try rejectGoalOptions(options)
             plan = try read(file)
         } else {
             let report = try makePlan(options, cluster)
@@ -183,7 +183,7 @@ enum RebalanceTool: Tool {
 
     /// Rejects goal options, because the goals of an existing plan file were fixed when it was
     /// created.
-    private static func refuseGoals(_ options: ParsedOptions) throws(Failure) {
+    private static func rejectGoalOptions(_ options: ParsedOptions) throws(Failure) {
         if let option = options.occurrences.first(where: { one in
             goals.contains { $0.name == one.name }
         }) {

@@ -13,11 +13,11 @@ enum TopicCreation {
                     + "but not both.")
         }
         let topic = try topic(options, name)
-        do { _ = try cluster.ask { try await $0.createTopics([topic]) }[name]?.get() } catch let
+        do { _ = try cluster.call { try await $0.createTopics([topic]) }[name]?.get() } catch let
             error as ClientError
         {
-            let isThere = error.kafkaError == .topicAlreadyExists
-            guard isThere, options.has("--if-not-exists") else { throw error }
+            let alreadyExists = error.kafkaError == .topicAlreadyExists
+            guard alreadyExists, options.has("--if-not-exists") else { throw error }
             return
         }
         console.print("Created topic \(name).")

@@ -7,7 +7,7 @@ enum TopicDescriptions {
     static func run(_ options: ParsedOptions, _ cluster: AdminSession, _ console: Console) throws {
         let found = try fetch(options, cluster)
         let configs = try cluster.configs(of: found.map { .topic($0.name) })
-        let live = Set(try cluster.ask { try await $0.describeCluster().nodes }.map(\.id))
+        let live = Set(try cluster.call { try await $0.describeCluster().nodes }.map(\.id))
         let moves = try reassignments(cluster)
         let topics = found.map { topic in
             TopicReport(
@@ -79,7 +79,7 @@ enum TopicDescriptions {
         _ id: KafkaUUID, _ cluster: AdminSession, mustExist: Bool
     ) throws -> [TopicDescription] {
         let name: String
-        do { name = try cluster.ask { try await $0.describeTopic(id: id).name } } catch let error
+        do { name = try cluster.call { try await $0.describeTopic(id: id).name } } catch let error
             as ClientError
         {
             guard [.unknownTopicID, .unknownTopicOrPartition].contains(error.kafkaError) else {
@@ -94,9 +94,9 @@ enum TopicDescriptions {
     private static func details(
         _ names: [String], _ limit: Int32, _ cluster: AdminSession
     ) throws -> [TopicDescription] {
-        try cluster.ask {
+        try cluster.call {
             try await $0.describeTopicDetails(names, partitionsPerAnswer: limit)
-        }.whole { $0 }.values.sorted { $0.name < $1.name }
+        }.unwrapped { $0 }.values.sorted { $0.name < $1.name }
     }
 
     /// Returns the reassignments in progress, or none if the cluster does not support listing them.

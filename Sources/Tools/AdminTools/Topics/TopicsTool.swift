@@ -140,7 +140,7 @@ enum TopicsTool: Tool {
     static func names(
         _ options: ParsedOptions, _ cluster: AdminSession, mustExist: Bool
     ) throws -> [String] {
-        let names = try cluster.ask { try await $0.listTopics(includingInternal: true) }
+        let names = try cluster.call { try await $0.listTopics(includingInternal: true) }
             .map(\.name)
         let pattern = try options.value("--topic").map { text throws(Failure) in
             try TopicPattern(text)
@@ -175,19 +175,19 @@ enum TopicsTool: Tool {
         let counts = Dictionary(names.map { ($0, count) }, uniquingKeysWith: { $1 })
         var added: [String: [[BrokerID]]] = [:]
         if let assignment {
-            let present = try cluster.ask { try await $0.describeTopics(names) }.whole { $0 }
+            let present = try cluster.call { try await $0.describeTopics(names) }.unwrapped { $0 }
             for (name, topic) in present {
                 added[name] = Array(assignment.dropFirst(topic.partitions.count))
             }
         }
         let assignments = added
-        _ = try cluster.ask { try await $0.createPartitions(counts, assignments: assignments) }
-            .whole { $0 }
+        _ = try cluster.call { try await $0.createPartitions(counts, assignments: assignments) }
+            .unwrapped { $0 }
     }
 
     private static func delete(_ options: ParsedOptions, _ cluster: AdminSession) throws {
         let names = try names(options, cluster, mustExist: !options.has("--if-exists"))
         guard !names.isEmpty else { return }
-        _ = try cluster.ask { try await $0.deleteTopics(names) }.whole { $0 }
+        _ = try cluster.call { try await $0.deleteTopics(names) }.unwrapped { $0 }
     }
 }

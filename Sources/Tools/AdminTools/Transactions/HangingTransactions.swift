@@ -67,9 +67,9 @@ struct HangingTransactions {
         }
         let names = topic.map { [$0] }
         let topics = try Failure.reporting("Failed to list topics") {
-            try cluster.ask { try await $0.describeTopics(names) }
+            try cluster.call { try await $0.describeTopics(names) }
         }
-        return try topics.whole { "Failed to describe topic \($0)" }.byPartition
+        return try topics.unwrapped { "Failed to describe topic \($0)" }.byPartition
             .filter { broker.map($0.value.replicas.contains) ?? true }.keys.sorted()
     }
 }

@@ -56,7 +56,7 @@ struct TransactionAbort {
             + "partition \(partition)"
         let partition = partition
         try Failure.reporting(what) {
-            try cluster.ask {
+            try cluster.call {
                 try await $0.abortTransaction(
                     in: partition, producer: marker.producerID, epoch: marker.producerEpoch,
                     coordinatorEpoch: marker.coordinatorEpoch)
@@ -68,7 +68,7 @@ struct TransactionAbort {
         let partition = partition
         let what = "Failed to validate producer state for partition \(partition)"
         let producers = try Failure.reporting(what) {
-            try cluster.ask { try await $0.describeProducers([partition]) }[partition]?.get() ?? []
+            try cluster.call { try await $0.describeProducers([partition]) }[partition]?.get() ?? []
         }
         guard let producer = producers.first(where: { $0.transactionStart == offset }) else {
             throw Failure(

@@ -10,7 +10,7 @@ enum TransactionReports {
     ) throws {
         let pattern = options.value("--transactional-id-pattern")
         let found = try Failure.reporting("Failed to list transactions") {
-            try cluster.ask { try await $0.listTransactions(olderThan: age, matching: pattern) }
+            try cluster.call { try await $0.listTransactions(olderThan: age, matching: pattern) }
         }
         let header = ["TransactionalId", "Coordinator", "ProducerId", "TransactionState"]
         let rows = found.map {
@@ -32,7 +32,7 @@ enum TransactionReports {
     ) throws {
         let what = "Failed to describe transaction state of transactional-id `\(id)`"
         let found = try Failure.reporting(what) {
-            try cluster.ask { try await $0.describeTransactions([id]) }[id]?.get()
+            try cluster.call { try await $0.describeTransactions([id]) }[id]?.get()
         }
         guard let found else { return }
         let header = [
@@ -65,7 +65,7 @@ enum TransactionReports {
         let place = broker.map { "broker \($0)" } ?? "leader"
         let what = "Failed to describe producers for partition \(partition) on \(place)"
         let producers = try Failure.reporting(what) {
-            try cluster.ask { try await $0.describeProducers([partition], at: broker) }[partition]?
+            try cluster.call { try await $0.describeProducers([partition], at: broker) }[partition]?
                 .get() ?? []
         }
         let header = [

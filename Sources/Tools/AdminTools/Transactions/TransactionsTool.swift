@@ -103,7 +103,7 @@ enum TransactionsTool: Tool {
             let id = try options.required("--transactionalId")
             return { cluster, _ in
                 _ = try Failure.reporting("Failed to force terminate transactionalId `\(id)`") {
-                    try cluster.ask { try await $0.fenceProducers([id]) }[id]?.get()
+                    try cluster.call { try await $0.fenceProducers([id]) }[id]?.get()
                 }
             }
         }

@@ -3,9 +3,9 @@ import KafkaWire
 import ToolSupport
 
 /// Checks of broker configuration and reachability.
-extension ClusterPicture {
-    func absentBrokers() -> [Finding] {
-        brokers.filter { $0.reach == .isAway }.map { broker in
+extension ClusterSnapshot {
+    func fencedBrokers() -> [Finding] {
+        brokers.filter { $0.reachability == .isOffline }.map { broker in
             Finding(
                 subject: "broker \(broker.id)", cause: "the broker is registered, but fenced",
                 effect: "its partitions have moved to other leaders and have one replica fewer",
@@ -19,12 +19,12 @@ extension ClusterPicture {
     func wrongAddresses() -> [Finding] {
         brokers.compactMap { broker in
             let cause: String
-            switch broker.reach {
-            case .answers, .isAway: return nil
+            switch broker.reachability {
+            case .reachable, .isOffline: return nil
             case .unknownHost: cause = "this machine cannot resolve that host name"
-            case .refuses(let reason):
+            case .connectionFailed(let reason):
                 cause = "this machine cannot connect to that address (\(reason))"
-            case .leadsElsewhere(let who): cause = "that address belongs to \(who)"
+            case .wrongNode(let who): cause = "that address belongs to \(who)"
             }
             return Finding(
                 subject: "broker \(broker.id)",
@@ -37,13 +37,14 @@ extension ClusterPicture {
     }
 
     func ignoredSettings() -> [Finding] {
-        answering.compactMap { broker in
+        reachableBrokers.compactMap { broker in
             let unknown = broker.unknownSettings.sorted()
-            let idle = broker.idleSettings.sorted()
+            let idle = broker.ineffectiveSettings.sorted()
             guard !unknown.isEmpty || !idle.isEmpty else { return nil }
             let causes = [
-                unknown.isEmpty ? nil : "unknown config keys: \(Words.list(unknown))",
-                idle.isEmpty ? nil : "config keys without effect in Martlet: \(Words.list(idle))",
+                unknown.isEmpty ? nil : "unknown config keys: \(Formatting.list(unknown))",
+                idle.isEmpty
+                    ? nil : "config keys without effect in Martlet: \(Formatting.list(idle))",
             ]
             return Finding(
                 subject: "broker \(broker.id)",
@@ -56,14 +57,14 @@ extension ClusterPicture {
     }
 
     func openListeners() -> [Finding] {
-        answering.compactMap { broker in
+        reachableBrokers.compactMap { broker in
             let open = ListenerText.all(broker.settings).filter {
                 $0.securityProtocol == "PLAINTEXT" && !$0.isLocal
             }
             guard !open.isEmpty else { return nil }
             return Finding(
                 subject: "broker \(broker.id)",
-                cause: "\(Words.list(open.map(\.text))) without TLS or SASL",
+                cause: "\(Formatting.list(open.map(\.text))) without TLS or SASL",
                 effect: "anyone who can reach the port can read, write and delete all data",
                 remedy: "bind the listener to an address that only trusted machines can reach "
                     + "(listeners), or restrict access with a firewall",
@@ -71,7 +72,7 @@ extension ClusterPicture {
         }
     }
 
-    func endingCertificates() -> [Finding] {
+    func expiringCertificates() -> [Finding] {
         let month: Int64 = 30 * 86_400_000
         return certificates.filter { $0.end - now.time < month }.map { certificate in
             let left = certificate.end - now.time
@@ -79,7 +80,7 @@ extension ClusterPicture {
             return Finding(
                 subject: certificate.address,
                 cause: left > 0
-                    ? "the TLS certificate expires in \(Words.duration(left)), at \(end)"
+                    ? "the TLS certificate expires in \(Formatting.duration(left)), at \(end)"
                     : "the TLS certificate expired at \(end)",
                 effect: "clients reject connections once it has expired",
                 remedy: "renew the certificate",

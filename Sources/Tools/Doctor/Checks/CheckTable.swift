@@ -3,7 +3,7 @@ extension Check {
     static let all: [Check] = [
         Check(
             "broker-away", "a broker that is registered but fenced"
-        ) { $0.absentBrokers() },
+        ) { $0.fencedBrokers() },
         Check(
             "advertised-address",
             "an advertised address that does not resolve, refuses connections or belongs to "
@@ -16,7 +16,7 @@ extension Check {
         Check(
             "min-insync-replicas",
             "a topic whose `min.insync.replicas` exceeds its replication factor"
-        ) { $0.minimumsOutOfReach() },
+        ) { $0.unreachableMinISR() },
         Check(
             "one-replica",
             "a topic with a single replica in a multi-broker cluster, including "
@@ -31,7 +31,7 @@ extension Check {
             $0.evenVoters()
         },
         Check("voter-away", "a voter of the metadata quorum that is unreachable", needs: .quorum) {
-            $0.absentVoters()
+            $0.unreachableVoters()
         },
         Check(
             "directory-failed", "a log directory that has failed", needs: .directories
@@ -45,10 +45,10 @@ extension Check {
         ) { $0.sharedDisks() },
         Check(
             "file-descriptors", "a node that is close to its file descriptor limit", needs: .metrics
-        ) { $0.scarceDescriptors() },
+        ) { $0.scarceFileDescriptors() },
         Check(
             "clocks-apart", "nodes whose clocks differ by more than a second", needs: .metrics
-        ) { $0.differentClocks() },
+        ) { $0.clockSkew() },
         Check(
             "cleaner",
             "compaction that is disabled, stalled or behind, or has marked a log uncleanable",
@@ -64,7 +64,7 @@ extension Check {
         ) { $0.openListeners() },
         Check(
             "certificate", "a certificate that expires within 30 days", needs: .certificates
-        ) { $0.endingCertificates() },
+        ) { $0.expiringCertificates() },
         Check("leader-skew", "a broker that leads far more partitions than the average") {
             $0.leaderSkew()
         },
@@ -83,7 +83,7 @@ extension Check {
         Check(
             "losing-records", "a group whose unread records will soon be deleted by retention",
             needs: .groups
-        ) { $0.endangeredReaders() },
+        ) { $0.groupsLosingRecords() },
         Check(
             "offset-out-of-range", "a committed offset outside the log's range",
             needs: .groups

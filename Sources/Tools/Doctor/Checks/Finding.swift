@@ -12,22 +12,22 @@ struct Finding: Equatable {
     var command: String?
 }
 
-/// A rule that inspects a `ClusterPicture` and returns findings.
+/// A rule that inspects a `ClusterSnapshot` and returns findings.
 struct Check: Sendable {
     /// The check's name in the output and in scripts.
     let name: String
     /// A description for the manual.
-    let about: String
+    let summary: String
     /// The information that the check needs and that may be unavailable.
-    let source: ClusterPicture.Source?
-    let find: @Sendable (ClusterPicture) -> [Finding]
+    let source: ClusterSnapshot.Source?
+    let find: @Sendable (ClusterSnapshot) -> [Finding]
 
     init(
-        _ name: String, _ about: String, needs source: ClusterPicture.Source? = nil,
-        _ find: @escaping @Sendable (ClusterPicture) -> [Finding]
+        _ name: String, _ summary: String, needs source: ClusterSnapshot.Source? = nil,
+        _ find: @escaping @Sendable (ClusterSnapshot) -> [Finding]
     ) {
         self.name = name
-        self.about = about
+        self.summary = summary
         self.source = source
         self.find = find
     }

@@ -3,7 +3,7 @@ import KafkaWire
 import ToolSupport
 
 /// Checks of consumer groups and transactions.
-extension ClusterPicture {
+extension ClusterSnapshot {
     func groupsWithoutCommits() -> [Finding] {
         guard let before else { return [] }
         return now.groups.compactMap { group in
@@ -18,7 +18,7 @@ extension ClusterPicture {
             guard arrived > 0 else { return nil }
             return Finding(
                 subject: "group \(group.id)",
-                cause: "\(Words.count(arrived, "record")) arrived in its assigned partitions "
+                cause: "\(Formatting.count(arrived, "record")) arrived in its assigned partitions "
                     + "within \(interval), but the group has never committed an offset",
                 effect: "after a restart, its consumers fall back to auto.offset.reset and "
                     + "either reprocess or skip records",
@@ -29,8 +29,8 @@ extension ClusterPicture {
     }
 
     /// Returns the number of records between the committed offset and the log end offset.
-    private func lag(_ group: Group, _ id: TopicPartition, _ moment: Moment) -> Int64? {
-        guard let committed = group.committed[id], let end = moment.partitions[id]?.end else {
+    private func lag(_ group: Group, _ id: TopicPartition, _ sample: Sample) -> Int64? {
+        guard let committed = group.committed[id], let end = sample.partitions[id]?.end else {
             return nil
         }
         return max(0, end - committed)
@@ -52,7 +52,8 @@ extension ClusterPicture {
                 now += new
             }
             guard now > then else { return nil }
-            let describe = "martlet consumer-groups --describe --group \(Words.quoted(group.id)) "
+            let describe =
+                "martlet consumer-groups --describe --group \(Formatting.quoted(group.id)) "
             return Finding(
                 subject: "group \(group.id)",
                 cause:
@@ -69,7 +70,7 @@ extension ClusterPicture {
         }
     }
 
-    func endangeredReaders() -> [Finding] {
+    func groupsLosingRecords() -> [Finding] {
         now.groups.compactMap { group in
             let endangered = group.committed.keys.filter { isEndangered($0, group) }.sorted()
             guard let first = endangered.first else { return nil }
@@ -81,7 +82,7 @@ extension ClusterPicture {
                 subject: "group \(group.id)",
                 cause: "retention (\(limit)) will soon delete records that the group has not "
                     + "read, in "
-                    + Words.list(endangered),
+                    + Formatting.list(endangered),
                 effect: "the group will miss these records",
                 remedy: "extend the retention until the group has caught up",
                 command: alter("topics", first.topic, longerRetention(first.topic)))
@@ -115,7 +116,7 @@ extension ClusterPicture {
         guard let limit = topic.retentionBytes, limit > 0, pace <= 0, end > start else {
             return false
         }
-        let bytes = answering.compactMap { broker in
+        let bytes = reachableBrokers.compactMap { broker in
             broker.directories.values.compactMap { $0.replicas[id] }.max()
         }.max()
         let unread = Double(bytes ?? 0) * Double(end - committed) / Double(end - start)
@@ -137,13 +138,13 @@ extension ClusterPicture {
                             : "beyond the log end offset \(end)"),
                     effect: isLate
                         ? "retention or a deletion removed "
-                            + "\(Words.count(start - committed, "record")) that the group had "
+                            + "\(Formatting.count(start - committed, "record")) that the group had "
                             + "not read; it resumes according to auto.offset.reset"
                         : "the group resumes according to auto.offset.reset, and may reprocess "
                             + "all records",
                     remedy: "stop its consumers and reset the offset",
                     command: "martlet consumer-groups --reset-offsets --group "
-                        + "\(Words.quoted(group.id)) --topic \(id.topic):\(id.partition) "
+                        + "\(Formatting.quoted(group.id)) --topic \(id.topic):\(id.partition) "
                         + "--to-\(isLate ? "earliest" : "latest") --execute \(connection)")
             }
         }
@@ -155,7 +156,7 @@ extension ClusterPicture {
                 subject: "partition \(found.partition)",
                 cause: "the transaction of producer \(found.producerID) has been open since "
                     + "offset \(found.start), for "
-                    + "\(Words.duration(now.time - found.lastTimestamp)), and no coordinator is "
+                    + "\(Formatting.duration(now.time - found.lastTimestamp)), and no coordinator is "
                     + "tracking it",
                 effect: "consumers with isolation.level=read_committed and compaction cannot "
                     + "advance past that offset",

@@ -2,7 +2,7 @@ import KafkaWire
 import ToolSupport
 
 /// Checks of how load is distributed.
-extension ClusterPicture {
+extension ClusterSnapshot {
     /// The maximum ratio of a broker's load to the mean.
     private static let tolerance = 1.3
     /// The leader count difference below which skew is ignored.
@@ -27,14 +27,14 @@ extension ClusterPicture {
     }
 
     func leaderSkew() -> [Finding] {
-        let ids = brokers.filter { $0.reach != .isAway }.map(\.id)
+        let ids = brokers.filter { $0.reachability != .isOffline }.map(\.id)
         func counts(_ leader: (Partition) -> Int32?) -> [Int32: Int64] {
             var counts = Dictionary(uniqueKeysWithValues: ids.map { ($0, Int64(0)) })
             for id in now.partitions.values.compactMap(leader) { counts[id]? += 1 }
             return counts
         }
         let slack: (Int32) -> Int64 = { _ in Self.fewLeaders }
-        guard let found = overloaded(counts(\.rightfulLeader), slack: slack) else { return [] }
+        guard let found = overloaded(counts(\.expectedLeader), slack: slack) else { return [] }
         let isPlanned = overloaded(counts(\.replicas.first), slack: slack) != nil
         return [
             Finding(
@@ -52,7 +52,7 @@ extension ClusterPicture {
     }
 
     func byteSkew() -> [Finding] {
-        let holders = answering.filter { !$0.directories.isEmpty }
+        let holders = reachableBrokers.filter { !$0.directories.isEmpty }
         let amounts = Dictionary(uniqueKeysWithValues: holders.map { ($0.id, $0.bytes) })
         // Ignore differences below 1% of a broker's disk capacity.
         let slack = Dictionary(
@@ -67,8 +67,8 @@ extension ClusterPicture {
             Finding(
                 subject: "broker \(found.id)",
                 cause:
-                    "the broker stores \(Words.bytes(found.amount)); the average is "
-                    + "\(Words.bytes(found.mean))",
+                    "the broker stores \(Formatting.bytes(found.amount)); the average is "
+                    + "\(Formatting.bytes(found.mean))",
                 effect: "its disk will fill up before those of the other brokers",
                 remedy: "rebalance the replicas",
                 command: "martlet rebalance execute \(connection)")
@@ -90,22 +90,23 @@ extension ClusterPicture {
                 else { return nil }
                 return Finding(
                     subject: "topic \(name)",
-                    cause: "\(Words.percent(most.records, of: total)) of its records are in "
+                    cause: "\(Formatting.percent(most.records, of: total)) of its records are in "
                         + "partition \(most.id.partition) of \(partitions.count)",
                     effect: "one broker and one consumer handle most of the topic's load",
                     remedy: "check the record keys: more distinct keys, or null keys, spread "
                         + "the records evenly",
-                    command: "martlet console-consumer --topic \(Words.quoted(name)) --partition "
+                    command:
+                        "martlet console-consumer --topic \(Formatting.quoted(name)) --partition "
                         + "\(most.id.partition) --offset \(max(0, most.records - 20)) "
                         + "--max-messages 20 --formatter-property print.key=true \(connection)")
             }
     }
 }
 
-extension ClusterPicture.Partition {
+extension ClusterSnapshot.Partition {
     /// The current leader, or the preferred replica if it is out of the ISR and so cannot be
     /// elected now.
-    fileprivate var rightfulLeader: Int32? {
+    fileprivate var expectedLeader: Int32? {
         guard let preferred = replicas.first, !inSync.contains(preferred) else { return leader }
         return preferred
     }

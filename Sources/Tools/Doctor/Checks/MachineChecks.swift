@@ -2,10 +2,10 @@ import KafkaWire
 import ToolSupport
 
 /// Checks of disks, clocks and processes.
-extension ClusterPicture {
+extension ClusterSnapshot {
     /// The directories of all brokers, in order.
     private var directories: [(broker: Broker, path: String, Directory)] {
-        answering.flatMap { broker in
+        reachableBrokers.flatMap { broker in
             broker.directories.sorted { $0.key < $1.key }.map { (broker, $0.key, $0.value) }
         }
     }
@@ -32,13 +32,13 @@ extension ClusterPicture {
             let retention = largest.flatMap { topics[$0.key]?.retentionMs }
             return Finding(
                 subject: "broker \(broker.id)",
-                cause: "\(Words.percent(free, of: total)) of the disk of \(path) is free "
-                    + "(\(Words.bytes(free)) of \(Words.bytes(total)))",
+                cause: "\(Formatting.percent(free, of: total)) of the disk of \(path) is free "
+                    + "(\(Formatting.bytes(free)) of \(Formatting.bytes(total)))",
                 effect: "when the disk is full, the log directory fails; when the last "
                     + "directory fails, the node stops",
                 remedy: largest.map {
                     "reduce the retention of the largest topic, \($0.key) "
-                        + "(\(Words.bytes($0.value)) on this disk), or move replicas (martlet "
+                        + "(\(Formatting.bytes($0.value)) on this disk), or move replicas (martlet "
                         + "rebalance)"
                 } ?? "the disk is filled by files other than Kafka logs; free some space",
                 command: largest.flatMap { topic in
@@ -48,14 +48,14 @@ extension ClusterPicture {
     }
 
     func sharedDisks() -> [Finding] {
-        answering.flatMap { broker in
-            Dictionary(grouping: broker.measures?.devices ?? [:], by: \.value)
+        reachableBrokers.flatMap { broker in
+            Dictionary(grouping: broker.metrics?.devices ?? [:], by: \.value)
                 .sorted { $0.key < $1.key }.map { $0.value.map(\.key).sorted() }
                 .filter { $0.count > 1 }
                 .map { paths in
                     Finding(
                         subject: "broker \(broker.id)",
-                        cause: "the log directories \(Words.list(paths)) are on one disk",
+                        cause: "the log directories \(Formatting.list(paths)) are on one disk",
                         effect: "they share its throughput and capacity, and fail together",
                         remedy: "mount a separate disk for each, or move the replicas into one "
                             + "directory (martlet reassign-partitions, log_dirs) and remove the "
@@ -65,9 +65,9 @@ extension ClusterPicture {
         }
     }
 
-    func scarceDescriptors() -> [Finding] {
-        answering.compactMap { broker in
-            guard let open = broker.measures?.openFiles, let most = broker.measures?.mostFiles,
+    func scarceFileDescriptors() -> [Finding] {
+        reachableBrokers.compactMap { broker in
+            guard let open = broker.metrics?.openFiles, let most = broker.metrics?.maxFiles,
                 open > most * 7 / 10
             else { return nil }
             return Finding(
@@ -81,9 +81,9 @@ extension ClusterPicture {
         }
     }
 
-    func differentClocks() -> [Finding] {
-        let clocks = answering.compactMap { broker in
-            broker.measures?.clock.map { (id: broker.id, ahead: $0) }
+    func clockSkew() -> [Finding] {
+        let clocks = reachableBrokers.compactMap { broker in
+            broker.metrics?.clock.map { (id: broker.id, ahead: $0) }
         }
         guard let last = clocks.min(by: { $0.ahead.upperBound < $1.ahead.upperBound }),
             let first = clocks.max(by: { $0.ahead.lowerBound < $1.ahead.lowerBound })
@@ -93,8 +93,9 @@ extension ClusterPicture {
         guard apart > 1000 else { return [] }
         return [
             Finding(
-                subject: Words.brokers([last.id, first.id].sorted()),
-                cause: "the clock of broker \(first.id) is \(Words.duration(apart)) ahead of that "
+                subject: Formatting.brokers([last.id, first.id].sorted()),
+                cause:
+                    "the clock of broker \(first.id) is \(Formatting.duration(apart)) ahead of that "
                     + "of broker \(last.id)",
                 effect: "time-based retention, LogAppendTime and time lag metrics are off by "
                     + "the same amount",
@@ -104,7 +105,7 @@ extension ClusterPicture {
     }
 
     func idleCleaners() -> [Finding] {
-        answering.compactMap { broker in
+        reachableBrokers.compactMap { broker in
             let subject = "broker \(broker.id)"
             let effect = "compacted topics, including __consumer_offsets, grow without limit"
             if broker.settings["log.cleaner.enable"] == "false" {
@@ -114,12 +115,12 @@ extension ClusterPicture {
                     remedy: "remove log.cleaner.enable from its server.properties and restart it",
                     command: nil)
             }
-            guard let measures = broker.measures else { return nil }
-            if let logs = measures.uncleanableLogs, logs > 0 {
+            guard let metrics = broker.metrics else { return nil }
+            if let logs = metrics.uncleanableLogs, logs > 0 {
                 return Finding(
                     subject: subject,
                     cause:
-                        "the log cleaner has marked \(Words.count(logs, "log")) as uncleanable "
+                        "the log cleaner has marked \(Formatting.count(logs, "log")) as uncleanable "
                         + "after a read error",
                     effect: effect,
                     remedy: "find the file in the broker's log output, stop the broker and "
@@ -129,10 +130,10 @@ extension ClusterPicture {
             // An hour with the default of 15 s.
             let limit =
                 240 * (broker.settings["log.cleaner.backoff.ms"].flatMap(Int64.init) ?? 15_000)
-            guard let age = measures.cleanerAge, age > limit else { return nil }
+            guard let age = metrics.cleanerAge, age > limit else { return nil }
             return Finding(
                 subject: subject,
-                cause: "no compaction pass has completed for \(Words.duration(age))",
+                cause: "no compaction pass has completed for \(Formatting.duration(age))",
                 effect: effect,
                 remedy: "raise the cleaner's I/O limit (log.cleaner.io.max.bytes.per.second) or "
                     + "its number of threads (log.cleaner.threads)",

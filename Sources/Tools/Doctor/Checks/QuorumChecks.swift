@@ -1,10 +1,10 @@
 import ToolSupport
 
 /// Checks of the metadata quorum's voters.
-extension ClusterPicture {
+extension ClusterSnapshot {
     /// The milliseconds without a fetch after which a voter counts as absent. Voters fetch every
     /// half second.
-    private static let patience: Int64 = 10_000
+    private static let silenceLimitMs: Int64 = 10_000
 
     func evenVoters() -> [Finding] {
         let count = now.voters.count
@@ -14,7 +14,7 @@ extension ClusterPicture {
         return [
             Finding(
                 subject: "quorum", cause: "the metadata quorum has \(count) voters, an even number",
-                effect: "it tolerates \(Words.count(failures, "failure")), the same as with "
+                effect: "it tolerates \(Formatting.count(failures, "failure")), the same as with "
                     + "\(count - 1), so the extra voter adds risk but no fault tolerance",
                 remedy: isFixed
                     ? "add or remove one controller in controller.quorum.voters on all nodes, and "
@@ -28,17 +28,17 @@ extension ClusterPicture {
         ]
     }
 
-    func absentVoters() -> [Finding] {
-        now.voters.filter { isAway($0) }.map { voter in
+    func unreachableVoters() -> [Finding] {
+        now.voters.filter { isOffline($0) }.map { voter in
             let majority = now.voters.count / 2 + 1
-            let left = now.voters.count { !isAway($0) } - majority
+            let left = now.voters.count { !isOffline($0) } - majority
             return Finding(
                 subject: "controller \(voter.id)",
                 cause: voter.silentMs.map {
-                    "the voter has not fetched from the quorum leader for \(Words.duration($0))"
+                    "the voter has not fetched from the quorum leader for \(Formatting.duration($0))"
                 } ?? "the voter has not fetched from the current quorum leader",
                 effect: left > 0
-                    ? "the quorum tolerates \(Words.count(left, "more failure"))"
+                    ? "the quorum tolerates \(Formatting.count(left, "more failure"))"
                     : "after one more failure, the cluster cannot elect leaders or create topics",
                 remedy:
                     "restart the controller; if it is permanently lost, remove it from the voters"
@@ -50,8 +50,8 @@ extension ClusterPicture {
         }
     }
 
-    private func isAway(_ voter: Voter) -> Bool {
-        if let silent = voter.silentMs { return silent > Self.patience }
+    private func isOffline(_ voter: Voter) -> Bool {
+        if let silent = voter.silentMs { return silent > Self.silenceLimitMs }
         // No voter has fetched right after an election, so both samples must agree.
         return before?.voters.contains { $0.id == voter.id && $0.silentMs == nil } == true
     }

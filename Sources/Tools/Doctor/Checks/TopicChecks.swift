@@ -3,7 +3,7 @@ import KafkaWire
 import ToolSupport
 
 /// Checks of topics and their replicas.
-extension ClusterPicture {
+extension ClusterSnapshot {
     /// The partitions of each topic, in order.
     private var partitionsByTopic: [(topic: String, partitions: [(number: Int32, Partition)])] {
         Dictionary(grouping: now.partitions, by: \.key.topic).sorted { $0.key < $1.key }.map {
@@ -18,15 +18,15 @@ extension ClusterPicture {
             let holders = Set(orphans.flatMap(\.1.replicas)).sorted()
             return Finding(
                 subject: "topic \(topic)",
-                cause: "no leader for \(Words.count(orphans.count, "partition")) of "
+                cause: "no leader for \(Formatting.count(orphans.count, "partition")) of "
                     + "\(partitions.count), starting with partition \(first.number)",
                 effect: "clients cannot produce to or consume from them",
-                remedy: "start the brokers that hold their replicas: \(Words.list(holders))",
+                remedy: "start the brokers that hold their replicas: \(Formatting.list(holders))",
                 command: "martlet topics --describe --unavailable-partitions \(connection)")
         }
     }
 
-    func minimumsOutOfReach() -> [Finding] {
+    func unreachableMinISR() -> [Finding] {
         partitionsByTopic.compactMap { name, partitions in
             let minimum = topics[name]?.minInSyncReplicas ?? 1
             let fewest = partitions.map(\.1.replicas.count).min() ?? 0
@@ -34,7 +34,7 @@ extension ClusterPicture {
             return Finding(
                 subject: "topic \(name)",
                 cause: "min.insync.replicas is \(minimum), but the topic has only "
-                    + Words.count(fewest, "replica"),
+                    + Formatting.count(fewest, "replica"),
                 effect: "writes with acks=all are rejected (NOT_ENOUGH_REPLICAS)",
                 remedy: "lower min.insync.replicas, or increase the replication factor",
                 command: alter("topics", name, "min.insync.replicas=\(max(1, fewest - 1))"))
@@ -48,7 +48,8 @@ extension ClusterPicture {
             guard !single.isEmpty else { return nil }
             return Finding(
                 subject: "topic \(name)",
-                cause: "\(Words.count(single.count, "partition")) of \(partitions.count) with one "
+                cause:
+                    "\(Formatting.count(single.count, "partition")) of \(partitions.count) with one "
                     + "replica",
                 effect: Self.lossEffect(name),
                 remedy: "increase the replication factor",
@@ -73,7 +74,7 @@ extension ClusterPicture {
     /// current one.
     private func moreReplicas(_ topic: String, _ partitions: [(number: Int32, Partition)]) -> String
     {
-        let ids = brokers.filter { $0.reach != .isAway }.map(\.id)
+        let ids = brokers.filter { $0.reachability != .isOffline }.map(\.id)
         let moved = partitions.map { number, partition in
             let first = partition.replicas[0]
             let place = ids.firstIndex(of: first) ?? 0
@@ -97,12 +98,12 @@ extension ClusterPicture {
             "if no in-sync replica is available, an out-of-sync replica becomes leader and "
             + "acknowledged records are lost"
         let remedy = "disable it, and trigger unclean elections manually when necessary"
-        let allowing = answering.filter { $0.settings[key] == "true" }.map(\.id)
+        let allowing = reachableBrokers.filter { $0.settings[key] == "true" }.map(\.id)
         var findings: [Finding] = []
         if !allowing.isEmpty {
             findings.append(
                 Finding(
-                    subject: "cluster", cause: "\(key) is true on \(Words.brokers(allowing))",
+                    subject: "cluster", cause: "\(key) is true on \(Formatting.brokers(allowing))",
                     effect: effect, remedy: remedy,
                     command: "martlet configs --alter --entity-type brokers --entity-default "
                         + "--add-config \(key)=false \(connection)"))
@@ -118,7 +119,7 @@ extension ClusterPicture {
     }
 
     func laggingReplicas() -> [Finding] {
-        let away = Set(brokers.filter { $0.reach == .isAway }.map(\.id))
+        let away = Set(brokers.filter { $0.reachability == .isOffline }.map(\.id))
         var behind: [Int32: [TopicPartition]] = [:]
         for (id, partition) in now.partitions where partition.leader != nil {
             for replica in partition.replicas
@@ -133,8 +134,8 @@ extension ClusterPicture {
             let throttle = throttle(of: broker)
             return Finding(
                 subject: "broker \(broker)",
-                cause: "\(Words.count(partitions.count, "replica")) out of sync for at least "
-                    + "\(interval), \(Words.bytes(missing)) behind, including "
+                cause: "\(Formatting.count(partitions.count, "replica")) out of sync for at least "
+                    + "\(interval), \(Formatting.bytes(missing)) behind, including "
                     + "\(partitions.sorted()[0])",
                 effect: "if one more broker fails, writes with acks=all may be rejected",
                 remedy: throttle.map { "remove its replication throttle of \($0) bytes/s" }
@@ -170,7 +171,7 @@ extension ClusterPicture {
 
     /// Returns the command that sets a config.
     func alter(_ type: String, _ name: String, _ config: String) -> String {
-        "martlet configs --alter --entity-type \(type) --entity-name \(Words.quoted(name)) "
+        "martlet configs --alter --entity-type \(type) --entity-name \(Formatting.quoted(name)) "
             + "--add-config \(config) \(connection)"
     }
 }

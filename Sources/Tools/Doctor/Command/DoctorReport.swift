@@ -1,18 +1,18 @@
 import KafkaText
 import ToolSupport
 
-/// The findings of the checks for a `ClusterPicture`, as text and as JSON.
+/// The findings of the checks for a `ClusterSnapshot`, as text and as JSON.
 struct DoctorReport {
-    private let picture: ClusterPicture
+    private let snapshot: ClusterSnapshot
     let findings: [(check: String, finding: Finding)]
 
-    init(_ picture: ClusterPicture, checks: [Check] = Check.all) {
-        self.picture = picture
-        findings = checks.flatMap { check in check.find(picture).map { (check.name, $0) } }
+    init(_ snapshot: ClusterSnapshot, checks: [Check] = Check.all) {
+        self.snapshot = snapshot
+        findings = checks.flatMap { check in check.find(snapshot).map { (check.name, $0) } }
     }
 
     /// Returns the names of the checks affected by a gap.
-    private func checks(_ gap: ClusterPicture.Gap) -> [String] {
+    private func checks(_ gap: ClusterSnapshot.Gap) -> [String] {
         Check.all.filter { $0.source == gap.source }.map(\.name)
     }
 
@@ -31,16 +31,17 @@ struct DoctorReport {
                     + "list all\n\n"
             }
         }
-        for gap in picture.gaps {
+        for gap in snapshot.gaps {
             let subject = gap.subject.isEmpty ? "" : " of \(gap.subject)"
             text +=
                 "not checked: \(checks(gap).joined(separator: ", "))\(subject): \(gap.reason)\n"
         }
-        let brokers = Words.count(picture.brokers.count, "broker")
-        let topics = Words.count(picture.topics.count, "topic")
-        let groups = Words.count(picture.now.groups.count, "group")
+        let brokers = Formatting.count(snapshot.brokers.count, "broker")
+        let topics = Formatting.count(snapshot.topics.count, "topic")
+        let groups = Formatting.count(snapshot.now.groups.count, "group")
         let seen = "\(brokers), \(topics), \(groups)"
-        return text + (findings.isEmpty ? "Nothing found" : Words.count(findings.count, "finding"))
+        return text
+            + (findings.isEmpty ? "Nothing found" : Formatting.count(findings.count, "finding"))
             + " in \(seen).\n"
     }
 
@@ -73,7 +74,7 @@ struct DoctorReport {
             "healthy": .boolean(findings.isEmpty),
             "findings": .array(findings.map { json($0.finding, $0.check) }),
             "notChecked": .array(
-                picture.gaps.map { gap in
+                snapshot.gaps.map { gap in
                     [
                         "checks": .array(checks(gap).map(JSONValue.string)),
                         "subject": .string(gap.subject), "reason": .string(gap.reason),

@@ -27,13 +27,13 @@ enum DoctorTool: Tool {
         // A node that does not respond within this timeout is reported as a finding.
         let cluster = try AdminSession(options, id: name, timeout: 10_000)
         defer { cluster.close() }
-        let queries = PictureQueries(
-            session: CautiousSession(cluster), connection: try connection(options),
+        let queries = SnapshotQueries(
+            session: TolerantSession(cluster), connection: try connection(options),
             metrics: metrics,
             usesTLS: properties["security.protocol"]?.uppercased().hasSuffix("SSL") == true,
             interval: seconds * 1000)
         let report = DoctorReport(
-            try queries.picture {
+            try queries.snapshot {
                 if console.showsProgress {
                     console.error("Taking a second sample in \(seconds) s ...")
                 }
@@ -45,7 +45,7 @@ enum DoctorTool: Tool {
     /// Returns the connection options to include in suggested commands.
     private static func connection(_ options: ParsedOptions) throws(Failure) -> String {
         let given = ["--bootstrap-server", "--command-config"].compactMap { name in
-            options.value(name).map { "\(name) \(Words.quoted($0))" }
+            options.value(name).map { "\(name) \(Formatting.quoted($0))" }
         }
         _ = try options.required("--bootstrap-server")
         return given.joined(separator: " ")

@@ -6,29 +6,29 @@ import ToolSupport
 
 /// Queries each broker's identity and configuration.
 struct BrokerQueries {
-    let session: CautiousSession
+    let session: TolerantSession
     let clusterID: String
 
     /// Probes the brokers at their advertised addresses.
-    func brokers(_ nodes: [ClusterDescription.Node]) -> [ClusterPicture.Broker] {
-        let asked = nodes.filter { !$0.isFenced && HostNames.isKnown($0.address.host) }
-        let resources = asked.map { ConfigResource.broker($0.id) }
-        let configs = session.ask(.settings) {
+    func brokers(_ nodes: [ClusterDescription.Node]) -> [ClusterSnapshot.Broker] {
+        let queried = nodes.filter { !$0.isFenced && HostNames.isKnown($0.address.host) }
+        let resources = queried.map { ConfigResource.broker($0.id) }
+        let configs = session.call(.settings) {
             try await $0.describeConfigs(resources, includingSynonyms: true)
         }
         return nodes.map { node in
-            var broker = ClusterPicture.Broker(
+            var broker = ClusterSnapshot.Broker(
                 id: node.id.rawValue, address: node.address.description)
             if node.isFenced {
-                broker.reach = .isAway
-            } else if !asked.contains(node) {
-                broker.reach = .unknownHost
+                broker.reachability = .isOffline
+            } else if !queried.contains(node) {
+                broker.reachability = .unknownHost
             } else {
                 switch configs?[.broker(node.id)] {
                 case .success(let entries)?:
-                    broker.reach = whoAnswers(for: node.id)
+                    broker.reachability = verifyCluster(for: node.id)
                     broker.take(entries)
-                case .failure(let error)?: broker.reach = reach(error, node.id)
+                case .failure(let error)?: broker.reachability = reachability(error, node.id)
                 case nil: break
                 }
             }
@@ -37,31 +37,33 @@ struct BrokerQueries {
     }
 
     /// Classifies a broker's reachability from the error of a request to its address.
-    private func reach(_ error: ClientError, _ id: BrokerID) -> ClusterPicture.Broker.Reach {
+    private func reachability(_ error: ClientError, _ id: BrokerID)
+        -> ClusterSnapshot.Broker.Reachability
+    {
         switch error {
         // A broker rejects requests for another broker's configs.
-        case .broker(.invalidRequest, _): return .leadsElsewhere("another broker of the cluster")
-        case .disconnected(let reason): return .refuses(reason)
-        case .timedOut: return .refuses("the request timed out")
+        case .broker(.invalidRequest, _): return .wrongNode("another broker of the cluster")
+        case .disconnected(let reason): return .connectionFailed(reason)
+        case .timedOut: return .connectionFailed("the request timed out")
         default:
-            session.note(.settings, "broker \(id)", error.cause)
-            return .answers
+            session.recordGap(.settings, "broker \(id)", error.cause)
+            return .reachable
         }
     }
 
     /// Checks whether the broker at this ID's address belongs to this cluster.
-    private func whoAnswers(for id: BrokerID) -> ClusterPicture.Broker.Reach {
-        let answer = session.ask(.settings, "broker \(id)") {
+    private func verifyCluster(for id: BrokerID) -> ClusterSnapshot.Broker.Reachability {
+        let response = session.call(.settings, "broker \(id)") {
             try await $0.send(DescribeClusterRequest(), to: .broker(id)).response
         }
-        guard let answer, answer.errorCode == 0, answer.clusterID != clusterID else {
-            return .answers
+        guard let response, response.errorCode == 0, response.clusterID != clusterID else {
+            return .reachable
         }
-        return .leadsElsewhere("a broker of another cluster, \(answer.clusterID)")
+        return .wrongNode("a broker of another cluster, \(response.clusterID)")
     }
 }
 
-extension ClusterPicture.Broker {
+extension ClusterSnapshot.Broker {
     /// Records the broker's configs.
     fileprivate mutating func take(_ entries: [ConfigEntry]) {
         for entry in entries { settings[entry.name] = entry.value }
@@ -73,30 +75,30 @@ extension ClusterPicture.Broker {
         let kinds = ConfigKeyKinds(
             Dictionary(given.map { ($0.name, $0.value ?? "") }, uniquingKeysWith: { $1 }))
         unknownSettings = kinds.unknown
-        idleSettings = kinds.withoutEffect(implemented: ImplementedKeys.all)
+        ineffectiveSettings = kinds.withoutEffect(implemented: ImplementedKeys.all)
     }
 }
 
-extension NodeMeasures {
+extension NodeMetrics {
     /// Fetches a broker's metrics over HTTP, from `address` or else from its configured listener.
-    static func ask(
-        _ broker: ClusterPicture.Broker, at address: BrokerAddress?
-    ) throws(QueryError) -> NodeMeasures {
+    static func fetch(
+        _ broker: ClusterSnapshot.Broker, at address: BrokerAddress?
+    ) throws(QueryError) -> NodeMetrics {
         let address = if let address { address } else { try listener(of: broker) }
         let begin = Clocks.wall
         let text = try MetricsQuery.text(address)
-        let measures = NodeMeasures(text, asked: begin...max(begin, Clocks.wall))
-        guard measures.isOf(broker) else {
-            let who = measures.brokerID.map { "broker \($0) at \(measures.address ?? "?")" }
+        let metrics = NodeMetrics(text, queried: begin...max(begin, Clocks.wall))
+        guard metrics.isOf(broker) else {
+            let who = metrics.brokerID.map { "broker \($0) at \(metrics.address ?? "?")" }
             throw .init(
                 reason: "the HTTP listener at \(address) belongs to \(who ?? "another service")")
         }
-        return measures
+        return metrics
     }
 
     /// Returns the address of a broker's HTTP listener, according to its configs.
     static func listener(
-        of broker: ClusterPicture.Broker
+        of broker: ClusterSnapshot.Broker
     ) throws(QueryError) -> BrokerAddress {
         guard let setting = broker.settings["martlet.admin.listener"] else {
             throw .init(reason: "the broker is not a Martlet node")
@@ -121,7 +123,7 @@ extension NodeMeasures {
 
     /// Returns whether these metrics belong to the broker, and not to another node on the same
     /// machine.
-    private func isOf(_ broker: ClusterPicture.Broker) -> Bool {
+    private func isOf(_ broker: ClusterSnapshot.Broker) -> Bool {
         let known = [
             broker.address, broker.settings["listeners"], broker.settings["advertised.listeners"],
         ]

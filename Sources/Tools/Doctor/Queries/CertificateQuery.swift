@@ -15,14 +15,14 @@ enum CertificateQuery {
             guard let address = try BrokerAddress.list(text).first else {
                 throw QueryError(reason: "'\(text)' is not a valid address")
             }
-            return try ask(address)
+            return try fetch(address)
         } catch {
             throw error as? QueryError
                 ?? QueryError(reason: "cannot read the certificate of \(text): \(error.reason)")
         }
     }
 
-    private static func ask(_ address: BrokerAddress) throws -> Int64 {
+    private static func fetch(_ address: BrokerAddress) throws -> Int64 {
         let eventLoop = MultiThreadedEventLoopGroup.singleton.next()
         let end = eventLoop.makePromise(of: Int64.self)
         let context = try NIOSSLContext(configuration: .client())

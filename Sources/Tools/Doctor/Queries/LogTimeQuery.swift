@@ -14,16 +14,16 @@ package enum LogTimeQuery {
         _ partition: TopicPartition, offset: Int64, cluster: AdminSession,
         listeners: [Int32: BrokerAddress], failed: (Int32, String) -> Void
     ) -> Int64? {
-        guard let found = try? cluster.ask({ try await $0.describeCluster() }) else { return nil }
+        guard let found = try? cluster.call({ try await $0.describeCluster() }) else { return nil }
         let brokers = BrokerQueries(
-            session: CautiousSession(cluster), clusterID: found.clusterID
+            session: TolerantSession(cluster), clusterID: found.clusterID
         ).brokers(found.nodes)
         let path = "/log-time/\(partition.topic)/\(partition.partition)/\(offset)"
-        for broker in brokers where broker.reach == .answers {
+        for broker in brokers where broker.reachability == .reachable {
             do throws(QueryError) {
                 let address =
                     if let known = listeners[broker.id] { known } else {
-                        try NodeMeasures.listener(of: broker)
+                        try NodeMetrics.listener(of: broker)
                     }
                 let response = try? JSONValue(document: try MetricsQuery.text(address, path))
                 // The port may belong to another node on the same machine.

@@ -108,11 +108,11 @@ struct HistoryLine {
         return number
     }
 
-    private func number(_ name: String, from least: Int64) throws(Failure) -> Int64 {
-        guard let number = fields[name]?.int64, number >= least, number < 1 << 60 else {
+    private func number(_ name: String, from minimum: Int64) throws(Failure) -> Int64 {
+        guard let number = fields[name]?.int64, number >= minimum, number < 1 << 60 else {
             throw Failure(
                 "an event of type '\(type)' requires the field '\(name)', an integer of at "
-                    + "least \(least)")
+                    + "least \(minimum)")
         }
         return number
     }

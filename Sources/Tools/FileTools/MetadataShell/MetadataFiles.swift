@@ -92,7 +92,7 @@ struct MetadataFiles {
         for record in try BatchReader.records(bytes.span.bytes, limit: Self.decompressedLimit) {
             guard let value = record.value else { continue }
             if batch.header.isControl {
-                try noteHeader(record)
+                try recordHeader(record)
             } else {
                 records.append(try MetadataRecord(decoding: value))
             }
@@ -101,7 +101,7 @@ struct MetadataFiles {
     }
 
     /// Takes the timestamp of the last contained record from a snapshot header.
-    private mutating func noteHeader(_ record: Record) throws {
+    private mutating func recordHeader(_ record: Record) throws {
         guard record.key == Self.snapshotHeaderKey, let value = record.value else { return }
         let header = try SnapshotHeaderRecord(decoding: value, version: 0)
         provenance.timestamp = header.lastContainedLogTimestamp

@@ -31,12 +31,12 @@ enum MetadataShellTool: Tool {
             var commands = ShellCommands(root, console, isInteractive: false)
             return commands.run(options.operands) ? 0 : 1
         }
-        try converse(root, console)
+        try runInteractively(root, console)
         return 0
     }
 
     /// Runs commands from standard input until end of input or `exit`.
-    private static func converse(_ root: ShellNode, _ console: Console) throws {
+    private static func runInteractively(_ root: ShellNode, _ console: Console) throws {
         let prompts = console.promptsForInput
         var commands = ShellCommands(
             root, console, isInteractive: true, width: prompts ? console.width : nil)

@@ -77,13 +77,13 @@ struct ShellCommands {
         let known = Self.all.filter { isInteractive || !$0.isInteractive }
         guard let command = known.first(where: { $0.name == name }) else {
             let names = known.map { "'\($0.name)'" }.joined(separator: ", ")
-            return complain("invalid choice: '\(name)' (choose from \(names))")
+            return reportError("invalid choice: '\(name)' (choose from \(names))")
         }
         let arguments = words.dropFirst().filter { !$0.isEmpty }
-        guard arguments.count >= command.least else { return complain("too few arguments") }
+        guard arguments.count >= command.least else { return reportError("too few arguments") }
         guard arguments.count <= command.most else {
             let rest = arguments.dropFirst(command.most).joined(separator: " ")
-            return complain("unrecognized arguments: '\(rest)'")
+            return reportError("unrecognized arguments: '\(rest)'")
         }
         return run(name, Array(arguments))
     }
@@ -109,7 +109,7 @@ struct ShellCommands {
         return true
     }
 
-    private func complain(_ text: String) -> Bool {
+    private func reportError(_ text: String) -> Bool {
         console.error(text)
         return false
     }
@@ -119,20 +119,20 @@ struct ShellCommands {
         _ targets: [String], _ command: String,
         _ body: (String, ShellPath, ShellNode) -> Bool
     ) -> Bool {
-        var isGood = true
+        var succeeded = true
         for target in targets {
             let found = root.find(ShellPath(target, in: directory))
             if found.isEmpty {
                 let what = command == "find" ? "no such" : "No such"
-                isGood = complain("\(command): \(target): \(what) file or directory.")
+                succeeded = reportError("\(command): \(target): \(what) file or directory.")
             }
-            for (path, node) in found { isGood = body(target, path, node) && isGood }
+            for (path, node) in found { succeeded = body(target, path, node) && succeeded }
         }
-        return isGood
+        return succeeded
     }
 
     private func show(_ target: String, _ path: ShellPath, _ node: ShellNode) -> Bool {
-        node.isDirectory ? complain("cat: \(target): Is a directory") : print(node.text())
+        node.isDirectory ? reportError("cat: \(target): Is a directory") : print(node.text())
     }
 
     private func find(_ path: String, _ node: ShellNode) -> Bool {
@@ -146,9 +146,9 @@ struct ShellCommands {
 
     private mutating func change(to target: String) -> Bool {
         let found = root.find(ShellPath(target, in: directory))
-        guard !found.isEmpty else { return complain("cd: \(target): no such directory.") }
+        guard !found.isEmpty else { return reportError("cd: \(target): no such directory.") }
         for (path, node) in found {
-            guard node.isDirectory else { return complain("cd: \(target): not a directory.") }
+            guard node.isDirectory else { return reportError("cd: \(target): not a directory.") }
             directory = path
         }
         return true
@@ -157,13 +157,13 @@ struct ShellCommands {
     // MARK: ls
 
     private func list(_ targets: [String]) -> Bool {
-        var isGood = true
+        var succeeded = true
         var files: [String] = []
         var directories: [(name: String, names: [String])] = []
         for target in targets {
             let found = root.find(ShellPath(target, in: directory))
             if found.isEmpty {
-                isGood = complain("ls: \(target): no such file or directory.")
+                succeeded = reportError("ls: \(target): no such file or directory.")
             }
             for (path, node) in found {
                 if node.isDirectory {
@@ -179,7 +179,7 @@ struct ShellCommands {
             let gap = files.isEmpty && index == 0 ? "" : "\n"
             show(one.names, under: hasTitles ? "\(gap)\(one.name):" : nil)
         }
-        return isGood
+        return succeeded
     }
 
     private func show(_ names: [String], under title: String?) {
@@ -222,7 +222,7 @@ struct ShellCommands {
 
     private func manual(_ name: String) -> Bool {
         guard let command = Self.all.first(where: { $0.name == name }) else {
-            return complain("man: unknown command \(name). Type help to get a list of commands.")
+            return reportError("man: unknown command \(name). Type help to get a list of commands.")
         }
         console.print("\(name): \(command.summary)\n")
         console.print("usage: \(name) \(command.arguments)".trimmed)
@@ -235,7 +235,8 @@ struct ShellCommands {
             return true
         }
         guard let count = Int(argument) else {
-            return complain("argument numEntriesToShow: could not convert '\(argument)' to integer")
+            return reportError(
+                "argument numEntriesToShow: could not convert '\(argument)' to integer")
         }
         for (index, line) in history.enumerated().suffix(max(0, count)) { show(line, index) }
         return true

@@ -41,53 +41,54 @@ enum SecureTool: Tool {
 
     static func run(_ invocation: Invocation, _ console: Console) throws -> Int32 {
         let options = invocation.options
-        let folder = SecureFolder(options.value("--directory") ?? "secure")
+        let directory = SecurityDirectory(options.value("--directory") ?? "secure")
         switch invocation.verb {
-        case "init": try initialize(folder, hosts: options.values("--host"), console)
+        case "init": try initialize(directory, hosts: options.values("--host"), console)
         case "client":
-            let name = try folder.checked(name: options.required("--name"))
-            try folder.makeClient(name)
-            report(folder, console)
+            let name = try directory.checked(name: options.required("--name"))
+            try directory.createClient(name)
+            report(directory, console)
             console.print(
                 "\nTry it:\n  martlet topics --list --bootstrap-server localhost:9093 "
-                    + "--command-config \(folder.path)/\(name).properties")
+                    + "--command-config \(directory.path)/\(name).properties")
         default:
-            let name = try folder.checked(name: options.required("--name"))
-            try folder.makeNode(name, hosts: options.values("--host"))
-            report(folder, console)
+            let name = try directory.checked(name: options.required("--name"))
+            try directory.createNode(name, hosts: options.values("--host"))
+            report(directory, console)
         }
         return 0
     }
 
     private static func initialize(
-        _ folder: SecureFolder, hosts: [String], _ console: Console
+        _ directory: SecurityDirectory, hosts: [String], _ console: Console
     ) throws {
-        try folder.makeAuthority()
-        try folder.makeNode("node", hosts: hosts)
-        try folder.makeClient("admin")
-        try folder.makeServerProperties(host: hosts.first ?? "localhost")
-        report(folder, console)
-        guard !folder.made.isEmpty else { return }
+        try directory.createAuthority()
+        try directory.createNode("node", hosts: hosts)
+        try directory.createClient("admin")
+        try directory.createServerProperties(host: hosts.first ?? "localhost")
+        report(directory, console)
+        guard !directory.created.isEmpty else { return }
         console.print(
             """
 
             Start the node:
               martlet storage format --cluster-id "$(martlet storage random-uuid)" \
-            --config \(folder.path)/server.properties
-              martlet server --config \(folder.path)/server.properties
+            --config \(directory.path)/server.properties
+              martlet server --config \(directory.path)/server.properties
             Create a client certificate, and allow the client to produce to a topic:
-              martlet secure client --name alice --directory \(folder.path)
+              martlet secure client --name alice --directory \(directory.path)
               martlet acls --add --allow-principal User:alice --producer --topic birds \
-            --bootstrap-server localhost:9093 --command-config \(folder.path)/admin.properties
+            --bootstrap-server localhost:9093 --command-config \(directory.path)/admin.properties
             """)
     }
 
-    private static func report(_ folder: SecureFolder, _ console: Console) {
-        guard !folder.made.isEmpty else {
-            return console.print("All files already exist in \(folder.path); nothing was changed.")
+    private static func report(_ directory: SecurityDirectory, _ console: Console) {
+        guard !directory.created.isEmpty else {
+            return console.print(
+                "All files already exist in \(directory.path); nothing was changed.")
         }
-        console.print("Created in \(folder.path):")
-        for (name, purpose) in folder.made {
+        console.print("Created in \(directory.path):")
+        for (name, purpose) in directory.created {
             console.print("  \(name.padding(toLength: 20, withPad: " ", startingAt: 0)) \(purpose)")
         }
     }

@@ -113,18 +113,18 @@ struct ScramArgument {
     private static func iterations(
         _ text: String?, _ mechanism: String
     ) throws(Failure) -> Int {
-        let (least, most) = (ScramHash.iterations.lowerBound, ScramHash.iterations.upperBound)
-        guard let text else { return least }
+        let (minimum, maximum) = (ScramHash.iterations.lowerBound, ScramHash.iterations.upperBound)
+        guard let text else { return minimum }
         guard let count = Int32(text).map({ Int($0) }) else {
             throw Failure("Failed to parse iterations count: \(text)")
         }
-        guard count >= least else {
+        guard count >= minimum else {
             throw Failure(
-                "The 'iterations' value must be >= \(least) for add-scram using \(mechanism)")
+                "The 'iterations' value must be >= \(minimum) for add-scram using \(mechanism)")
         }
-        guard count <= most else {
+        guard count <= maximum else {
             throw Failure(
-                "The 'iterations' value must be <= \(most) for add-scram using \(mechanism)")
+                "The 'iterations' value must be <= \(maximum) for add-scram using \(mechanism)")
         }
         return count
     }

@@ -153,7 +153,7 @@ enum ConsoleConsumerTool: Tool {
         let pattern = try TopicPattern(text)
         let cluster = try AdminSession(servers: servers, properties, id: "console-consumer")
         defer { cluster.close() }
-        let names = try cluster.ask { try await $0.listTopics(includingInternal: true) }
+        let names = try cluster.call { try await $0.listTopics(includingInternal: true) }
         let found = names.map(\.name).filter {
             pattern.matches($0) && !InternalTopics.names.contains($0)
         }

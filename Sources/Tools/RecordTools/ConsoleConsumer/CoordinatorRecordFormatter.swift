@@ -71,7 +71,7 @@ struct CoordinatorRecordFormatter: RecordFormatter {
         let version = Int(try reader.readInt16())
         let data = try RecordDecoder.decode(schema, version, from: &reader)
         return [
-            "version": .integer(version), "data": RecordText.namingStatus(data),
+            "version": .integer(version), "data": RecordText.withStatusName(data),
         ]
     }
 }

@@ -1,5 +1,4 @@
 import Foundation
-import KafkaConfig
 import KafkaText
 import ToolSupport
 
@@ -43,26 +42,28 @@ enum Deserializer: String, CaseIterable {
             text = javaText(Float(bitPattern: bits))
         case .boolean:
             let value = try number(bytes, size: 1)
-            guard value <= 1 else { throw refusal("the byte \(value), expected 0 or 1") }
+            guard value <= 1 else { throw invalidInput("the byte \(value), expected 0 or 1") }
             text = value == 1 ? "true" : "false"
         case .uuid:
             let given = String(decoding: bytes, as: UTF8.self)
             guard let id = UUID(uuidString: given) else {
-                throw refusal("'\(given)', expected a UUID")
+                throw invalidInput("'\(given)', expected a UUID")
             }
             text = id.uuidString.lowercased()
-        case .void: throw refusal("\(bytes.count) bytes, expected null")
+        case .void: throw invalidInput("\(bytes.count) bytes, expected null")
         }
         return Array(text.utf8)
     }
 
-    private func refusal(_ found: String) -> Failure {
+    private func invalidInput(_ found: String) -> Failure {
         Failure("the \(rawValue) deserializer got \(found)")
     }
 
     /// Decodes a big-endian number of `size` bytes.
     private func number(_ bytes: [UInt8], size: Int) throws(Failure) -> UInt64 {
-        guard bytes.count == size else { throw refusal("\(bytes.count) bytes, expected \(size)") }
+        guard bytes.count == size else {
+            throw invalidInput("\(bytes.count) bytes, expected \(size)")
+        }
         return bytes.reduce(0) { $0 << 8 | UInt64($1) }
     }
 

@@ -15,14 +15,14 @@ struct ConsoleSender {
         let record = ProducerRecord(
             topic: topic, key: line.key, value: line.value, headers: line.headers)
         do {
-            try hand(record)
+            try enqueue(record)
         } catch let error as ClientError {
             // Continue, because other lines may succeed.
             failures.note(error)
         }
     }
 
-    private func hand(_ record: ProducerRecord) throws {
+    private func enqueue(_ record: ProducerRecord) throws {
         let producer = producer
         if isSynchronous {
             _ = try blocking { try await producer.send(record) }
@@ -40,7 +40,7 @@ struct ConsoleSender {
 /// Collects failed sends, to be reported periodically.
 final class ProducerFailures: Sendable {
     private struct State {
-        var untold: [(error: ClientError, count: Int)] = []
+        var unreported: [(error: ClientError, count: Int)] = []
         var total = 0
     }
     private let state = Mutex(State())
@@ -51,21 +51,21 @@ final class ProducerFailures: Sendable {
     func note(_ error: ClientError) {
         state.withLock { state in
             state.total += 1
-            if let last = state.untold.indices.last, state.untold[last].error == error {
-                state.untold[last].count += 1
+            if let last = state.unreported.indices.last, state.unreported[last].error == error {
+                state.unreported[last].count += 1
             } else {
-                state.untold.append((error, 1))
+                state.unreported.append((error, 1))
             }
         }
     }
 
     /// Prints the failures since the last report.
     func report(to console: Console) {
-        let news = state.withLock { state in
-            defer { state.untold = [] }
-            return state.untold
+        let pending = state.withLock { state in
+            defer { state.unreported = [] }
+            return state.unreported
         }
-        for (error, count) in news {
+        for (error, count) in pending {
             let what = count == 1 ? "1 record was" : "\(count) records were"
             console.error("\(what) not sent. \(error)")
         }

@@ -27,7 +27,7 @@ final class LatencyReport: Sendable {
         var window: Window
         var samples: [Int64] = []
         var lines: [String] = []
-        var tellsProgress = true
+        var reportsProgress = true
     }
 
     private let state: Mutex<State>
@@ -57,14 +57,14 @@ final class LatencyReport: Sendable {
             if isSteadyState, state.total.count == state.window.count {
                 state.lines.append("In steady state.")
             }
-            if state.tellsProgress { state.lines.append(Self.line(state.window, now)) }
+            if state.reportsProgress { state.lines.append(Self.line(state.window, now)) }
             state.window = Window(begin: now)
         }
     }
 
     /// Suppresses further progress lines, because another report has started. The total is still
     /// reported.
-    func stopProgress() { state.withLock { $0.tellsProgress = false } }
+    func stopProgress() { state.withLock { $0.reportsProgress = false } }
 
     /// Returns and clears the pending progress lines.
     func takeLines() -> [String] {

@@ -52,12 +52,12 @@ final class ReplicaVerification {
 
     /// Fetches once from every broker and compares the batches that all replicas have.
     func round() throws -> Round {
-        var answers: [TopicPartition: [ReplicaComparison.Fetched]] = [:]
+        var responses: [TopicPartition: [ReplicaComparison.Fetched]] = [:]
         for (broker, partitions) in byBroker() {
             do {
-                try fetch(partitions, from: broker, &answers)
+                try fetch(partitions, from: broker, &responses)
                 away.remove(broker)
-            } catch let error as ClientError where error.isPassing {
+            } catch let error as ClientError where error.isTransient {
                 if away.insert(broker).inserted {
                     console.error(
                         "\(error.cause) The broker's replicas will be compared when it is "
@@ -68,7 +68,7 @@ final class ReplicaVerification {
         var round = Round()
         for partition in comparisons.keys.sorted() {
             guard var comparison = comparisons[partition] else { continue }
-            let fetched = answers[partition] ?? []
+            let fetched = responses[partition] ?? []
             let isWhole = fetched.count == replicas[partition]?.count
             if isWhole {
                 for difference in comparison.compare(fetched.sorted { $0.replica < $1.replica }) {
@@ -108,28 +108,28 @@ final class ReplicaVerification {
 
     private func fetch(
         _ partitions: [TopicPartition], from broker: BrokerID,
-        _ answers: inout [TopicPartition: [ReplicaComparison.Fetched]]
+        _ responses: inout [TopicPartition: [ReplicaComparison.Fetched]]
     ) throws {
         let request = request(partitions)
         let wait = Duration.milliseconds(Int64(settings.waitMilliseconds))
         // Version 13 requires topic IDs instead of names.
-        let answer = try cluster.ask {
+        let response = try cluster.call {
             try await $0.send(request, to: .broker(broker), versions: 0...12, wait: wait)
         }
-        if answer.response.errorCode != 0 {
-            throw ClientError.broker(KafkaError(code: answer.response.errorCode), message: nil)
+        if response.response.errorCode != 0 {
+            throw ClientError.broker(KafkaError(code: response.response.errorCode), message: nil)
         }
-        for topic in answer.response.responses {
+        for topic in response.response.responses {
             for data in topic.partitions {
                 let id = TopicPartition(topic: topic.topic, partition: data.partitionIndex)
                 switch KafkaError(rawValue: data.errorCode) {
                 case KafkaError.none?:
                     var range = 0..<0
                     if case .inFrame(let found) = data.records { range = found }
-                    answers[id, default: []].append(
+                    responses[id, default: []].append(
                         try .init(
                             replica: broker.rawValue, highWatermark: data.highWatermark,
-                            frame: answer.frame, range: range))
+                            frame: response.frame, range: range))
                 case .offsetOutOfRange: try skip(id)
                 // Retry in a later round: the leader may be moving, or the replica may not exist
                 // yet.
@@ -141,7 +141,7 @@ final class ReplicaVerification {
 
     /// Skips to the log start offset, because records were deleted before they could be compared.
     private func skip(_ partition: TopicPartition) throws {
-        let found = try cluster.ask { try await $0.listOffsets([partition: .earliest]) }
+        let found = try cluster.call { try await $0.listOffsets([partition: .earliest]) }
         if let offset = (try? found[partition]?.get())?.offset {
             comparisons[partition]?.skip(to: offset.rawValue)
         }

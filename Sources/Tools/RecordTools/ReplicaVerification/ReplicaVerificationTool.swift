@@ -59,26 +59,26 @@ enum ReplicaVerificationTool: Tool {
         _ verification: ReplicaVerification, _ options: ParsedOptions, _ console: Console
     ) throws -> Int32 {
         let format = try LocalDateFormat("yyyy-MM-dd HH:mm:ss,SSS")
-        func say(_ line: String) {
+        func printStatus(_ line: String) {
             console.print("\(format.text(Clocks.wall)): \(line)")
             console.flush()
         }
         let interval: Int64 = try options.integer("--report-interval-ms", 0...Int64.max) ?? 0
         var lastReport = Clocks.monotonic
         var differs = false
-        say("verification process is started")
+        printStatus("verification process is started")
         Interruption.watch()
         while !Interruption.isRequested, console.isOpen {
             let round = try verification.round()
             for (partition, difference) in round.differences {
-                say(text(partition, difference))
+                printStatus(text(partition, difference))
                 // After an offset mismatch, later batches cannot be compared.
                 if case .offsets = difference { return 1 }
                 differs = true
             }
             let isEnd = options.has("--once") && round.isDone
             if isEnd || Clocks.monotonic - lastReport > interval {
-                say(report(round, verification.count))
+                printStatus(report(round, verification.count))
                 lastReport = Clocks.monotonic
             }
             if isEnd { break }

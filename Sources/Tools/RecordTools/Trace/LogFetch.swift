@@ -6,7 +6,7 @@ import ToolSupport
 /// Reads batches of one partition as they are in a broker's log.
 struct LogFetch {
     /// A broker's fetch response for the partition.
-    struct Answer {
+    struct Response {
         var error: KafkaError?
         var highWatermark: Int64
         var lastStable: Int64
@@ -28,7 +28,7 @@ struct LogFetch {
     /// The broker waits up to `waitMs` for a batch to become readable.
     func read(
         from offset: Int64, bytes: Int32, committedOnly: Bool = false, waitMs: Int32 = 0
-    ) throws -> Answer {
+    ) throws -> Response {
         let request = FetchRequest(
             replicaID: committedOnly ? -1 : Self.debuggingReplica, maxWaitMs: waitMs,
             minBytes: waitMs > 0 ? 1 : 0,
@@ -44,20 +44,20 @@ struct LogFetch {
             ])
         let broker = broker
         // Version 13 requires topic IDs instead of names.
-        let answer = try cluster.ask {
+        let response = try cluster.call {
             try await $0.send(request, to: .broker(broker), versions: 4...12)
         }
-        if answer.response.errorCode != 0 {
-            throw ClientError.broker(KafkaError(code: answer.response.errorCode), message: nil)
+        if response.response.errorCode != 0 {
+            throw ClientError.broker(KafkaError(code: response.response.errorCode), message: nil)
         }
-        guard let data = answer.response.responses.first?.partitions.first else {
+        guard let data = response.response.responses.first?.partitions.first else {
             throw ClientError.malformedResponse("the Fetch response does not contain the partition")
         }
         var batches: [(header: RecordBatchHeader, records: [Record])] = []
         if case .inFrame(let range) = data.records {
-            batches = try Self.batches(answer.frame, range)
+            batches = try Self.batches(response.frame, range)
         }
-        return Answer(
+        return Response(
             error: data.errorCode == 0 ? nil : KafkaError(code: data.errorCode),
             highWatermark: data.highWatermark, lastStable: data.lastStableOffset,
             logStart: data.logStartOffset,
@@ -83,11 +83,11 @@ struct LogFetch {
     func walk(_ body: (RecordBatchHeader, [Record]) throws -> Void) throws {
         var offset = try cluster.offsets(.earliest, of: [partition])[partition]?.rawValue ?? 0
         while true {
-            let answer = try read(from: offset, bytes: 8 << 20)
-            if let error = answer.error { throw ClientError.broker(error, message: nil) }
-            for (header, records) in answer.batches { try body(header, records) }
-            guard let last = answer.batches.last?.header.lastOffset.rawValue,
-                last + 1 < answer.highWatermark
+            let response = try read(from: offset, bytes: 8 << 20)
+            if let error = response.error { throw ClientError.broker(error, message: nil) }
+            for (header, records) in response.batches { try body(header, records) }
+            guard let last = response.batches.last?.header.lastOffset.rawValue,
+                last + 1 < response.highWatermark
             else { return }
             offset = last + 1
         }

@@ -27,7 +27,7 @@ struct RecordTrace {
     var isReadable: Bool { offset < highWatermark }
 
     enum State: Equatable {
-        case present(RecordSeen)
+        case present(RecordInfo)
         /// Deleted by retention or manually. The log now starts at `start`.
         case deleted(start: Int64)
         /// Removed by compaction; the rest of its batch remains.
@@ -70,7 +70,7 @@ enum CommitTime: Equatable {
 }
 
 /// A record's metadata, including the fields of its batch.
-struct RecordSeen: Equatable {
+struct RecordInfo: Equatable {
     enum Transaction: String {
         case none, open, committed, aborted
     }

@@ -23,7 +23,7 @@ struct TraceQueries {
             throw Failure(
                 "Partition \(partition) has no leader.",
                 remedy: "Start one of the brokers that hold its replicas: "
-                    + "\(Words.list(found.replicas)).")
+                    + "\(Formatting.list(found.replicas)).")
         }
         var trace = RecordTrace(
             partition: partition, offset: offset, leader: leader.rawValue,
@@ -41,7 +41,7 @@ struct TraceQueries {
                 broker: broker.rawValue, isInSync: isInSync,
                 state: broker == leader ? .holds : state(at: broker, record.checksum, waitMs))
         }
-        askGroups(&trace)
+        queryGroups(&trace)
         trace.readableSince = readableSince(&trace)
         return trace
     }
@@ -54,21 +54,21 @@ struct TraceQueries {
 
     private func look(at leader: BrokerID, _ trace: inout RecordTrace) throws {
         let start = try cluster.offsets(.earliest, of: [partition])[partition]?.rawValue ?? 0
-        let answer = try log(leader).read(from: max(offset, start), bytes: 1)
+        let response = try log(leader).read(from: max(offset, start), bytes: 1)
         // The response to a fetch beyond the log end does not include the end offset.
         let end = try cluster.offsets(.latest, of: [partition])[partition]?.rawValue ?? 0
-        trace.highWatermark = max(end, answer.highWatermark)
-        trace.lastStable = answer.lastStable
+        trace.highWatermark = max(end, response.highWatermark)
+        trace.lastStable = response.lastStable
         if offset < start {
             trace.state = .deleted(start: start)
-        } else if let batch = answer.batches.first, batch.header.baseOffset.rawValue <= offset {
-            trace.state = try state(of: batch, answer.lastStable, leader)
-        } else if answer.error == nil || answer.error == .offsetOutOfRange {
-            let isBeyond = answer.batches.isEmpty
+        } else if let batch = response.batches.first, batch.header.baseOffset.rawValue <= offset {
+            trace.state = try state(of: batch, response.lastStable, leader)
+        } else if response.error == nil || response.error == .offsetOutOfRange {
+            let isBeyond = response.batches.isEmpty
             trace.state = isBeyond ? .unwritten(end: end) : .compacted
         } else {
             throw Failure(
-                "\(partition): \(answer.error?.message ?? "") (\(answer.error?.name ?? ""))")
+                "\(partition): \(response.error?.message ?? "") (\(response.error?.name ?? ""))")
         }
     }
 
@@ -81,7 +81,7 @@ struct TraceQueries {
         guard let record = batch.records.first(where: { $0.offset.rawValue == offset }) else {
             return .compacted
         }
-        var seen = RecordSeen(
+        var seen = RecordInfo(
             timestamp: record.timestamp, timestampType: header.timestampType,
             leaderEpoch: header.partitionLeaderEpoch.rawValue,
             producerID: header.producerID.rawValue, producerEpoch: header.producerEpoch,
@@ -95,9 +95,9 @@ struct TraceQueries {
     /// Returns the outcome of the transaction that a batch belongs to.
     private func outcome(
         _ header: RecordBatchHeader, _ leader: BrokerID
-    ) throws -> RecordSeen.Transaction {
-        let answer = try log(leader).read(from: offset, bytes: 1, committedOnly: true)
-        let isAborted = answer.aborted.contains {
+    ) throws -> RecordInfo.Transaction {
+        let response = try log(leader).read(from: offset, bytes: 1, committedOnly: true)
+        let isAborted = response.aborted.contains {
             $0.producer == header.producerID.rawValue && $0.start <= offset
         }
         return isAborted ? .aborted : .committed
@@ -107,11 +107,11 @@ struct TraceQueries {
         at broker: BrokerID, _ checksum: UInt32, _ waitMs: Int32
     ) -> RecordTrace.Replica.State {
         do {
-            let answer = try log(broker).read(from: offset, bytes: 1, waitMs: waitMs)
-            guard answer.error == nil || answer.error == .offsetOutOfRange else {
-                return .unknown(answer.error?.message ?? "")
+            let response = try log(broker).read(from: offset, bytes: 1, waitMs: waitMs)
+            guard response.error == nil || response.error == .offsetOutOfRange else {
+                return .unknown(response.error?.message ?? "")
             }
-            guard let header = answer.batches.first?.header, header.baseOffset.rawValue <= offset
+            guard let header = response.batches.first?.header, header.baseOffset.rawValue <= offset
             else { return .lacks }
             return header.crc == checksum ? .holds : .differs
         } catch {
@@ -120,7 +120,7 @@ struct TraceQueries {
     }
 
     private func durability(of leader: BrokerID) -> String? {
-        let configs = try? cluster.ask {
+        let configs = try? cluster.call {
             try await $0.describeConfigs([.broker(leader)], names: ["martlet.durability"])
         }
         return (try? configs?[.broker(leader)]?.get())?.first?.value
@@ -128,14 +128,14 @@ struct TraceQueries {
 
     // MARK: Groups
 
-    private func askGroups(_ trace: inout RecordTrace) {
+    private func queryGroups(_ trace: inout RecordTrace) {
         let partition = partition
         do {
-            let ids = try cluster.ask { try await $0.listGroups() }.filter(\.isOfConsumers).map(
+            let ids = try cluster.call { try await $0.listGroups() }.filter(\.isConsumerGroup).map(
                 \.id)
-            let descriptions = try cluster.ask { await $0.describeGroups(exactIDs: ids) }
+            let descriptions = try cluster.call { await $0.describeGroups(exactIDs: ids) }
             for id in ids {
-                let committed = try cluster.ask { try await $0.listGroupOffsets(id, [partition]) }
+                let committed = try cluster.call { try await $0.listGroupOffsets(id, [partition]) }
                 let members = (try? descriptions[id]?.get())?.members ?? []
                 let member = members.first { $0.assignment.contains(partition) }
                 guard let offset = committed[partition]?.offset.rawValue else { continue }

@@ -5,7 +5,7 @@ import ToolSupport
 struct TraceReport {
     let trace: RecordTrace
     /// Describes the information that no node retains.
-    private static let neverKept =
+    private static let neverRecorded =
         "the times of the append, sync and replication, which nodes do not record; the "
         + "consumers that fetched the record, because only commits are recorded"
 
@@ -23,7 +23,7 @@ struct TraceReport {
                 trace.groups.isEmpty
                     ? ["no group has committed an offset for this partition"]
                     : trace.groups.map(text))
-            lines += rows("unknown", [Self.neverKept] + trace.gaps)
+            lines += rows("unknown", [Self.neverRecorded] + trace.gaps)
         }
         return lines.joined(separator: "\n") + "\n"
     }
@@ -53,7 +53,7 @@ struct TraceReport {
         }
     }
 
-    private func appended(_ record: RecordSeen) -> [String] {
+    private func appended(_ record: RecordInfo) -> [String] {
         let time =
             record.timestamp < 0
             ? "no timestamp" : ISOInstant(milliseconds: record.timestamp).text(.shortest)
@@ -101,7 +101,7 @@ struct TraceReport {
         return "broker \(replica.broker), \(role): \(state)"
     }
 
-    private func readable(_ record: RecordSeen) -> String {
+    private func readable(_ record: RecordInfo) -> String {
         guard isReadable else { return "not yet: some in-sync replicas do not have the record" }
         let since = trace.readableSince.map {
             "since about \(ISOInstant(milliseconds: $0).text(.shortest))"
@@ -161,7 +161,7 @@ struct TraceReport {
         }
     }
 
-    private func json(_ record: RecordSeen) -> JSONValue {
+    private func json(_ record: RecordInfo) -> JSONValue {
         [
             "timestamp": .integer(record.timestamp),
             "timestampType": .string(record.timestampType.name),

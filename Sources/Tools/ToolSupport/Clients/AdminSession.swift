@@ -53,7 +53,7 @@ package final class AdminSession: Sendable {
     }
 
     /// Runs `body` with the admin client and blocks until it returns.
-    package func ask<Value: Sendable>(
+    package func call<Value: Sendable>(
         _ body: @escaping @Sendable (Admin) async throws -> Value
     ) throws -> Value {
         let admin = admin
@@ -67,8 +67,8 @@ package final class AdminSession: Sendable {
         _ spec: OffsetSpec, of partitions: [TopicPartition]
     ) throws -> [TopicPartition: Offset] {
         let specs = Dictionary(partitions.map { ($0, spec) }, uniquingKeysWith: { $1 })
-        return try ask { try await $0.listOffsets(specs) }
-            .whole { "Partition \($0)" }.compactMapValues(\.offset)
+        return try call { try await $0.listOffsets(specs) }
+            .unwrapped { "Partition \($0)" }.compactMapValues(\.offset)
     }
 
     /// Returns the partitions of `topics`, or of all topics if it is `nil`.
@@ -77,7 +77,7 @@ package final class AdminSession: Sendable {
     package func partitions(
         of topics: [String]? = nil
     ) throws -> [TopicPartition: TopicDescription.Partition] {
-        try ask { try await $0.describeTopics(topics) }.whole { "Topic '\($0)'" }.byPartition
+        try call { try await $0.describeTopics(topics) }.unwrapped { "Topic '\($0)'" }.byPartition
     }
 
     /// Closes the connections.
@@ -89,12 +89,12 @@ package final class AdminSession: Sendable {
 
 extension Error {
     /// The error message for command-line users.
-    package var cause: String { (self as? ClientError)?.words.description ?? reason }
+    package var cause: String { (self as? ClientError)?.failure.description ?? reason }
 }
 
 extension ClientError {
     /// The error as shown to users: Kafka's message, followed by a remedy if there is one.
-    package var words: Failure {
+    package var failure: Failure {
         switch self {
         case .broker(let error, let message):
             Failure((message ?? error.message) + " (\(error.name))")
@@ -111,14 +111,14 @@ extension ClientError {
     }
 
     /// Whether a retry may soon succeed, because a node is unreachable or leadership has moved.
-    package var isPassing: Bool { isRetriable || kafkaError == .brokerNotAvailable }
+    package var isTransient: Bool { isRetriable || kafkaError == .brokerNotAvailable }
 }
 
 extension Dictionary {
     /// Unwraps all results.
     ///
     /// - Throws: `Failure` naming the first key, in sorted order, that has an error.
-    package func whole<Success>(_ name: (Key) -> String) throws(Failure) -> [Key: Success]
+    package func unwrapped<Success>(_ name: (Key) -> String) throws(Failure) -> [Key: Success]
     where Key: Comparable, Value == Result<Success, ClientError> {
         var found: [Key: Success] = [:]
         for (key, result) in sorted(by: { $0.key < $1.key }) {

@@ -2,7 +2,7 @@ import MartletClient
 
 extension GroupListing {
     /// Whether this is a consumer group, using either protocol.
-    package var isOfConsumers: Bool {
+    package var isConsumerGroup: Bool {
         !["share", "streams"].contains(type.lowercased())
             && ["", "consumer"].contains(protocolType)
     }

@@ -42,8 +42,8 @@ package struct HangingSearch {
             let what = "Failed to describe producers for \(some.count) partitions on \(place)"
             let broker = broker
             let found = try Failure.reporting(what) {
-                try cluster.ask { try await $0.describeProducers(some, at: broker) }
-            }.whole { "\(what): \($0)" }
+                try cluster.call { try await $0.describeProducers(some, at: broker) }
+            }.unwrapped { "\(what): \($0)" }
             let now = Clocks.wall
             for partition in some {
                 for producer in found[partition] ?? []
@@ -64,11 +64,11 @@ package struct HangingSearch {
         let producers = Set(candidates.map(\.producer.producerID)).sorted()
         let listings = try Failure.reporting(
             "Failed to list transactions for \(producers.count) producers"
-        ) { try cluster.ask { try await $0.listTransactions(producers: producers) } }
+        ) { try cluster.call { try await $0.listTransactions(producers: producers) } }
         let ids = listings.filter { producers.contains($0.producerID) }
         var awaited: [ProducerID: Set<TopicPartition>] = [:]
         let names = ids.map(\.transactionalID)
-        let descriptions = try cluster.ask { await $0.describeTransactions(exactIDs: names) }
+        let descriptions = try cluster.call { await $0.describeTransactions(exactIDs: names) }
         for listing in ids {
             switch descriptions[listing.transactionalID] {
             case .success(let found)?:

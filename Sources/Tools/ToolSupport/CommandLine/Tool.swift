@@ -61,7 +61,7 @@ extension Tool {
         defer { console.flush() }
         do {
             let arguments = readsArgumentFiles ? try expand(arguments) : arguments
-            if answersItself(arguments, console) { return 0 }
+            if handlesHelpOrVersion(arguments, console) { return 0 }
             return try run(try parse(arguments), console)
         } catch {
             return report(error, console)
@@ -81,7 +81,7 @@ extension Tool {
         return expanded
     }
 
-    private static func answersItself(_ arguments: [String], _ console: Console) -> Bool {
+    private static func handlesHelpOrVersion(_ arguments: [String], _ console: Console) -> Bool {
         if arguments.contains("--help") || arguments == ["-h"] {
             console.write(Usage.text(of: self, verb: verbs.first { arguments.first == $0.name }))
             return true
@@ -98,11 +98,11 @@ extension Tool {
         var specs = options
         var name = ""
         if !verbs.isEmpty {
-            guard let (place, verb) = try findVerb(rest) else {
+            guard let (index, verb) = try findVerb(rest) else {
                 let known = verbs.map(\.name).joined(separator: ", ")
                 throw .usage("Specify a command: \(known).")
             }
-            rest.remove(at: place)
+            rest.remove(at: index)
             specs += verb.options
             name = verb.name
         } else if arguments.isEmpty && !allowsOperands {
@@ -117,18 +117,18 @@ extension Tool {
     /// shared by all verbs may precede it.
     private static func findVerb(_ arguments: [String]) throws(Failure) -> (Int, Verb)? {
         let specs = options + verbs.flatMap(\.options)
-        var place = 0
-        while place < arguments.count {
-            let argument = arguments[place]
+        var index = 0
+        while index < arguments.count {
+            let argument = arguments[index]
             if !argument.hasPrefix("-") {
                 guard let verb = verbs.first(where: { $0.name == argument }) else {
                     throw .usage("'\(argument)' is not a command of \(name).")
                 }
-                return (place, verb)
+                return (index, verb)
             }
             let spec = ParsedOptions.spec(argument, in: specs, true)
-            if case .required = spec?.value { place += 1 }
-            place += 1
+            if case .required = spec?.value { index += 1 }
+            index += 1
         }
         return nil
     }

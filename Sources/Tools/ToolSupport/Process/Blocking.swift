@@ -25,23 +25,23 @@ private final class CallingThread: TaskExecutor {
         var isFinished = false
     }
     private let state = Mutex(State())
-    private let news = DispatchSemaphore(value: 0)
+    private let wakeup = DispatchSemaphore(value: 0)
 
     func enqueue(_ job: consuming ExecutorJob) {
         let job = UnownedJob(job)
         state.withLock { $0.jobs.append(job) }
-        news.signal()
+        wakeup.signal()
     }
 
     func finish() {
         state.withLock { $0.isFinished = true }
-        news.signal()
+        wakeup.signal()
     }
 
     /// Returns after `finish`.
     func run() {
         while true {
-            news.wait()
+            wakeup.wait()
             let (job, isFinished) = state.withLock { state in
                 (state.jobs.isEmpty ? nil : state.jobs.removeFirst(), state.isFinished)
             }

@@ -21,7 +21,7 @@ enum ConnectDistributedTool: Tool {
             try await DistributedWorker.run(
                 properties: properties,
                 connectors: StandaloneWorker.connectors + BuiltInConnectors.all,
-                build: Version.text, whenReady: ConnectLauncher.tellReady)
+                build: Version.text, whenReady: ConnectLauncher.reportReady)
         }
         return 0
     }

@@ -82,7 +82,7 @@ enum ConnectTool: Tool {
 /// Runs a worker asynchronously while the command blocks.
 enum ConnectLauncher {
     static func run(_ program: StandaloneProgram, _ console: Console) throws {
-        try blocking { try await program.run(whenReady: tellReady) }
+        try blocking { try await program.run(whenReady: reportReady) }
     }
 
     static func checkDaemon(_ invocation: Invocation) throws(Failure) {
@@ -93,7 +93,7 @@ enum ConnectLauncher {
 
     /// Prints the REST API's address to standard error, because standard output may be used by a
     /// sink.
-    @Sendable static func tellReady(_ addresses: [String]) {
+    @Sendable static func reportReady(_ addresses: [String]) {
         let api = addresses.isEmpty ? "" : ": REST API at \(addresses.joined(separator: ", "))"
         Console().error("Martlet Connect is ready\(api)")
     }

@@ -66,7 +66,7 @@ enum GatewayTool: Tool {
         yieldToBroker(log)
         let signals = StopSignals()
         let gateway = try Gateway(settings, log: log)
-        signals.nodeServes()
+        signals.nodeIsServing()
         _ = signals.wait {
             console.print("Martlet's gateway to \(servers) is ready: \(gateway.url)")
             console.flush()

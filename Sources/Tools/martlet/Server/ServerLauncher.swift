@@ -50,10 +50,10 @@ enum ServerLauncher {
         } catch {
             throw Failure("The node failed to start: \(error.reason)")
         }
-        server.whenServing { signals.nodeServes() }
+        server.whenServing { signals.nodeIsServing() }
         var addOns: [Supervisor] = []
         let failure = signals.wait {
-            console.print("Martlet is ready: \(invitation(to: server))")
+            console.print("Martlet is ready: \(readyMessage(to: server))")
             let rest = gateway?.launch(settings, listeners: server.listeners, console)
             console.flush()
             addOns = [rest, connect?.launch(settings, listeners: server.listeners)].compactMap {
@@ -69,7 +69,7 @@ enum ServerLauncher {
 }
 
 extension ServerLauncher {
-    private static func invitation(to server: Server) -> String {
+    private static func readyMessage(to server: Server) -> String {
         let addresses = server.listeners.map { "\(BrokerAddress(host: $0.host, port: $0.port))" }
         return addresses.isEmpty
             ? "a controller of the metadata quorum"

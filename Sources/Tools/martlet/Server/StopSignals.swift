@@ -18,7 +18,7 @@ final class StopSignals: Sendable {
     }
 
     /// Reports that clients can connect.
-    func nodeServes() {
+    func nodeIsServing() {
         serves.withLock { $0 = true }
         received.signal()
     }

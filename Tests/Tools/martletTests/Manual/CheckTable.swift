@@ -5,7 +5,7 @@ enum CheckTable {
     static var text: String {
         "| check | finds | needs |\n|---|---|---|\n"
             + Check.all.map { check in
-                "| `\(check.name)` | \(check.about) | \(check.source?.rawValue ?? "") |\n"
+                "| `\(check.name)` | \(check.summary) | \(check.source?.rawValue ?? "") |\n"
             }.joined()
     }
 }

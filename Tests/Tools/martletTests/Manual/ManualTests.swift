@@ -8,13 +8,13 @@ import Testing
 /// A table is delimited by `<!-- table NAME -->` and `<!-- end -->`; the text around it is written
 /// by hand.
 @Suite struct ManualTests {
-    @Test func everyConfigKeyIsThere() throws {
+    @Test func documentsEveryConfigKey() throws {
         try check("reference/configuration.md", ConfigurationTables.all)
     }
 
-    @Test func everyAPIIsThere() throws { try check("reference/api-support.md", APITables.all) }
+    @Test func documentsEveryAPI() throws { try check("reference/api-support.md", APITables.all) }
 
-    @Test func everyCheckOfTheDoctorIsThere() throws {
+    @Test func documentsEveryDoctorCheck() throws {
         try check("reference/cli.md", ["checks": CheckTable.text])
     }
 

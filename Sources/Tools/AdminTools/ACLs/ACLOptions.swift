@@ -3,7 +3,7 @@ import MartletClient
 import ToolSupport
 
 /// The ACLs specified by the options of `acls`, in Kafka's syntax.
-struct RuleOptions {
+struct ACLOptions {
     /// One filter for each specified resource.
     let resources: [AccessRule]
     /// The ACLs to add or remove, by resource. An empty list means all ACLs of that resource.
@@ -180,8 +180,8 @@ struct RuleOptions {
             guard let kind = resource.resource.flatMap({ ACLResource(rawValue: $0.rawValue) })
             else { continue }
             var operations = given
-            if options.has("--producer") { operations += Self.ofProducers[kind] ?? [] }
-            if options.has("--consumer") { operations += Self.ofConsumers[kind] ?? [] }
+            if options.has("--producer") { operations += Self.producerACLs[kind] ?? [] }
+            if options.has("--consumer") { operations += Self.consumerACLs[kind] ?? [] }
             if isRole, operations.isEmpty { continue }
             for operation in operations
             where operation != .all && !kind.operations.contains(operation) {
@@ -201,11 +201,11 @@ struct RuleOptions {
         }
     }
 
-    private static let ofProducers: [ACLResource: [ACLOperation]] = [
+    private static let producerACLs: [ACLResource: [ACLOperation]] = [
         .topic: [.write, .describe, .create], .transactionalID: [.write, .describe],
         .cluster: [.idempotentWrite],
     ]
-    private static let ofConsumers: [ACLResource: [ACLOperation]] = [
+    private static let consumerACLs: [ACLResource: [ACLOperation]] = [
         .topic: [.read, .describe], .group: [.read],
     ]
 

@@ -1,5 +1,5 @@
 /// Values from a node's `/metrics` that the Kafka protocol does not expose.
-struct NodeMeasures: Equatable {
+struct NodeMetrics: Equatable {
     /// The broker that reported the metrics: its ID and inter-broker `host:port`.
     var brokerID: Int32?
     var address: String?
@@ -7,7 +7,7 @@ struct NodeMeasures: Equatable {
     /// milliseconds.
     var clock: ClosedRange<Int64>?
     var openFiles: Int64?
-    var mostFiles: Int64?
+    var maxFiles: Int64?
     /// The device of each log directory.
     var devices: [String: Int64] = [:]
     /// The number of logs marked uncleanable.
@@ -17,11 +17,11 @@ struct NodeMeasures: Equatable {
     var cleanerAge: Int64?
 }
 
-extension NodeMeasures {
+extension NodeMetrics {
     /// Parses metrics in the Prometheus text format, using the names of `names=strimzi`.
     ///
-    /// - Parameter asked: the times of the request and the response, in ms since 1970.
-    init(_ text: String, asked: ClosedRange<Int64>) {
+    /// - Parameter queried: the times of the request and the response, in ms since 1970.
+    init(_ text: String, queried: ClosedRange<Int64>) {
         for sample in MetricSample.all(in: text, named: Self.names) {
             let whole = Int64(exactly: sample.value.rounded())
             switch sample.name {
@@ -30,9 +30,9 @@ extension NodeMeasures {
                 address = sample.labels["address"]
             case "martlet_time_seconds":
                 let time = Int64(exactly: (sample.value * 1000).rounded()) ?? 0
-                clock = (time - asked.upperBound)...(time - asked.lowerBound)
+                clock = (time - queried.upperBound)...(time - queried.lowerBound)
             case "process_open_fds": openFiles = whole
-            case "process_max_fds": mostFiles = whole
+            case "process_max_fds": maxFiles = whole
             case "martlet_log_directory_device":
                 if let path = sample.labels["logDirectory"] { devices[path] = whole }
             case "kafka_log_logcleanermanager_uncleanable_partitions_count":

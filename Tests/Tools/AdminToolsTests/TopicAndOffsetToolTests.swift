@@ -8,7 +8,7 @@ import ToolTestSupport
 @testable import AdminTools
 
 /// Tests tools against a broker with scripted responses.
-@Suite struct ToolConversationTests {
+@Suite struct TopicAndOffsetToolTests {
     @Test func listsTopicsSorted() throws {
         let broker = try FakeBroker.cluster([("b", 1), ("a", 2), ("__consumer_offsets", 1)])
         defer { broker.stop() }
@@ -25,7 +25,7 @@ import ToolTestSupport
             let asked = try request.decoded(CreateTopicsRequest.self)
             let name = asked.topics[0].name
             let code: KafkaError = name == "old" ? .topicAlreadyExists : .none
-            return try request.answer(
+            return try request.respond(
                 CreateTopicsResponse(topics: [
                     .init(
                         name: name, errorCode: code.rawValue,
@@ -49,10 +49,10 @@ import ToolTestSupport
         #expect(failed.2.contains("Error while executing topic command : Topic 'old' already"))
     }
 
-    @Test func printsOffsetsOfLeaders() throws {
+    @Test func printsOffsetsFromLeaders() throws {
         let broker = try FakeBroker.cluster([("t", 3)]) { request in
             let asked = try request.decoded(ListOffsetsRequest.self)
-            return try request.answer(
+            return try request.respond(
                 ListOffsetsResponse(
                     topics: asked.topics.map { topic in
                         .init(
@@ -80,7 +80,7 @@ import ToolTestSupport
     @Test func deletesRecords() throws {
         let broker = try FakeBroker.cluster([("t", 1)]) { request in
             let asked = try request.decoded(DeleteRecordsRequest.self)
-            return try request.answer(
+            return try request.respond(
                 DeleteRecordsResponse(
                     topics: [
                         .init(

@@ -2,7 +2,7 @@ import KafkaWire
 
 /// A snapshot of a cluster as seen by a client, and the only input of the checks. Times are
 /// milliseconds since 1970 on the local clock.
-struct ClusterPicture {
+struct ClusterSnapshot {
     /// The connection options to include in suggested commands.
     var connection = "--bootstrap-server …"
     /// Registered brokers, by id.
@@ -11,12 +11,12 @@ struct ClusterPicture {
     var topics: [String: Topic] = [:]
     /// Record ages, for the partitions where a check needs them.
     var ages: [TopicPartition: Ages] = [:]
-    var transactions: [HangingTransactionSeen] = []
+    var transactions: [HangingTransactionInfo] = []
     var certificates: [Certificate] = []
     /// The latest sample of the cluster's changing state.
-    var now = Moment()
+    var now = Sample()
     /// A sample from a few seconds earlier, taken only if one sample was inconclusive.
-    var before: Moment?
+    var before: Sample?
     /// The information that could not be collected.
     var gaps: [Gap] = []
 
@@ -30,7 +30,7 @@ struct ClusterPicture {
         var source: Source
         /// `broker 2`, `group readers`; empty for the cluster.
         var subject: String
-        /// A clause for the report, such as `it does not answer`.
+        /// A clause for the report, such as `it does not response`.
         var reason: String
     }
 
@@ -55,7 +55,7 @@ struct ClusterPicture {
         var safe: Int64?
     }
 
-    struct HangingTransactionSeen {
+    struct HangingTransactionInfo {
         var partition: TopicPartition
         var producerID: Int64
         var start: Int64
@@ -70,8 +70,8 @@ struct ClusterPicture {
     }
 }
 
-extension ClusterPicture {
-    struct Moment {
+extension ClusterSnapshot {
+    struct Sample {
         var time: Int64 = 0
         var partitions: [TopicPartition: Partition] = [:]
         var groups: [Group] = []
@@ -110,27 +110,27 @@ extension ClusterPicture {
 
     struct Broker {
         /// Whether the broker is reachable at its advertised address.
-        enum Reach: Equatable {
-            case answers
+        enum Reachability: Equatable {
+            case reachable
             /// Registered, but fenced by the controller.
-            case isAway
+            case isOffline
             case unknownHost
-            case refuses(String)
+            case connectionFailed(String)
             /// Another node listens at that address.
-            case leadsElsewhere(String)
+            case wrongNode(String)
         }
         var id: Int32
         /// The advertised `host:port`.
         var address: String
-        var reach = Reach.answers
+        var reachability = Reachability.reachable
         /// The broker's configs, by key.
         var settings: [String: String] = [:]
         /// The keys in its `server.properties` that are unknown, and those that have no effect.
         var unknownSettings: [String] = []
-        var idleSettings: [String] = []
+        var ineffectiveSettings: [String] = []
         /// The log directories, by path.
         var directories: [String: Directory] = [:]
-        var measures: NodeMeasures?
+        var metrics: NodeMetrics?
 
         /// The total size of all replicas in bytes.
         var bytes: Int64 {
@@ -147,9 +147,9 @@ extension ClusterPicture {
     }
 }
 
-extension ClusterPicture {
+extension ClusterSnapshot {
     /// The brokers that are reachable at their advertised address.
-    var answering: [Broker] { brokers.filter { $0.reach == .answers } }
+    var reachableBrokers: [Broker] { brokers.filter { $0.reachability == .reachable } }
 
     /// The time between the two samples, formatted in seconds.
     var interval: String {

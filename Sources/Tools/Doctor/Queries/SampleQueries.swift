@@ -3,32 +3,34 @@ import MartletClient
 import ToolSupport
 
 /// Samples the cluster's changing state: partitions, disks, groups and voters.
-struct MomentQueries {
-    let session: CautiousSession
+struct SampleQueries {
+    let session: TolerantSession
 
     /// - Parameter brokers: updated with their current log directories.
     /// - Throws: if the cluster's topics cannot be described.
-    func look(_ brokers: inout [ClusterPicture.Broker]) throws -> ClusterPicture.Moment {
-        var moment = ClusterPicture.Moment(time: Clocks.wall)
-        moment.voters = voters()
+    func takeSample(_ brokers: inout [ClusterSnapshot.Broker]) throws -> ClusterSnapshot.Sample {
+        var sample = ClusterSnapshot.Sample(time: Clocks.wall)
+        sample.voters = voters()
         for (id, partition) in try session.cluster.partitions() {
-            moment.partitions[id] = .init(
+            sample.partitions[id] = .init(
                 leader: partition.leader?.rawValue, replicas: partition.replicas.map(\.rawValue),
                 inSync: partition.inSyncReplicas.map(\.rawValue))
         }
-        let answering = Set(brokers.filter { $0.reach == .answers }.map(\.id))
+        let reachableBrokers = Set(brokers.filter { $0.reachability == .reachable }.map(\.id))
         // Read committed offsets before log end offsets, so that no group appears to be past the
         // end.
-        moment.groups = groups()
-        let reachable = moment.partitions.filter { $0.value.leader.map(answering.contains) == true }
+        sample.groups = groups()
+        let reachable = sample.partitions.filter {
+            $0.value.leader.map(reachableBrokers.contains) == true
+        }
         for (id, offset) in offsets(.earliest, reachable.keys) {
-            moment.partitions[id]?.start = offset
+            sample.partitions[id]?.start = offset
         }
         for (id, offset) in offsets(.latest, reachable.keys) {
-            moment.partitions[id]?.end = offset
+            sample.partitions[id]?.end = offset
         }
-        look(atDisksOf: &brokers, &moment)
-        return moment
+        takeSample(atDisksOf: &brokers, &sample)
+        return sample
     }
 
     private func offsets(
@@ -36,16 +38,16 @@ struct MomentQueries {
     ) -> [TopicPartition: Int64] {
         guard !partitions.isEmpty else { return [:] }
         let specs = Dictionary(uniqueKeysWithValues: partitions.map { ($0, spec) })
-        let results = session.ask(.offsets) { try await $0.listOffsets(specs) }
+        let results = session.call(.offsets) { try await $0.listOffsets(specs) }
         return session.found(.offsets, results, { "partition \($0)" })
             .compactMapValues { $0.offset?.rawValue }
     }
 
-    private func look(
-        atDisksOf brokers: inout [ClusterPicture.Broker], _ moment: inout ClusterPicture.Moment
+    private func takeSample(
+        atDisksOf brokers: inout [ClusterSnapshot.Broker], _ sample: inout ClusterSnapshot.Sample
     ) {
-        let ids = brokers.filter { $0.reach == .answers }.map { BrokerID($0.id) }
-        let results = session.ask(.directories) { try await $0.describeLogDirs(of: ids) }
+        let ids = brokers.filter { $0.reachability == .reachable }.map { BrokerID($0.id) }
+        let results = session.call(.directories) { try await $0.describeLogDirs(of: ids) }
         let found = session.found(.directories, results, { "broker \($0)" })
         for index in brokers.indices {
             let directories = found[BrokerID(brokers[index].id)] ?? [:]
@@ -56,7 +58,7 @@ struct MomentQueries {
                     replicas: directory.replicas.filter { !$0.value.isFuture }.mapValues(\.size))
             }
         }
-        for (id, partition) in moment.partitions {
+        for (id, partition) in sample.partitions {
             func bytes(_ broker: Int32) -> Int64? {
                 brokers.first { $0.id == broker }?.directories.values
                     .compactMap { $0.replicas[id] }.first
@@ -64,17 +66,17 @@ struct MomentQueries {
             let late = partition.replicas.filter { !partition.inSync.contains($0) }
             guard !late.isEmpty, let whole = partition.leader.flatMap(bytes) else { continue }
             for broker in late {
-                moment.partitions[id]?.missing[broker] = bytes(broker).map { max(0, whole - $0) }
+                sample.partitions[id]?.missing[broker] = bytes(broker).map { max(0, whole - $0) }
             }
         }
     }
 
     // MARK: Groups
 
-    private func groups() -> [ClusterPicture.Group] {
-        let listings = session.ask(.groups) { try await $0.listGroups() } ?? []
-        let ids = listings.filter(\.isOfConsumers).map(\.id)
-        let results = session.ask(.groups) { admin in
+    private func groups() -> [ClusterSnapshot.Group] {
+        let listings = session.call(.groups) { try await $0.listGroups() } ?? []
+        let ids = listings.filter(\.isConsumerGroup).map(\.id)
+        let results = session.call(.groups) { admin in
             Dictionary(
                 uniqueKeysWithValues: await admin.describeGroups(exactIDs: ids).map {
                     (UTF8Key($0.key), $0.value)
@@ -83,7 +85,7 @@ struct MomentQueries {
         let descriptions = session.found(.groups, results, { "group \($0)" })
         return ids.compactMap { id in
             guard let description = descriptions[UTF8Key(id)],
-                let committed = session.ask(
+                let committed = session.call(
                     .groups, "group \(id)", { try await $0.listGroupOffsets(id) })
             else { return nil }
             return .init(
@@ -95,8 +97,8 @@ struct MomentQueries {
 
     // MARK: Voters
 
-    private func voters() -> [ClusterPicture.Voter] {
-        guard let quorum = session.ask(.quorum, "", { try await $0.describeQuorum() }) else {
+    private func voters() -> [ClusterSnapshot.Voter] {
+        guard let quorum = session.call(.quorum, "", { try await $0.describeQuorum() }) else {
             return []
         }
         // The leader reports its current time as its own last caught-up timestamp.

@@ -2,10 +2,10 @@ import Foundation
 import ToolSupport
 
 /// The directory of files that `martlet secure` creates. Existing files are never overwritten.
-final class SecureFolder {
+final class SecurityDirectory {
     let path: String
     /// The name and purpose of each created file, in order.
-    private(set) var made: [(name: String, purpose: String)] = []
+    private(set) var created: [(name: String, purpose: String)] = []
 
     init(_ path: String) { self.path = path }
 
@@ -15,7 +15,7 @@ final class SecureFolder {
     }
 
     /// Creates a file that only its owner can read, unless it already exists.
-    private func make(_ name: String, _ purpose: String, _ text: () throws -> String) throws {
+    private func create(_ name: String, _ purpose: String, _ text: () throws -> String) throws {
         guard !exists(name) else { return }
         let files = FileManager.default
         do { try files.createDirectory(atPath: path, withIntermediateDirectories: true) } catch {
@@ -23,15 +23,15 @@ final class SecureFolder {
                 "Cannot create the directory \(path).",
                 remedy: "Check the path and its permissions, or choose another --directory.")
         }
-        let isMade = files.createFile(
+        let isCreated = files.createFile(
             atPath: location(of: name), contents: Data(try text().utf8),
             attributes: [.posixPermissions: 0o600])
-        guard isMade else {
+        guard isCreated else {
             throw Failure(
                 "Cannot write \(location(of: name)).",
                 remedy: "Check its permissions, or choose another --directory.")
         }
-        made.append((name, purpose))
+        created.append((name, purpose))
     }
 
     /// Validates a file or user name, which may contain letters, digits, dots, underscores and
@@ -48,45 +48,45 @@ final class SecureFolder {
 
     // MARK: Generated files
 
-    func makeAuthority() throws {
+    func createAuthority() throws {
         guard exists("ca.pem") == exists("ca.key") else {
             throw Failure(
                 "\(path) contains only one of ca.pem and ca.key.",
                 remedy: "Restore the missing file, or choose another --directory.")
         }
         guard !exists("ca.pem") else { return }
-        let authority = try PrivateAuthority()
-        try make("ca.pem", "certificate of the certificate authority (CA)") {
+        let authority = try CertificateAuthority()
+        try create("ca.pem", "certificate of the certificate authority (CA)") {
             authority.certificate
         }
-        try make("ca.key", "private key of the CA; keep it secret") { authority.keyText }
+        try create("ca.key", "private key of the CA; keep it secret") { authority.keyText }
     }
 
-    private func authority() throws -> PrivateAuthority {
+    private func authority() throws -> CertificateAuthority {
         guard exists("ca.pem"), exists("ca.key") else {
             throw Failure(
                 "\(path) contains no certificate authority.",
                 remedy: "Create one first: martlet secure init")
         }
-        return try PrivateAuthority(
+        return try CertificateAuthority(
             certificate: TextFile.read(location(of: "ca.pem")),
             key: TextFile.read(location(of: "ca.key")))
     }
 
-    func makeNode(_ name: String, hosts: [String]) throws {
+    func createNode(_ name: String, hosts: [String]) throws {
         var seen: Set<String> = []
         let hosts = (hosts + ["localhost", "127.0.0.1"]).filter { seen.insert($0).inserted }
-        try make("\(name).pem", "key and certificate of a node") {
+        try create("\(name).pem", "key and certificate of a node") {
             // All nodes share one principal for ACLs.
             try authority().identity("node", hosts: hosts)
         }
     }
 
-    func makeClient(_ name: String) throws {
-        try make("\(name).pem", "key and certificate of User:\(name)") {
+    func createClient(_ name: String) throws {
+        try create("\(name).pem", "key and certificate of User:\(name)") {
             try authority().identity(name)
         }
-        try make("\(name).properties", "client configuration (--command-config)") {
+        try create("\(name).properties", "client configuration (--command-config)") {
             """
             security.protocol=SSL
             ssl.truststore.type=PEM
@@ -98,8 +98,8 @@ final class SecureFolder {
         }
     }
 
-    func makeServerProperties(host: String) throws {
-        try make("server.properties", "configuration of the node") {
+    func createServerProperties(host: String) throws {
+        try create("server.properties", "configuration of the node") {
             """
             process.roles=broker,controller
             node.id=1

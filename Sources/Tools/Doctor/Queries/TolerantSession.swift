@@ -3,14 +3,14 @@ import ToolSupport
 
 /// An admin session that tolerates partial failures: it records each failed query as a gap and
 /// continues.
-final class CautiousSession {
+final class TolerantSession {
     let cluster: AdminSession
-    private(set) var gaps: [ClusterPicture.Gap] = []
+    private(set) var gaps: [ClusterSnapshot.Gap] = []
 
     init(_ cluster: AdminSession) { self.cluster = cluster }
 
     /// Records a gap, at most once per source and subject.
-    func note(_ source: ClusterPicture.Source, _ subject: String, _ reason: String) {
+    func recordGap(_ source: ClusterSnapshot.Source, _ subject: String, _ reason: String) {
         guard !gaps.contains(where: { $0.source == source && $0.subject == subject }) else {
             return
         }
@@ -18,26 +18,26 @@ final class CautiousSession {
     }
 
     /// Runs `body` with the admin client. On failure, records a gap and returns `nil`.
-    func ask<Value: Sendable>(
-        _ source: ClusterPicture.Source, _ subject: String = "",
+    func call<Value: Sendable>(
+        _ source: ClusterSnapshot.Source, _ subject: String = "",
         _ body: @escaping @Sendable (Admin) async throws -> Value
     ) -> Value? {
-        do { return try cluster.ask(body) } catch {
-            note(source, subject, error.cause)
+        do { return try cluster.call(body) } catch {
+            recordGap(source, subject, error.cause)
             return nil
         }
     }
 
     /// Returns the successful results, and records a gap for each failure.
     func found<Key: Comparable, Value>(
-        _ source: ClusterPicture.Source, _ results: [Key: Result<Value, ClientError>]?,
+        _ source: ClusterSnapshot.Source, _ results: [Key: Result<Value, ClientError>]?,
         _ subject: (Key) -> String
     ) -> [Key: Value] {
         var found: [Key: Value] = [:]
         for (key, result) in (results ?? [:]).sorted(by: { $0.key < $1.key }) {
             switch result {
             case .success(let value): found[key] = value
-            case .failure(let error): note(source, subject(key), error.cause)
+            case .failure(let error): recordGap(source, subject(key), error.cause)
             }
         }
         return found

@@ -6,7 +6,7 @@ import ToolSupport
 import X509
 
 /// A private certificate authority: the trusted certificate `ca.pem` and the signing key `ca.key`.
-struct PrivateAuthority {
+struct CertificateAuthority {
     private let key: P256.Signing.PrivateKey
     private let subject: DistinguishedName
     private let identifier: SubjectKeyIdentifier

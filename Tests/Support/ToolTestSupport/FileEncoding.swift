@@ -1,7 +1,7 @@
 import Foundation
 
 /// The encodings in which an editor, Windows or a spreadsheet may save a file.
-package enum SavedForm: String, CaseIterable, Sendable {
+package enum FileEncoding: String, CaseIterable, Sendable {
     case asWritten, windowsLines, oldMacLines, byteOrderMark, utf16, utf16BigEndian, latin1
 
     package func bytes(_ text: String) -> [UInt8] {

@@ -1,5 +1,5 @@
 /// Formats numbers and lists for findings.
-package enum Words {
+package enum Formatting {
     /// `1 replica`, `3 replicas`.
     package static func count(_ number: some BinaryInteger, _ noun: String) -> String {
         "\(number) \(noun)\(number == 1 ? "" : "s")"

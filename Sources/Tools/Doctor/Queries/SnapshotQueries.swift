@@ -1,9 +1,9 @@
 import MartletClient
 import ToolSupport
 
-/// Collects the `ClusterPicture` that the checks inspect.
-struct PictureQueries {
-    let session: CautiousSession
+/// Collects the `ClusterSnapshot` that the checks inspect.
+struct SnapshotQueries {
+    let session: TolerantSession
     /// The connection options to include in suggested commands.
     let connection: String
     /// HTTP addresses that override the brokers' configured listeners.
@@ -15,35 +15,35 @@ struct PictureQueries {
 
     /// - Parameter waiting: called before a second sample is taken.
     /// - Throws: if the cluster does not respond at all.
-    func picture(_ waiting: () -> Void) throws -> ClusterPicture {
-        let cluster = try session.cluster.ask {
+    func snapshot(_ waiting: () -> Void) throws -> ClusterSnapshot {
+        let cluster = try session.cluster.call {
             try await $0.describeCluster(includingFenced: true)
         }
-        var picture = ClusterPicture()
-        picture.connection = connection
-        picture.brokers = BrokerQueries(session: session, clusterID: cluster.clusterID)
+        var snapshot = ClusterSnapshot()
+        snapshot.connection = connection
+        snapshot.brokers = BrokerQueries(session: session, clusterID: cluster.clusterID)
             .brokers(cluster.nodes)
-        let moments = MomentQueries(session: session)
-        picture.now = try moments.look(&picture.brokers)
-        picture.topics = topics(Set(picture.now.partitions.keys.map(\.topic)))
-        if Self.needsSecondLook(picture) {
+        let samples = SampleQueries(session: session)
+        snapshot.now = try samples.takeSample(&snapshot.brokers)
+        snapshot.topics = topics(Set(snapshot.now.partitions.keys.map(\.topic)))
+        if Self.needsSecondSample(snapshot) {
             waiting()
-            picture.before = picture.now
+            snapshot.before = snapshot.now
             Clocks.pause(milliseconds: interval)
-            picture.now = try moments.look(&picture.brokers)
+            snapshot.now = try samples.takeSample(&snapshot.brokers)
         }
-        picture.ages = ages(picture)
-        picture.transactions = transactions(picture)
-        measure(&picture.brokers)
-        picture.certificates = certificates(picture)
-        picture.gaps = session.gaps
-        return picture
+        snapshot.ages = ages(snapshot)
+        snapshot.transactions = transactions(snapshot)
+        fetchMetrics(&snapshot.brokers)
+        snapshot.certificates = certificates(snapshot)
+        snapshot.gaps = session.gaps
+        return snapshot
     }
 
     /// Returns whether a second sample is needed, to assess consumer lag or out-of-sync replicas.
-    static func needsSecondLook(_ picture: ClusterPicture) -> Bool {
-        let now = picture.now
-        let away = Set(picture.brokers.filter { $0.reach == .isAway }.map(\.id))
+    static func needsSecondSample(_ snapshot: ClusterSnapshot) -> Bool {
+        let now = snapshot.now
+        let away = Set(snapshot.brokers.filter { $0.reachability == .isOffline }.map(\.id))
         return now.voters.contains { $0.silentMs == nil }
             || now.partitions.values.contains { partition in
                 partition.replicas.contains {
@@ -63,16 +63,16 @@ struct PictureQueries {
         "cleanup.policy",
     ]
 
-    private func topics(_ names: Set<String>) -> [String: ClusterPicture.Topic] {
+    private func topics(_ names: Set<String>) -> [String: ClusterSnapshot.Topic] {
         guard !names.isEmpty else { return [:] }
         let internals = Set(
-            (session.ask(.settings) { try await $0.listTopics(includingInternal: true) } ?? [])
+            (session.call(.settings) { try await $0.listTopics(includingInternal: true) } ?? [])
                 .filter(\.isInternal).map(\.name))
         let resources = names.sorted().map { ConfigResource.topic($0) }
-        let results = session.ask(.settings) {
+        let results = session.call(.settings) {
             try await $0.describeConfigs(resources, names: Self.topicKeys)
         }
-        var topics: [String: ClusterPicture.Topic] = [:]
+        var topics: [String: ClusterSnapshot.Topic] = [:]
         for (resource, entries) in session.found(.settings, results, { "topic \($0.name)" }) {
             topics[resource.name] = Self.topic(
                 entries, isInternal: internals.contains(resource.name))
@@ -82,10 +82,10 @@ struct PictureQueries {
 
     private static func topic(
         _ entries: [ConfigEntry], isInternal: Bool
-    ) -> ClusterPicture.Topic {
+    ) -> ClusterSnapshot.Topic {
         func entry(_ name: String) -> ConfigEntry? { entries.first { $0.name == name } }
         func number(_ name: String) -> Int64? { entry(name)?.value.flatMap { Int64($0) } }
-        var topic = ClusterPicture.Topic(isInternal: isInternal)
+        var topic = ClusterSnapshot.Topic(isInternal: isInternal)
         topic.minInSyncReplicas = number("min.insync.replicas") ?? 1
         let unclean = entry("unclean.leader.election.enable")
         topic.allowsUncleanElections = unclean?.value == "true" && unclean?.source == .topic
@@ -97,15 +97,15 @@ struct PictureQueries {
     }
 
     /// Returns the record ages of the partitions that some group has not fully read.
-    private func ages(_ picture: ClusterPicture) -> [TopicPartition: ClusterPicture.Ages] {
+    private func ages(_ snapshot: ClusterSnapshot) -> [TopicPartition: ClusterSnapshot.Ages] {
         var ends: [TopicPartition: Int64] = [:]
-        for (id, committed) in picture.now.groups.flatMap(\.committed) {
-            if let end = picture.now.partitions[id]?.end, committed < end { ends[id] = end }
+        for (id, committed) in snapshot.now.groups.flatMap(\.committed) {
+            if let end = snapshot.now.partitions[id]?.end, committed < end { ends[id] = end }
         }
-        let now = picture.now.time
+        let now = snapshot.now.time
         let minute = ends.mapValues { _ in now - 60_000 }
         let limits = ends.keys.compactMap { id in
-            picture.topics[id.topic]?.retentionMs.map { (id, now - $0 / 5 * 4) }
+            snapshot.topics[id.topic]?.retentionMs.map { (id, now - $0 / 5 * 4) }
         }
         let safe = offsets(Dictionary(uniqueKeysWithValues: limits))
         return offsets(minute).mapValues { $0 }.reduce(into: [:]) { ages, found in
@@ -120,7 +120,7 @@ struct PictureQueries {
     private func offsets(_ times: [TopicPartition: Int64]) -> [TopicPartition: Int64?] {
         guard !times.isEmpty else { return [:] }
         let specs = times.mapValues { OffsetSpec.timestamp(max(0, $0)) }
-        let results = session.ask(.offsets) { try await $0.listOffsets(specs) }
+        let results = session.call(.offsets) { try await $0.listOffsets(specs) }
         return session.found(.offsets, results, { "partition \($0)" })
             .mapValues { $0.offset?.rawValue }
     }
@@ -128,12 +128,12 @@ struct PictureQueries {
     // MARK: Transactions, certificates, metrics
 
     private func transactions(
-        _ picture: ClusterPicture
-    ) -> [ClusterPicture.HangingTransactionSeen] {
-        let limits = picture.answering.compactMap {
+        _ snapshot: ClusterSnapshot
+    ) -> [ClusterSnapshot.HangingTransactionInfo] {
+        let limits = snapshot.reachableBrokers.compactMap {
             $0.settings["transaction.max.timeout.ms"].flatMap { Int64($0) }
         }
-        let partitions = picture.now.partitions.filter { $0.value.end != nil }.keys.sorted()
+        let partitions = snapshot.now.partitions.filter { $0.value.end != nil }.keys.sorted()
         do {
             return try HangingSearch(age: limits.max() ?? 900_000)
                 .run(in: partitions, session.cluster).map {
@@ -143,42 +143,42 @@ struct PictureQueries {
                         lastTimestamp: $0.producer.lastTimestamp)
                 }
         } catch {
-            session.note(.transactions, "", error.cause)
+            session.recordGap(.transactions, "", error.cause)
             return []
         }
     }
 
-    private func measure(_ brokers: inout [ClusterPicture.Broker]) {
-        for index in brokers.indices where brokers[index].reach == .answers {
+    private func fetchMetrics(_ brokers: inout [ClusterSnapshot.Broker]) {
+        for index in brokers.indices where brokers[index].reachability == .reachable {
             do throws(QueryError) {
-                brokers[index].measures = try NodeMeasures.ask(
+                brokers[index].metrics = try NodeMetrics.fetch(
                     brokers[index], at: metrics[brokers[index].id])
             } catch {
-                session.note(.metrics, "broker \(brokers[index].id)", error.reason)
+                session.recordGap(.metrics, "broker \(brokers[index].id)", error.reason)
             }
         }
     }
 
-    private func certificates(_ picture: ClusterPicture) -> [ClusterPicture.Certificate] {
+    private func certificates(_ snapshot: ClusterSnapshot) -> [ClusterSnapshot.Certificate] {
         guard usesTLS else {
-            for broker in picture.answering {
+            for broker in snapshot.reachableBrokers {
                 let hidden = ListenerText.all(broker.settings).filter {
                     $0.securityProtocol.hasSuffix("SSL")
                 }
                 guard !hidden.isEmpty else { continue }
                 let reason =
                     "this connection does not use TLS; connect to "
-                    + "\(Words.list(hidden.map(\.text))) to check the certificate"
-                session.note(.certificates, "broker \(broker.id)", reason)
+                    + "\(Formatting.list(hidden.map(\.text))) to check the certificate"
+                session.recordGap(.certificates, "broker \(broker.id)", reason)
             }
             return []
         }
-        return picture.answering.compactMap { broker in
+        return snapshot.reachableBrokers.compactMap { broker in
             do throws(QueryError) {
                 return .init(
                     address: broker.address, end: try CertificateQuery.end(at: broker.address))
             } catch {
-                session.note(.certificates, "broker \(broker.id)", error.reason)
+                session.recordGap(.certificates, "broker \(broker.id)", error.reason)
                 return nil
             }
         }
