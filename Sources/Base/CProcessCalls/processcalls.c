@@ -11,7 +11,7 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
-// Without /proc, as in a bare chroot, the path that this process was started with has to do.
+// Without /proc, as in a bare chroot, fall back to the path that started this process.
 static const char *own_binary(void) {
     return access("/proc/self/exe", X_OK) == 0 ? "/proc/self/exe"
                                                : (const char *)getauxval(AT_EXECFN);

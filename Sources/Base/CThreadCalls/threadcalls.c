@@ -7,7 +7,7 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
-// `struct sched_attr`, which glibc has from 2.41 on.
+// `struct sched_attr`, which glibc declares only since 2.41.
 struct scheduling {
     uint32_t size;
     uint32_t policy;
@@ -21,7 +21,7 @@ struct scheduling {
 
 int mt_schedule_thread(int steps, uint64_t slice_ns) {
     if (sched_getscheduler(0) != SCHED_OTHER) return 0;
-    // The system takes what is beyond 19 for 19.
+    // The kernel clamps the nice value to 19.
     struct scheduling wanted = {
         .size = sizeof wanted,
         .policy = SCHED_OTHER,

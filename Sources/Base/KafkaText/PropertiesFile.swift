@@ -128,7 +128,7 @@ private func unescape(_ units: ArraySlice<UInt16>, line: Int) throws(PropertiesE
                 let number = UInt16(digits, radix: 16)
             else {
                 throw PropertiesError(
-                    line: line, reason: "\\u has to be followed by four hexadecimal digits")
+                    line: line, reason: "\\u must be followed by four hexadecimal digits")
             }
             rest = rest.dropFirst(4)
             result.append(number)

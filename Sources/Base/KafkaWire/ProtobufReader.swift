@@ -38,7 +38,7 @@ package struct ProtobufReader {
     }
 
     private func error(_ reason: String) -> DataError {
-        DataError("Protobuf, byte \(position): \(reason)")
+        DataError("invalid Protobuf data at byte \(position): \(reason)")
     }
 
     package var isAtEnd: Bool { position >= end }
@@ -48,7 +48,7 @@ package struct ProtobufReader {
         while !isAtEnd {
             let tag = try varint()
             guard tag >> 3 > 0, tag >> 3 <= UInt64(Self.maxFieldNumber) else {
-                throw error("\(tag >> 3) is no number of a field")
+                throw error("\(tag >> 3) is not a valid field number")
             }
             let number = Int(tag >> 3)
             switch tag & 7 {
@@ -58,7 +58,7 @@ package struct ProtobufReader {
                 let count = try varint()
                 guard count <= UInt64(end - position) else {
                     throw error(
-                        "field \(number) has \(count) bytes, of which \(end - position) came")
+                        "field \(number) declares \(count) bytes, but only \(end - position) " + "remain")
                 }
                 position += Int(count)
                 return (number, .range(position - Int(count)..<position))
@@ -93,13 +93,13 @@ package struct ProtobufReader {
             case 1: _ = try fixed64()
             case 2:
                 let count = try varint()
-                guard count <= UInt64(end - position) else { throw error("a group does not end") }
+                guard count <= UInt64(end - position) else { throw error("a group is truncated") }
                 position += Int(count)
             case 3:
-                guard open.count < Self.maxGroupDepth else { throw error("too many groups") }
+                guard open.count < Self.maxGroupDepth else { throw error("groups are nested deeper than \(Self.maxGroupDepth) levels") }
                 open.append(Int(tag >> 3))
             case 4:
-                guard tag >> 3 == UInt64(group) else { throw error("a group ends another") }
+                guard tag >> 3 == UInt64(group) else { throw error("an end-group tag does not match the open group") }
                 open.removeLast()
             case 5: _ = try fixed32()
             default: throw error("unknown wire type \(tag & 7)")
@@ -110,23 +110,23 @@ package struct ProtobufReader {
     package mutating func varint() throws(DataError) -> UInt64 {
         var value: UInt64 = 0
         for shift in stride(from: UInt64(0), to: 70, by: 7) {
-            guard position < end else { throw error("a number does not end") }
+            guard position < end else { throw error("a number is truncated") }
             let byte = bytes[position]
             position += 1
             value |= UInt64(byte & 0x7f) << shift
             if byte < 0x80 { return value }
         }
-        throw error("a number has more than 10 bytes")
+        throw error("a varint is longer than 10 bytes")
     }
 
     package mutating func fixed64() throws(DataError) -> UInt64 {
-        guard end - position >= 8 else { throw error("a number does not end") }
+        guard end - position >= 8 else { throw error("a number is truncated") }
         defer { position += 8 }
         return (0..<8).reduce(0) { $0 | UInt64(bytes[position + $1]) << UInt64($1 * 8) }
     }
 
     package mutating func fixed32() throws(DataError) -> UInt32 {
-        guard end - position >= 4 else { throw error("a number does not end") }
+        guard end - position >= 4 else { throw error("a number is truncated") }
         defer { position += 4 }
         return (0..<4).reduce(0) { $0 | UInt32(bytes[position + $1]) << UInt32($1 * 8) }
     }

@@ -165,7 +165,7 @@ extension WireWriter {
     }
     /// Writes a size that needs more than the one reserved byte, shifting the value to make room.
     @usableFromInline mutating func endLargeTagged(from start: Int, size: Int) {
-        precondition(size <= Int(Int32.max), "a tagged field of more than 2 GiB")
+        precondition(size <= Int(Int32.max), "a tagged field must not exceed 2 GiB")
         var extra = 0
         while size >> (7 * (extra + 1)) > 0 { extra += 1 }
         reserve(extra)

@@ -110,7 +110,7 @@ public struct Splice: Equatable, Sendable {
     }
     /// Overwrites four bytes at `position`, which must have been written already.
     @inlinable public mutating func patch(_ value: Int32, at position: Int) {
-        precondition(position >= 0 && position + 4 <= used, "patch outside of what was written")
+        precondition(position >= 0 && position + 4 <= used, "a patch must lie within the written bytes")
         unsafe base.storeBytes(of: value.bigEndian, toByteOffset: position, as: Int32.self)
     }
 
@@ -203,7 +203,7 @@ public struct Splice: Equatable, Sendable {
         switch records {
         case .null: writeLength(-1, compact: compact, short: false)
         case .bytes(let bytes): write(bytes, compact: compact)
-        case .inFrame: throw .badValue("records of a decoded frame")
+        case .inFrame: throw .badValue("cannot encode records that refer to a decoded frame")
         case .external(let token, let count):
             writeLength(count, compact: compact, short: false)
             splices.append(Splice(position: used, token: token, count: count))

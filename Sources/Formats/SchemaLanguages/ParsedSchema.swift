@@ -16,7 +16,7 @@ package enum ParsedSchema: Sendable {
         checks: SchemaChecks = .all, budget: SchemaBudget = SchemaBudget()
     ) throws(DataError) {
         guard text.utf8.count <= SchemaLimits.length else {
-            throw DataError("a schema has at most \(SchemaLimits.length) bytes")
+            throw DataError("the schema is larger than the limit of \(SchemaLimits.length) bytes")
         }
         switch language {
         case .avro:
@@ -88,8 +88,7 @@ package enum ParsedSchema: Sendable {
                 SchemaDifference(
                     rule: "SCHEMA_TYPE_CHANGED", place: "/",
                     reason:
-                        "the \(roles.reader) schema is \(language.rawValue), the \(roles.writer) "
-                        + "one \(writer.language.rawValue)")
+                        "the \(roles.reader) schema is of type \(language.rawValue), but the " + "\(roles.writer) schema is of type \(writer.language.rawValue)")
             ]
         }
     }

@@ -45,8 +45,8 @@ long mf_read_cached(int file, int64_t position, void *bytes, size_t count) {
     return preadv2(file, &target, 1, position, RWF_NOWAIT);
 }
 
-// Whether one byte of the file is at hand; -1 when the read fails. A page may be in the cache and
-// still be on its way from the disk; Linux 5.9 and 5.10 then read 0 bytes, as at the end of the file.
+// Returns whether one byte of the file is in the page cache, or -1 if the read fails. For a cached
+// page that is still being read from disk, Linux 5.9 and 5.10 return 0 bytes, as at end of file.
 static int is_at_hand(int file, int64_t position) {
     char byte;
     long count = mf_read_cached(file, position, &byte, 1);
@@ -65,7 +65,7 @@ int mf_is_cached(int file, int64_t position, size_t count) {
     struct cache_counts found = {0};
     if (syscall(SYS_cachestat, file, &range, &found, 0) == 0)
         return (int64_t)found.cached >= pages;
-    // Before Linux 6.5: a page in every 64 KiB, less than what the system reads ahead.
+    // Before Linux 6.5: probe one page per 64 KiB, which is less than the kernel's readahead.
     for (int64_t at = position + 65536; at < last; at += 65536)
         if (!is_at_hand(file, at)) return 0;
     return 1;

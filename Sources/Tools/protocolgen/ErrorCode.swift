@@ -46,7 +46,7 @@ func errorCodes(_ errors: [ErrorCode]) -> String {
     var code = CodeWriter()
     code.header(source: "errors.schema", importing: [])
     code.documentation([
-        "An error code of the protocol. One that is not here is read as `unknownServerError`."
+        "A protocol error code. An unknown code is read as `unknownServerError`."
     ])
     code.block("public enum KafkaError: Int16, Error, CaseIterable, Sendable") { code in
         for error in errors {
@@ -54,14 +54,14 @@ func errorCodes(_ errors: [ErrorCode]) -> String {
             code.line("case \(declared(error.caseName)) = \(error.code)")
         }
         code.line()
-        code.documentation(["The name as Kafka writes it, `OFFSET_OUT_OF_RANGE`."])
+        code.documentation(["The name in Kafka's spelling, such as `OFFSET_OUT_OF_RANGE`."])
         code.block("public var name: String") { code in
             code.line("switch self {")
             for error in errors { code.line("case .\(error.caseName): \"\(error.name)\"") }
             code.line("}")
         }
         code.line()
-        code.documentation(["Whether the same request may succeed when it is sent again."])
+        code.documentation(["Whether retrying the same request may succeed."])
         code.block("public var isRetriable: Bool") { code in
             let names = errors.filter(\.isRetriable).map { ".\($0.caseName)" }
             code.line("switch self {")
@@ -70,7 +70,7 @@ func errorCodes(_ errors: [ErrorCode]) -> String {
             code.line("}")
         }
         code.line()
-        code.documentation(["What the code says, in a sentence."])
+        code.documentation(["A sentence that describes the error."])
         code.block("public var message: String") { code in
             code.line("switch self {")
             for error in errors { code.line("case .\(error.caseName): \"\(error.message)\"") }

@@ -47,7 +47,7 @@ struct MessageCode {
         case .request: lines = ["Request of \(schema.api?.name ?? "") (key \(key)): \(versions)."]
         case .response: lines = ["Response of \(schema.api?.name ?? "") (key \(key)): \(versions)."]
         case .header:
-            lines = ["What goes before every \(message.name.prefix { $0 != "H" }): \(versions)."]
+            lines = ["The header of every \(message.name.prefix { $0 != "H" }): \(versions)."]
         case .data: lines = ["`\(message.name)`: \(versions)."]
         case .key(let type): lines = ["Key of a coordinator record of type \(type): \(versions)."]
         case .value(let type):
@@ -55,7 +55,7 @@ struct MessageCode {
         case .record(let type, let union): lines = ["Record \(type) of `\(union)`: \(versions)."]
         }
         if message.isLatestUnstable {
-            lines.append("Version \(message.versions.high) is not final.")
+            lines.append("Version \(message.versions.high) is unstable.")
         }
         if !message.comments.isEmpty { lines += [""] + message.comments }
         return lines

@@ -51,7 +51,7 @@ import Foundation
             for message in schema.messages {
                 let path = "\(folder)/\(message.name).swift"
                 guard files[path] == nil else {
-                    throw Failure(description: "\(schema.path): second message \(message.name)")
+                    throw Failure(description: "\(schema.path): duplicate message \(message.name)")
                 }
                 files[path] = MessageCode(message: message, schema: schema).text()
             }

@@ -83,7 +83,7 @@ struct SchemaParser {
         let name = String(words.removeFirst())
         words.removeFirst()
         guard let versions = VersionRange(words.removeFirst(), top: 0) else {
-            throw fail(line.number, "bad versions; expected 3 or 0-3")
+            throw fail(line.number, "invalid versions; expected a form such as 3 or 0-3")
         }
         var message = Message(
             kind: kind, name: name, versions: versions, flexible: nil, isLatestUnstable: false,
@@ -94,7 +94,7 @@ struct SchemaParser {
             case "flexible":
                 let text = words.popFirst() ?? ""
                 guard let range = VersionRange(text, top: versions.high) else {
-                    throw fail(line.number, "bad flexible versions '\(text)'")
+                    throw fail(line.number, "invalid flexible versions '\(text)'")
                 }
                 message.flexible = range
             default: throw fail(line.number, "unexpected '\(word)'")
@@ -116,7 +116,7 @@ struct SchemaParser {
         case "data": return .data
         case "key", "value", "record":
             guard let text = words.popFirst(), let number = Int(text) else {
-                throw fail(line, "'\(word)' wants a number")
+                throw fail(line, "'\(word)' must be followed by a number")
             }
             if word == "key" { return .key(number) }
             if word == "value" { return .value(number) }
@@ -124,7 +124,7 @@ struct SchemaParser {
                 throw fail(line, "expected: record NUMBER of UNION NAME …")
             }
             return .record(number, union: String(union))
-        default: throw fail(line, "unknown kind of message '\(word)'")
+        default: throw fail(line, "unknown message kind '\(word)'")
         }
     }
 
@@ -149,12 +149,12 @@ struct SchemaParser {
             fields.append(field)
             if line.opens {
                 guard let name = field.type.structName else {
-                    throw fail(line.number, "'\(field.name)' is no struct and has no fields")
+                    throw fail(line.number, "'\(field.name)' is not a struct, so it cannot have fields")
                 }
                 try parseStruct(name, line, &message, field.versions, shared: false)
             }
         }
-        throw fail(opened, "no closing brace")
+        throw fail(opened, "missing closing brace")
     }
 
     private mutating func parseStruct(
@@ -162,7 +162,7 @@ struct SchemaParser {
         shared: Bool
     ) throws(SchemaError) {
         guard !message.structs.contains(where: { $0.name == name }) else {
-            throw fail(line.number, "struct '\(name)' is already there")
+            throw fail(line.number, "struct '\(name)' is already defined")
         }
         let index = message.structs.count
         message.structs.append(
@@ -206,21 +206,21 @@ struct SchemaParser {
             case "key": field.isKey = true
             case "nonflexible": field.isNonflexible = true
             case "default":
-                guard let text = words.popFirst() else { throw fail(field.line, "no default") }
+                guard let text = words.popFirst() else { throw fail(field.line, "missing default value") }
                 field.defaultText = String(text)
             case "tag":
                 guard let text = words.popFirst(), let tag = Int(text), tag >= 0 else {
-                    throw fail(field.line, "'tag' wants a number")
+                    throw fail(field.line, "'tag' must be followed by a number")
                 }
                 guard let flexible = message.flexible,
                     field.versions.intersection(flexible) == field.versions
-                else { throw fail(field.line, "a tagged field in versions that have no tags") }
+                else { throw fail(field.line, "a tagged field is allowed only in flexible versions") }
                 field.tag = tag
             case "nullable":
                 guard let text = words.popFirst(),
                     let range = VersionRange(text, top: message.versions.high),
                     range.intersection(field.versions) == range
-                else { throw fail(field.line, "bad nullable versions") }
+                else { throw fail(field.line, "invalid nullable versions") }
                 field.nullable = range
             default: throw fail(field.line, "unexpected '\(word)'")
             }

@@ -27,16 +27,16 @@ struct TableCode {
     func apiKeys() -> String {
         var code = CodeWriter()
         code.header(source: "api", importing: [])
-        code.line("/// The number of an API, which opens every request.")
+        code.line("/// The API key, which is the first field of every request.")
         code.block("public enum APIKey: Int16, CaseIterable, Sendable") { code in
             for entry in entries { code.line("case \(entry.caseName) = \(entry.key)") }
             code.line()
-            property("name: String", "The API's name as Kafka writes it.", &code) {
+            property("name: String", "The API's name in Kafka's spelling.", &code) {
                 "\"\(kafkaName($0))\""
             }
             property(
                 "validVersions: ClosedRange<Int16>",
-                "Versions that servers offer: all but one that is not final.", &code
+                "The versions that servers advertise: all except an unstable latest version.", &code
             ) {
                 let high = $0.request.versions.high - ($0.request.isLatestUnstable ? 1 : 0)
                 return "\($0.request.versions.low)...\(high)"
@@ -45,7 +45,7 @@ struct TableCode {
                 "firstFlexibleVersion: Int16?",
                 "The first version with compact lengths and tagged fields (KIP-482).", &code
             ) { $0.request.flexible.map { "\($0.low)" } ?? "nil" }
-            property("listeners: APIListeners", "Which kinds of listener serve it.", &code) {
+            property("listeners: APIListeners", "The listener types that serve this API.", &code) {
                 "[" + $0.listeners.map { ".\($0)" }.joined(separator: ", ") + "]"
             }
             property("requestType: any KafkaRequest.Type", "The request's type.", &code) {
@@ -79,7 +79,7 @@ struct TableCode {
     func catalog() -> String {
         var code = CodeWriter()
         code.header(source: "", importing: [])
-        code.line("/// All messages that have a schema, in order of their names.")
+        code.line("/// All messages that have a schema, sorted by name.")
         code.block("public enum MessageCatalog") { code in
             code.block("public static var all: [any KafkaMessage.Type]") { code in
                 let names = schemas.flatMap(\.messages).map(\.name).sorted()

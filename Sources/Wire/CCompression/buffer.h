@@ -3,11 +3,11 @@
 
 #include "CCompression.h"
 
-// The largest limit that leaves room for the sums below.
+// The largest limit for which the size calculations cannot overflow.
 #define MC_LARGEST ((size_t)1 << 46)
 
-// Makes room for at least `wanted` more bytes, never for more than `limit` + 1 in all: the one over
-// shows that there is more than the limit. MC_TOO_LARGE when that one is used up already.
+// Reserves at least `wanted` more bytes, but at most `limit` + 1 in total: the extra byte detects
+// output beyond the limit. Returns MC_TOO_LARGE if that byte is already used.
 mc_status mc_buffer_reserve(mc_buffer *buffer, size_t wanted, size_t limit);
 
 #endif

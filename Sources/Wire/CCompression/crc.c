@@ -22,7 +22,7 @@ static inline uint64_t load64(const uint8_t *bytes) {
     return word;
 }
 
-// Tables: eight bytes a step (slicing by eight).
+// Tables: eight bytes per step (slicing by eight).
 
 static uint32_t table[8][256];
 
@@ -55,8 +55,8 @@ static uint32_t crc_tables(uint32_t state, const uint8_t *bytes, size_t count) {
 
 #if defined(__x86_64__)
 
-// Three independent streams hide the latency of the instruction (3 cycles, one a cycle). Their
-// states are joined by a carry-less product with x^(8n-33) mod P, n the bytes that follow.
+// Three independent streams hide the latency of the instruction (3 cycles, at one per cycle).
+// Their states are combined by a carry-less product with x^(8n-33) mod P, where n bytes follow.
 #define INTERLEAVED(LENGTH, ONE, TWO)                                                             \
     while (count >= 3 * LENGTH) {                                                                 \
         uint64_t a = state, b = 0, c = 0;                                                         \

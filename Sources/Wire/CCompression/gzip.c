@@ -4,7 +4,7 @@
 
 #include "buffer.h"
 
-// zlib counts in 32 bits: longer input and output are handed over in parts.
+// zlib has 32-bit lengths, so longer input and output are passed in chunks.
 static uInt part(size_t count) { return count > UINT_MAX / 2 ? UINT_MAX / 2 : (uInt)count; }
 
 static mc_status inflate_members(
@@ -25,7 +25,7 @@ static mc_status inflate_members(
         out->count += room - stream->avail_out;
         if (out->count > limit) return MC_TOO_LARGE;
         if (result == Z_STREAM_END) {
-            // Another member follows when its magic does; anything else is ignored, as by Java.
+            // A gzip magic number starts another member; other data is ignored, as in Java.
             if (count - used < 2 || bytes[used] != 0x1F || bytes[used + 1] != 0x8B) return MC_OK;
             if (inflateReset(stream) != Z_OK) return MC_FAILED;
         } else if (result == Z_MEM_ERROR) {
@@ -42,7 +42,7 @@ mc_status mc_gzip_decompress(const void *bytes, size_t count, size_t limit, mc_b
     z_stream stream;
     memset(&stream, 0, sizeof stream);
     if (count > MC_LARGEST) return MC_FAILED;
-    // 16 asks for the gzip wrapper, header and CRC-32 included.
+    // Adding 16 selects the gzip wrapper, header and CRC-32 included.
     if (inflateInit2(&stream, 15 + 16) != Z_OK) return MC_FAILED;
     mc_status status = inflate_members(&stream, bytes, count, limit, out);
     inflateEnd(&stream);
@@ -53,7 +53,7 @@ mc_status mc_inflate(const void *bytes, size_t count, size_t limit, mc_buffer *o
     z_stream stream;
     memset(&stream, 0, sizeof stream);
     if (count > MC_LARGEST) return MC_FAILED;
-    // A negative number asks for no wrapper.
+    // A negative window size selects raw deflate.
     if (inflateInit2(&stream, -15) != Z_OK) return MC_FAILED;
     mc_status status = inflate_members(&stream, bytes, count, limit, out);
     inflateEnd(&stream);

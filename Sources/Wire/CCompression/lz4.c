@@ -28,7 +28,7 @@ mc_status mc_lz4_decompress(const void *bytes, size_t count, size_t limit, mc_bu
     static const uint8_t magic[4] = {0x04, 0x22, 0x4D, 0x18};
     if (count > MC_LARGEST) return MC_FAILED;
     if (count < sizeof magic) return MC_TRUNCATED;
-    // The library also takes skippable frames, which end with nothing produced.
+    // The library also accepts skippable frames, which produce no output.
     if (memcmp(bytes, magic, sizeof magic) != 0) return MC_CORRUPT;
     LZ4F_dctx *context = NULL;
     if (LZ4F_isError(LZ4F_createDecompressionContext(&context, LZ4F_VERSION))) return MC_FAILED;

@@ -5,7 +5,7 @@
 mc_status mc_snappy_decompress(const void *bytes, size_t count, size_t limit, mc_buffer *out) {
     size_t length;
     if (snappy_uncompressed_length(bytes, count, &length) != SNAPPY_OK) return MC_CORRUPT;
-    // The densest element is a copy of 64 bytes in 3: no block can hold more than it declares.
+    // At best 3 input bytes expand to 64, which bounds the size that a block may declare.
     if (length / 22 > count) return MC_CORRUPT;
     if (out->count > limit || length > limit - out->count) return MC_TOO_LARGE;
     mc_status status = mc_buffer_reserve(out, length, limit);

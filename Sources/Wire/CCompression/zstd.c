@@ -3,8 +3,8 @@
 
 #include "buffer.h"
 
-// Making a context costs as much as a small batch: each thread keeps one, unless a large window has
-// made it larger than this.
+// Creating a context costs as much as decompressing a small batch, so each thread caches one,
+// unless a large window has grown it beyond this size.
 #define MC_LARGEST_KEPT ((size_t)1 << 20)
 
 static pthread_once_t once = PTHREAD_ONCE_INIT;
@@ -14,7 +14,7 @@ static int has_key;
 static void free_context(void *context) { ZSTD_freeDCtx(context); }
 static void make_key(void) { has_key = pthread_key_create(&key, free_context) == 0; }
 
-// The thread's context, which is the caller's until it is given back.
+// Takes the thread's context. The caller owns it until it returns it.
 static ZSTD_DCtx *take_context(void) {
     pthread_once(&once, make_key);
     ZSTD_DCtx *context = has_key ? pthread_getspecific(key) : NULL;
@@ -24,7 +24,7 @@ static ZSTD_DCtx *take_context(void) {
 }
 
 static void give_back(ZSTD_DCtx *context) {
-    // Also forgets a frame that was left half read.
+    // Also discards a partially read frame.
     ZSTD_DCtx_reset(context, ZSTD_reset_session_only);
     if (!has_key || ZSTD_sizeof_DCtx(context) > MC_LARGEST_KEPT ||
         pthread_setspecific(key, context) != 0)

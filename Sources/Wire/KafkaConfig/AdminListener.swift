@@ -11,6 +11,6 @@ extension BrokerConfig {
         guard let text = text(name), !text.isEmpty, HostPort(text) == nil else { return }
         throw .invalidValue(
             name: name, value: text,
-            reason: "It should be in the form {host}:{port}, or empty for no listener")
+            reason: "Expected host:port, or an empty value to disable the listener")
     }
 }

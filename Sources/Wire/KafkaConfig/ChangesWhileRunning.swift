@@ -68,7 +68,7 @@ extension BrokerConfigs {
             guard value <= 0, old.number(name) != value else { continue }
             throw .invalidValue(
                 name: name, value: String(value),
-                reason: "A running node needs at least 1, or nobody could reach it")
+                reason: "Value must be at least 1 on a running node, or no client could connect to it")
         }
         try checkTogether(new)
         try checkCordoned(new)
@@ -102,7 +102,7 @@ extension BrokerConfigs {
             throw .invalidValue(
                 name: "cordoned.log.dirs", value: path,
                 reason:
-                    "Each entry has to be one of log.dirs: \(directories.joined(separator: ","))"
+                    "Each entry must be one of the log directories: " + "\(directories.joined(separator: ","))"
             )
         }
     }

@@ -55,7 +55,7 @@ struct ConfigProviders {
         for name in (configs[Self.key] ?? "").commaSeparated where !name.isEmpty {
             let classKey = "\(Self.key).\(name).class"
             guard let className = configs[classKey]?.javaTrimmed, !className.isEmpty else {
-                warnings.append("\(Self.key) names \(name), but \(classKey) is not set")
+                warnings.append("\(Self.key) lists \(name), but \(classKey) is not set")
                 continue
             }
             let parameters = "\(Self.key).\(name).param."
@@ -71,8 +71,7 @@ struct ConfigProviders {
             default:
                 throw .invalidValue(
                     name: classKey, value: className,
-                    reason: "This node has FileConfigProvider, DirectoryConfigProvider and "
-                        + "EnvVarConfigProvider of \(Self.package.dropLast())")
+                    reason: "The supported providers are FileConfigProvider, DirectoryConfigProvider " + "and EnvVarConfigProvider in \(Self.package.dropLast())")
             }
         }
     }
@@ -108,7 +107,7 @@ struct ConfigProviders {
             if let provider = providers[variable.provider] {
                 let value = try lookUp(variable, in: provider)
                 if value == nil {
-                    warnings.append("\(name): nothing is known for \(whole), which stays as it is")
+                    warnings.append("\(name): the config provider has no value for \(whole), so the variable " + "is left unresolved")
                 }
                 result += value ?? String(whole)
             } else {
@@ -137,7 +136,7 @@ struct ConfigProviders {
             guard variable.path.isEmpty else {
                 throw .invalidValue(
                     name: Self.key, value: variable.path,
-                    reason: "A variable of the environment has no path: write ${provider:NAME}")
+                    reason: "An environment variable reference must not have a path; write " + "${provider:NAME}")
             }
             return allowed.contains(key) ? environment[key] : nil
         }
@@ -148,7 +147,7 @@ struct ConfigProviders {
         do throws(PropertiesError) {
             return try PropertiesFile.parse(text)
         } catch {
-            throw .conflict("\(Self.key): \(path): \(error)")
+            throw .conflict("\(Self.key): cannot parse \(path): \(error)")
         }
     }
 }
@@ -187,7 +186,7 @@ private struct AllowedPaths {
         for path in text.commaSeparated {
             guard path.hasPrefix("/"), let root = files.realPath(path) else {
                 throw .invalidValue(
-                    name: name, value: path, reason: "Expected absolute paths that exist")
+                    name: name, value: path, reason: "Each entry must be an existing absolute path")
             }
             roots.append(root)
         }

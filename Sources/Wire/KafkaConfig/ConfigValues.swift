@@ -11,7 +11,7 @@ extension ConfigValues {
     /// The value of an int, short or long key, its default when it is not set.
     public func number(_ name: String) -> Int64 {
         guard let number = numberIfSet(name) else {
-            preconditionFailure("\(name) is no number with a value")
+            preconditionFailure("\(name) is not an integer config, or has no value")
         }
         return number
     }
@@ -22,7 +22,7 @@ extension ConfigValues {
     /// The value of a key of type double.
     public func real(_ name: String) -> Double {
         guard case .real(let value) = value(name) else {
-            preconditionFailure("\(name) is no double with a value")
+            preconditionFailure("\(name) is not a double config, or has no value")
         }
         return value
     }
@@ -30,7 +30,7 @@ extension ConfigValues {
     /// The value of a boolean key.
     public func flag(_ name: String) -> Bool {
         guard case .boolean(let value) = value(name) else {
-            preconditionFailure("\(name) is no boolean with a value")
+            preconditionFailure("\(name) is not a boolean config, or has no value")
         }
         return value
     }
@@ -41,7 +41,7 @@ extension ConfigValues {
     /// The value of a list key.
     public func list(_ name: String) -> [String] {
         guard let list = listIfSet(name) else {
-            preconditionFailure("\(name) is no list with a value")
+            preconditionFailure("\(name) is not a list config, or has no value")
         }
         return list
     }

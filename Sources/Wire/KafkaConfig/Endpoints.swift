@@ -34,7 +34,7 @@ public struct QuorumVoter: Sendable, Equatable {
             else {
                 throw .invalidValue(
                     name: "controller.quorum.voters", value: entry,
-                    reason: "Each entry should be in the form {id}@{host}:{port}, each id once")
+                    reason: "Each entry should be in the form {id}@{host}:{port}, with a unique id")
             }
             voters.append(QuorumVoter(id: id, address: address))
         }

@@ -52,13 +52,13 @@ struct NetworkConfig {
             else {
                 throw .invalidValue(
                     name: key, value: entry,
-                    reason: "Expected NAME:PROTOCOL with PROTOCOL one of "
+                    reason: "Expected NAME:PROTOCOL, where PROTOCOL is one of "
                         + SecurityProtocol.names.joined(separator: ", "))
             }
             let name = entry[..<colon].javaTrimmed.uppercased()
             guard map.updateValue(securityProtocol, forKey: name) == nil else {
                 throw .invalidValue(
-                    name: key, value: text, reason: "Listener \(name) is given twice")
+                    name: key, value: text, reason: "Listener \(name) is listed twice")
             }
         }
         let isDefault = text == BrokerConfigs.definition(key)?.defaultValue

@@ -21,7 +21,7 @@ extension KafkaRecordUnion {
     public init(from reader: inout WireReader) throws(WireError) {
         let frame = try reader.readUnsignedVarint()
         guard frame == recordFrameVersion else {
-            throw .badValue("record frame version \(frame)")
+            throw .badValue("unsupported record frame version \(frame)")
         }
         let type = try reader.readUnsignedVarint()
         let version = try reader.readUnsignedVarint()

@@ -22,12 +22,12 @@ extension BatchError: CustomStringConvertible {
     public var description: String {
         switch self {
         case .truncated(let needed, let remaining):
-            "the batch needs \(needed) bytes and has \(remaining)"
-        case .badLength(let length): "the batch's length \(length) is less than its header"
-        case .unsupportedMagic(let magic): "the batch is of the unknown format \(magic)"
+            "the record batch is truncated: it needs \(needed) bytes, but only \(remaining) remain"
+        case .badLength(let length): "the record batch's length \(length) is smaller than its header"
+        case .unsupportedMagic(let magic): "the record batch has the unsupported magic value \(magic)"
         case .badChecksum(let stored, let computed):
-            "the batch's checksum is \(stored), its bytes give \(computed)"
-        case .unknownCompression(let id): "the batch has the unknown compression \(id)"
+            "the record batch is corrupt: its stored CRC is \(stored), but the computed CRC is " + "\(computed)"
+        case .unknownCompression(let id): "the record batch has the unknown compression type \(id)"
         case .compression(let error): "\(error)"
         case .invalid(let reason): reason
         }

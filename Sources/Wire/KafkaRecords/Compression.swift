@@ -60,7 +60,7 @@ public enum Compression {
         case .zstd:
             status = unsafe output.append(bytes) { unsafe mc_zstd_compress($0, $1, level, $2) }
         }
-        guard status == MC_OK else { throw .failed("\(type.name) of \(bytes.byteCount) bytes") }
+        guard status == MC_OK else { throw .failed("\(type.name) could not compress \(bytes.byteCount) bytes") }
     }
 
     /// Appends the decompressed form of `bytes` to `output`, up to a total of `limit` bytes.
@@ -93,9 +93,9 @@ public enum Compression {
         switch status {
         case MC_OK: return
         case MC_TOO_LARGE: throw .tooLarge(limit: limit)
-        case MC_CORRUPT: throw .corrupt("not valid \(type.name)")
-        case MC_TRUNCATED: throw .corrupt("\(type.name) ends early")
-        default: throw .failed("no memory to decompress \(type.name)")
+        case MC_CORRUPT: throw .corrupt("the data is not valid \(type.name)")
+        case MC_TRUNCATED: throw .corrupt("the \(type.name) data is truncated")
+        default: throw .failed("out of memory while decompressing \(type.name)")
         }
     }
 

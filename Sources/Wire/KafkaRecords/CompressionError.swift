@@ -14,8 +14,8 @@ extension CompressionError: CustomStringConvertible {
     public var description: String {
         switch self {
         case .corrupt(let reason): "corrupt compressed data: \(reason)"
-        case .tooLarge(let limit): "decompresses to more than \(limit) bytes"
-        case .badLevel(let level): "no compression level \(level)"
+        case .tooLarge(let limit): "the data decompresses to more than the limit of \(limit) bytes"
+        case .badLevel(let level): "invalid compression level \(level)"
         case .failed(let reason): "compression failed: \(reason)"
         }
     }

@@ -57,8 +57,8 @@ enum LegacyMessageSet {
                     in: bytes, offset: header.baseOffset, timestamp: header.maxTimestamp)
             ]
         }
-        guard header.compression != .zstd else { throw .invalid("zstd in format \(header.magic)") }
-        guard let value = wrapper.value else { throw .invalid("compressed messages are null") }
+        guard header.compression != .zstd else { throw .invalid("message format v\(header.magic) does not support zstd") }
+        guard let value = wrapper.value else { throw .invalid("a compressed wrapper message has a null value") }
         var inner = CodecBuffer()
         do throws(CompressionError) {
             try decompress(bytes.extracting(value), header, limit: limit, into: &inner)
@@ -96,7 +96,7 @@ enum LegacyMessageSet {
             let message = try LegacyMessage(bytes, at: position)
             try RecordBatchHeader.verifyCRC(bytes, at: position, header: message.header)
             guard message.header.compression == .none else {
-                throw .invalid("a compressed message within a compressed message")
+                throw .invalid("a compressed wrapper message contains another compressed message")
             }
             let isStamped = message.header.magic == 1 && wrapper.timestampType == .logAppendTime
             records.append(
@@ -105,7 +105,7 @@ enum LegacyMessageSet {
                     timestamp: isStamped ? wrapper.maxTimestamp : message.header.maxTimestamp))
             position += size
         }
-        guard let last = records.last else { throw .invalid("compressed messages hold none") }
+        guard let last = records.last else { throw .invalid("a compressed wrapper message contains no messages") }
         if wrapper.magic == 1 { try makeAbsolute(&records, last: last.offset, wrapper) }
         return records
     }
@@ -118,11 +118,11 @@ enum LegacyMessageSet {
         guard wrapper.baseOffset != .zero else { return }
         let base = wrapper.baseOffset.rawValue.subtractingReportingOverflow(last.rawValue)
         guard last <= wrapper.baseOffset, !base.overflow else {
-            throw .invalid("the inner offset \(last) is past its wrapper's")
+            throw .invalid("the inner message's offset \(last) is greater than that of its wrapper message")
         }
         for index in records.indices {
             let sum = records[index].offset.rawValue.addingReportingOverflow(base.partialValue)
-            guard !sum.overflow else { throw .invalid("an inner offset is out of range") }
+            guard !sum.overflow else { throw .invalid("an inner message's offset is out of range") }
             records[index].offset = Offset(sum.partialValue)
         }
     }

@@ -118,7 +118,7 @@ extension RecordBatchHeader {
     public var compression: CompressionType {
         let id = Int8(attributes & BatchAttributes.compressionMask)
         guard let type = CompressionType(rawValue: id) else {
-            preconditionFailure("attributes name the unknown compression \(id)")
+            preconditionFailure("the batch attributes have the unknown compression type \(id)")
         }
         return type
     }

@@ -20,7 +20,7 @@ extension RecordBatchHeader {
     /// the length covers the header, and that no offset overflows. It does not verify the CRC
     /// (`verifyCRC`) or apply a leader's checks (`BatchValidator`).
     public init(_ bytes: RawSpan, at position: Int = 0) throws(BatchError) {
-        precondition(position >= 0, "a batch at a negative position")
+        precondition(position >= 0, "a batch's position must not be negative")
         let remaining = bytes.byteCount - position
         guard remaining >= BatchLayout.byteCountToMagic else {
             throw .truncated(needed: BatchLayout.byteCountToMagic, remaining: remaining)
@@ -110,7 +110,7 @@ extension RecordBatchHeader {
 
     /// Writes the 61 bytes of a format-2 header as they are, `crc` and `batchLength` included.
     public func encode(to writer: inout WireWriter) {
-        precondition(magic == 2, "only batches of format 2 are written")
+        precondition(magic == 2, "only batches of message format v2 can be written")
         writer.write(baseOffset.rawValue)
         writer.write(batchLength)
         writer.write(partitionLeaderEpoch.rawValue)

@@ -78,7 +78,7 @@ extension RecordBatchHeader {
         precondition(
             length >= byteCount - logOverhead
                 && length <= bytes.byteCount - position - logOverhead,
-            "a batch that is patched must be whole")
+            "only a complete batch can be patched")
         let covered = position + BatchLayout.attributes..<position + logOverhead + length
         let crc = CRC32C.checksum(bytes.bytes.extracting(covered))
         bytes.storeBigEndian(crc, at: position + BatchLayout.crc)

@@ -46,7 +46,7 @@ public struct RecordCursor: ~Escapable {
         let count = Int(header.recordCount)
         // The smallest record has a byte for each of its seven parts.
         guard count >= 0, count <= payload.byteCount / 7 else {
-            throw .invalid("\(count) records in \(payload.byteCount) bytes")
+            throw .invalid("the batch's record count \(count) is impossible for \(payload.byteCount) bytes " + "of records")
         }
         self.payload = payload
         self.reader = WireReader(payload)
@@ -63,11 +63,11 @@ public struct RecordCursor: ~Escapable {
         do throws(WireError) {
             fields = try readRecord()
         } catch {
-            throw .invalid("record \(remainingCount) from the end: \(error)")
+            throw .invalid("record \(remainingCount) from the end of the batch is malformed: \(error)")
         }
         remainingCount -= 1
         guard remainingCount > 0 || reader.remaining == 0 else {
-            throw .invalid("\(reader.remaining) bytes are left over after the last record")
+            throw .invalid("\(reader.remaining) unexpected bytes follow the batch's last record")
         }
         return fields
     }
@@ -146,7 +146,7 @@ public struct RecordCursor: ~Escapable {
                     RecordHeader(key: String(decoding: key, as: UTF8.self), value: value))
             }
         } catch {
-            throw .invalid("record headers: \(error)")
+            throw .invalid("a record's headers are malformed: \(error)")
         }
         return headers
     }

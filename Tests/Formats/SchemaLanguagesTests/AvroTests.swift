@@ -76,20 +76,20 @@ import Testing
     @Test(arguments: pairs) func newVersions(_ pair: SchemaPair) throws { try pair.check(.avro) }
 
     @Test(arguments: [
-        BadSchema("{", "JSON, byte 1"),
-        BadSchema(#""strin""#, "\"strin\" is no type"),
-        BadSchema(field(#""Nest""#), "at /fields/0/type: \"Nest\" is no type"),
-        BadSchema(#"{"type":"record","fields":[]}"#, "needs the member \"name\""),
-        BadSchema(#"{"type":"record","name":"a b","fields":[]}"#, "\"a b\" is no name"),
-        BadSchema(#"{"type":"record","name":"R"}"#, "needs \"fields\""),
+        BadSchema("{", "invalid JSON at byte 1"),
+        BadSchema(#""strin""#, "unknown type \"strin\""),
+        BadSchema(field(#""Nest""#), "at /fields/0/type: unknown type \"Nest\""),
+        BadSchema(#"{"type":"record","fields":[]}"#, "must have a \"name\""),
+        BadSchema(#"{"type":"record","name":"a b","fields":[]}"#, "\"a b\" is not a valid Avro name"),
+        BadSchema(#"{"type":"record","name":"R"}"#, "must have a \"fields\""),
         BadSchema(
-            record(#"{"name":"x","type":"int"},{"name":"x","type":"int"}"#), "the field x twice"),
-        BadSchema(field(#""int""#, #","default":"one""#), "default \"one\" of field x is no int"),
-        BadSchema(field(#"["int","int"]"#), "has int twice"),
-        BadSchema(field(#"["null",["int"]]"#), "cannot hold another union"),
-        BadSchema(enumeration(#""A","A""#), "twice"),
-        BadSchema(#"{"type":"fixed","name":"F"}"#, "needs \"size\""),
-        BadSchema(#"{"type":"array"}"#, "needs the member \"items\""),
+            record(#"{"name":"x","type":"int"},{"name":"x","type":"int"}"#), "two fields named x"),
+        BadSchema(field(#""int""#, #","default":"one""#), "of field x is not a valid int"),
+        BadSchema(field(#"["int","int"]"#), "contains int twice"),
+        BadSchema(field(#"["null",["int"]]"#), "cannot directly contain another union"),
+        BadSchema(enumeration(#""A","A""#), "duplicate symbol"),
+        BadSchema(#"{"type":"fixed","name":"F"}"#, "must have a \"size\""),
+        BadSchema(#"{"type":"array"}"#, "must have an \"items\""),
         BadSchema(String(repeating: #"{"type":"array","items":"#, count: 200), "JSON"),
         BadSchema(
             String(repeating: #"{"type":"array","items":"#, count: 101) + #""int""#

@@ -219,7 +219,7 @@ import Testing
         // Keywords under `then` are not checked at registration, so any divisor can get here.
         let schema = try JSONSchema(#"{"if":true,"then":{"multipleOf":\#(divisor)}}"#)
         guard isMultiple else {
-            return expectLimit("no multiple") { try schema.check(.number(value)) }
+            return expectLimit("not a multiple") { try schema.check(.number(value)) }
         }
         try schema.check(.number(value))
     }
@@ -287,7 +287,7 @@ import Testing
             """)
         let codec = ProtobufCodec(schema)
         expectLimit("has no field [x]") { _ = try codec.encode(json(#"{"[x]":1}"#), as: "M") }
-        expectLimit("no duration") {
+        expectLimit("not a valid duration") {
             _ = try codec.encode(json(#"{"d":"-.-9223372036854775808s"}"#), as: "M")
         }
         expectLimit("no int32") { _ = try schema.serialized() }

@@ -44,9 +44,9 @@ import Testing
     }
 
     @Test(arguments: [
-        (#"{"i":2147483648}"#, "field i: 2147483648 is no int"),
+        (#"{"i":2147483648}"#, "field i: 2147483648 is not a valid int"),
         (#"{"i":1}"#, "field l of R is missing"),
-        (#"{"y":1}"#, "R has no field y"), ("1", "R is an object, not a number"),
+        (#"{"y":1}"#, "R has no field y"), ("1", "R requires an object, got a number"),
     ]) func avroValuesThatDoNotFit(_ value: String, _ reason: String) throws {
         let codec = AvroCodec(try AvroSchema(Self.avro))
         let json = try JSONValue(parsing: value)
@@ -55,12 +55,12 @@ import Testing
 
     @Test(
         arguments: [
-            (#""string""#, [0x06, 0x66], "3 bytes are not there"),
-            (#""int""#, [0x80], "does not end"),
-            (#""int""#, [0, 0], "1 bytes are left"), (#"["null"]"#, [0x02], "no branch 1"),
+            (#""string""#, [0x06, 0x66], "cannot read 3 bytes"),
+            (#""int""#, [0x80], "is truncated"),
+            (#""int""#, [0, 0], "1 unexpected bytes follow"), (#"["null"]"#, [0x02], "no branch with index 1"),
             (
                 #"{"type":"array","items":"null"}"#, [0xfe, 0xff, 0xff, 0xff, 0x0f],
-                "more than 1000000"
+                "limit of 1000000"
             ),
         ] as [(String, [UInt8], String)])
     func avroDataThatIsNone(_ type: String, _ bytes: [UInt8], _ reason: String) throws {
@@ -93,10 +93,10 @@ import Testing
         #expect(try codec.decode(bytes, as: "a.M") == value)
         #expect(try codec.decode([], as: "a.M").description.hasPrefix(#"{"userName":"","zs":[]"#))
         for (wrong, reason) in [
-            (#"{"x":1}"#, "a.M has no field x"), (#"{"zs":1}"#, "field zs: an array"),
-            (#"{"e":"Z"}"#, "none of X, Y"),
-            (#"{"o":2147483648}"#, "field o: 2147483648 is no int32"),
-            (#"{"at":"today"}"#, "no moment"),
+            (#"{"x":1}"#, "a.M has no field x"), (#"{"zs":1}"#, "field zs: a repeated field"),
+            (#"{"e":"Z"}"#, "enum's values: X, Y"),
+            (#"{"o":2147483648}"#, "field o: 2147483648 is not a valid int32"),
+            (#"{"at":"today"}"#, "not a valid timestamp"),
         ] {
             let json = try JSONValue(parsing: wrong)
             #expect { try codec.encode(json, as: "a.M") } throws: { "\($0)".contains(reason) }
@@ -106,25 +106,25 @@ import Testing
 
     @Test(
         arguments: [
-            (#"{"type":"integer"}"#, "1.0", nil), (#"{"type":"integer"}"#, "1.5", "is no integer"),
-            (#"{"enum":[1,"a"]}"#, "1.0", nil), (#"{"enum":[1,"a"]}"#, "2", "is none of 1, \"a\""),
+            (#"{"type":"integer"}"#, "1.0", nil), (#"{"type":"integer"}"#, "1.5", "expected integer"),
+            (#"{"enum":[1,"a"]}"#, "1.0", nil), (#"{"enum":[1,"a"]}"#, "2", "allowed values: 1, \"a\""),
             (
                 #"{"properties":{"a":{"type":"string"}}}"#, #"{"a":1}"#,
-                "at #/a: a number is no string"
+                "at #/a: expected string, got a number"
             ),
             (#"{"required":["a"]}"#, "{}", "property a is missing"),
             (#"{"required":["a"]}"#, "1", nil),
-            (#"{"additionalProperties":false}"#, #"{"a":1}"#, "at #/a: nothing is allowed"),
-            (#"{"items":{"maximum":3}}"#, "[1,4]", "at #/1: 4 is more than 3"),
-            (#"{"oneOf":[{"minimum":1},{"minimum":2}]}"#, "3", "fits 2 of 2"),
-            (#"{"not":{"type":"null"}}"#, "null", "excludes"),
+            (#"{"additionalProperties":false}"#, #"{"a":1}"#, "at #/a: the schema allows no value"),
+            (#"{"items":{"maximum":3}}"#, "[1,4]", "at #/1: 4 is greater than the maximum of 3"),
+            (#"{"oneOf":[{"minimum":1},{"minimum":2}]}"#, "3", "matches 2 of 2"),
+            (#"{"not":{"type":"null"}}"#, "null", "must not match"),
             (#"{"pattern":"^a+$"}"#, #""b""#, "does not match"),
-            (#"{"multipleOf":0.1}"#, "0.3", nil), (#"{"multipleOf":0.1}"#, "0.35", "no multiple"),
-            (#"{"if":{"minimum":5},"then":{"maximum":6}}"#, "7", "is more than 6"),
-            (#"{"uniqueItems":true}"#, "[1,1]", "twice"),
+            (#"{"multipleOf":0.1}"#, "0.3", nil), (#"{"multipleOf":0.1}"#, "0.35", "not a multiple"),
+            (#"{"if":{"minimum":5},"then":{"maximum":6}}"#, "7", "maximum of 6"),
+            (#"{"uniqueItems":true}"#, "[1,1]", "duplicate items"),
             (
                 ##"{"$ref":"#/definitions/a","definitions":{"a":{"type":"null"}}}"##, "1",
-                "is no null"
+                "expected null"
             ),
             (#"{"dependencies":{"a":["b"]}}"#, #"{"a":1}"#, "property b is required"),
         ] as [(String, String, String?)])

@@ -100,15 +100,15 @@ import Testing
     @Test(arguments: pairs) func newVersions(_ pair: SchemaPair) throws { try pair.check(.json) }
 
     @Test(arguments: [
-        BadSchema("{", "JSON, byte 1"),
-        BadSchema("[]", "an object or a boolean, not an array"),
-        BadSchema(#"{"type":"strin"}"#, "\"strin\" is no type"),
-        BadSchema(open(#""x":1"#), "at #/properties/x: a schema is an object"),
-        BadSchema(##"{"$ref":"#/definitions/a"}"##, "leads nowhere: #/definitions/a"),
-        BadSchema(#"{"$ref":"other.json"}"#, "name it in \"references\""),
-        BadSchema(#"{"required":["a",1]}"#, "\"required\" is an array of strings"),
-        BadSchema(#"{"maxLength":-1,"type":"string"}"#, "\"maxLength\" is a whole number"),
-        BadSchema(#"{"enum":[]}"#, "\"enum\" is an array of at least one"),
+        BadSchema("{", "invalid JSON at byte 1"),
+        BadSchema("[]", "an object or a boolean, got an array"),
+        BadSchema(#"{"type":"strin"}"#, "unknown type \"strin\""),
+        BadSchema(open(#""x":1"#), "at #/properties/x: a schema must be an object"),
+        BadSchema(##"{"$ref":"#/definitions/a"}"##, ##"cannot resolve "$ref": #/definitions/a"##),
+        BadSchema(#"{"$ref":"other.json"}"#, "list it in \"references\""),
+        BadSchema(#"{"required":["a",1]}"#, "\"required\" must be an array of strings"),
+        BadSchema(#"{"maxLength":-1,"type":"string"}"#, "\"maxLength\" must be a non-negative"),
+        BadSchema(#"{"enum":[]}"#, "\"enum\" must be a non-empty array"),
     ]) func badSchemas(_ bad: BadSchema) { bad.check(.json) }
 
     @Test func textKeepsItsOrderUnlessItIsNormalized() throws {

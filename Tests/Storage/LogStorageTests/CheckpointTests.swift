@@ -52,7 +52,7 @@ import Testing
     func damageIsReportedWithThePath(text: String) throws {
         try files.put(checkpoint.path, text)
         let error = #expect(throws: LogDirectoryError.self) { try checkpoint.read() }
-        #expect(error?.description.hasPrefix(checkpoint.path + " is damaged") == true)
+        #expect(error?.description.hasPrefix(checkpoint.path + " is corrupt") == true)
     }
 
     @Test func theCleanStopIsToldOnce() throws {

@@ -40,6 +40,6 @@ import Testing
     ])
     func damageIsNamedWithItsPath(text: String) {
         let error = #expect(throws: LogDirectoryError.self) { try parse(text) }
-        #expect(error?.description.hasPrefix("/d/meta.properties is damaged: ") == true)
+        #expect(error?.description.hasPrefix("/d/meta.properties is corrupt: ") == true)
     }
 }

@@ -89,7 +89,7 @@ import Testing
         let error = #expect(throws: LogDirectoryError.self) {
             try found.verify(nodeID: BrokerID(2))
         }
-        #expect(error?.description.contains("node.id is 1 where 2 is expected") == true)
+        #expect(error?.description.contains("node.id is 1, but 2 is expected") == true)
     }
 
     @Test func directoriesThatDoNotBelongTogetherAreRefused() throws {
@@ -113,7 +113,7 @@ import Testing
         var directories = try LogDirectories.open(["/a", "/b"], in: files)
         directories.adopt(found)
         #expect(directories.online.map(\.path) == ["/a"])
-        #expect(directories.offline.first?.reason.contains("version is '9'") == true)
+        #expect(directories.offline.first?.reason.contains("version must be 0 or 1, got '9'") == true)
         #expect(throws: LogDirectoryError.self) {
             try ensemble(["/a", "/b"], metadata: "/b").verify()
         }

@@ -60,7 +60,7 @@ import Testing
             Issue.record("\(String(describing: error))")
             return
         }
-        #expect(cause.description.contains("the index is shorter than it was"))
+        #expect(cause.description.contains("the index file was truncated unexpectedly"))
         // The next start rebuilds the index.
         #expect(try TestLog.open(files.afterKill()).texts().count == 30)
     }

@@ -130,7 +130,7 @@ import Testing
         #expect(
             error
                 == .corrupt(
-                    "\(TestLog.directory) belongs to the topic with the id \(mine), not \(other)"))
+                    "\(TestLog.directory) belongs to topic ID \(mine), but \(other) is expected"))
         #expect(try open(files, topicID: mine).topicID == mine)
     }
 

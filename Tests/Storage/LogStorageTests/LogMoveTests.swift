@@ -216,7 +216,7 @@ import Testing
         try log.truncate(to: .zero)
         try log.append(two)
         #expect(move.wasCut(log))
-        #expect(throws: LogMoveError.damaged("the log was cut while it was read")) {
+        #expect(throws: LogMoveError.damaged("the source log was truncated while it was being copied")) {
             try move.perform(action, now: 1000)
         }
         try finish(move, log, files)

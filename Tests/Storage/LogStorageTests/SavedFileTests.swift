@@ -111,6 +111,6 @@ enum SavedForm: String, CaseIterable {
         let error = #expect(throws: LogDirectoryError.self) {
             try MetaProperties(parsing: Array("version=1\r\nnode.id=\\u00\r\n".utf8), path: "/d/m")
         }
-        #expect(error?.description.hasPrefix("/d/m is damaged: line 2") == true)
+        #expect(error?.description.hasPrefix("/d/m is corrupt: line 2") == true)
     }
 }

@@ -57,7 +57,7 @@ import Testing
             try LogDirectories.open(["/a", "/b"], in: files)
         }
         let text = error?.description ?? ""
-        #expect(text.contains("none of the log directories can be used: /a: "))
+        #expect(text.contains("all log directories are offline: /a: "))
         #expect(text.contains("; /b: "))
     }
 

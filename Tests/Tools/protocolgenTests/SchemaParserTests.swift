@@ -28,19 +28,19 @@ import Testing
     }
 
     @Test(arguments: [
-        ("a: int32", "1: error: unknown kind of message 'a:'"),
-        ("data D versions x {\n}", "1: error: bad versions; expected 3 or 0-3"),
-        ("data D versions 0 {\n    a: int32", "1: error: no closing brace"),
+        ("a: int32", "1: error: unknown message kind 'a:'"),
+        ("data D versions x {\n}", "1: error: invalid versions; expected a form such as 3 or 0-3"),
+        ("data D versions 0 {\n    a: int32", "1: error: missing closing brace"),
         ("data D versions 0 {\n    a: Thing\n}", "2: error: unknown type 'Thing'"),
         ("data D versions 0 {\n    a: int32 5+\n}", "2: error: unexpected '5+'"),
         ("data D versions 0-2 {\n    a: int32 1-7\n}", "2: error: versions 1-7 are not in 0-2"),
         (
             "data D versions 0 {\n    a: int32 tag 0\n}",
-            "2: error: a tagged field in versions that have no tags"
+            "2: error: a tagged field is allowed only in flexible versions"
         ),
         (
             "data D versions 0 {\n    a: int32 {\n    }\n}",
-            "2: error: 'a' is no struct and has no fields"
+            "2: error: 'a' is not a struct, so it cannot have fields"
         ),
     ])
     func refusals(_ text: String, _ message: String) throws {

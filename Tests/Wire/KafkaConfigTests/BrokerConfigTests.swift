@@ -250,8 +250,8 @@ private func failure(_ overrides: String..., file: String? = combined) -> String
             broker, overrides: ["controller.listener.names=CONTROLLER,OTHER"])
         #expect(
             config.warnings == [
-                "Only the first of controller.listener.names counts on a node that is no "
-                    + "controller: CONTROLLER"
+                "A node without the controller role uses only the first entry of "
+ + "controller.listener.names: CONTROLLER"
             ])
         let one = try load(broker, overrides: ["controller.listener.names=CONTROLLER"])
         #expect(one.warnings == [])

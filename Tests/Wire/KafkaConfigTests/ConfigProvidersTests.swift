@@ -78,7 +78,7 @@ private struct Files: ConfigFiles {
         #expect(config.text("broker.rack") == variable)
         #expect(
             config.warnings == [
-                "broker.rack: nothing is known for \(variable), which stays as it is"
+                "broker.rack: the config provider has no value for \(variable), so the " + "variable is left unresolved"
             ])
     }
 
@@ -121,7 +121,7 @@ private struct Files: ConfigFiles {
         #expect(config.text("broker.rack") == "${v:a}")
         #expect(
             config.warnings == [
-                "config.providers names v, but config.providers.v.class is not set"
+                "config.providers lists v, but config.providers.v.class is not set"
             ])
     }
 }

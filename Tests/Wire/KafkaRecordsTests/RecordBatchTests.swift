@@ -163,7 +163,7 @@ struct RecordBatchTests {
             Issue.record("\(String(describing: error))")
             return
         }
-        #expect(reason.hasPrefix("record headers: "))
+        #expect(reason.hasPrefix("a record's headers are malformed: "))
     }
 
     @Test func headerCountIsCheckedBeforeMemoryIsTaken() {
@@ -243,7 +243,7 @@ struct LegacyMessageTests {
         #expect(try records(inner).map(\.value) == [[7]])
         let outer = message(try compress(inner, as: .gzip), attributes: 1)
         #expect(
-            throws: BatchError.invalid("a compressed message within a compressed message")
+            throws: BatchError.invalid("a compressed wrapper message contains another compressed message")
         ) { try records(outer) }
     }
 

@@ -3,11 +3,11 @@
 
 #include <stdint.h>
 
-// Calls of Linux that Swift's Glibc module does not show.
+// Linux calls that Swift's Glibc module does not import.
 
-// Makes the calling thread nicer than its process by `steps`, and asks for time slices of `slice_ns`
-// (Linux 6.12 and later). A thread under another policy than the normal one stays as it is.
-// Returns 0, or the system's error.
+// Sets the calling thread's nice value to `steps` above that of its process, and requests time
+// slices of `slice_ns` (Linux 6.12 and later). A thread whose policy is not SCHED_NORMAL is left
+// unchanged. Returns 0 or an errno value.
 int mt_schedule_thread(int steps, uint64_t slice_ns);
 
 #endif

@@ -39,7 +39,7 @@ extension JSONReader {
             guard takeDigits(&exponent) > 0 else { throw unexpected("a digit") }
         }
         if position - start > Self.maxNumberLength {
-            throw failure("a number is longer than \(Self.maxNumberLength) characters")
+            throw failure("a number is longer than the limit of \(Self.maxNumberLength) characters")
         }
         let count = whole + fraction
         let isWhole = fraction == 0 && !hasExponent

@@ -22,11 +22,11 @@ package struct JSONReader: ~Escapable {
 
     /// Returns an error at the current position.
     package func failure(_ problem: String) -> DataError {
-        DataError("JSON, byte \(position): \(problem)")
+        DataError("invalid JSON at byte \(position): \(problem)")
     }
 
     @usableFromInline func unexpected(_ expected: String) -> DataError {
-        guard position < bytes.count else { return failure("expected \(expected), found the end") }
+        guard position < bytes.count else { return failure("expected \(expected), found the end of the input") }
         let found = Unicode.Scalar(bytes[position]).escaped(asASCII: true)
         return failure("expected \(expected), found '\(found)'")
     }
@@ -45,7 +45,7 @@ package struct JSONReader: ~Escapable {
 
     /// Throws unless only whitespace remains.
     package mutating func end() throws(DataError) {
-        if peek() != 0 || position < bytes.count { throw unexpected("the end") }
+        if peek() != 0 || position < bytes.count { throw unexpected("the end of the input") }
     }
 
     /// Consumes a punctuation character, or throws if another byte is next.
@@ -60,7 +60,7 @@ package struct JSONReader: ~Escapable {
     @inlinable package mutating func open(_ bracket: UInt8) throws(DataError) {
         try expect(bracket)
         depth += 1
-        if depth > Self.maxDepth { throw failure("nested deeper than \(Self.maxDepth) levels") }
+        if depth > Self.maxDepth { throw failure("arrays and objects are nested deeper than \(Self.maxDepth) levels") }
     }
 
     /// Returns whether another element or member follows. Consumes the comma before it, or the
@@ -159,7 +159,7 @@ extension JSONReader {
         }
         position += 1
         guard let text = String(validating: content, as: UTF8.self) else {
-            throw failure("a string is not UTF-8")
+            throw failure("a string is not valid UTF-8")
         }
         return text
     }
@@ -172,18 +172,18 @@ extension JSONReader {
             if byte < 0x20 { throw failure("a control character in a string is not escaped") }
             position += 1
         }
-        throw failure("a string does not end")
+        throw failure("a string has no closing quote")
     }
 
     private func text(_ range: Range<Int>) throws(DataError) -> String {
         do { return String(copying: try UTF8Span(validating: bytes.extracting(range))) } catch {
-            throw failure("a string is not UTF-8")
+            throw failure("a string is not valid UTF-8")
         }
     }
 
     /// Reads the escape sequence after a backslash.
     private mutating func escape(into content: inout [UInt8]) throws(DataError) {
-        guard position < bytes.count else { throw failure("a string does not end") }
+        guard position < bytes.count else { throw failure("a string has no closing quote") }
         let byte = bytes[position]
         position += 1
         switch byte {
@@ -194,7 +194,7 @@ extension JSONReader {
         case UInt8(ascii: "f"): content.append(0x0c)
         case UInt8(ascii: "r"): content.append(0x0d)
         case UInt8(ascii: "u"): content += Character(try scalar()).utf8
-        default: throw failure("unknown escape '\\\(Unicode.Scalar(byte).escaped(asASCII: true))'")
+        default: throw failure("unknown escape sequence '\\\(Unicode.Scalar(byte).escaped(asASCII: true))'")
         }
     }
 
@@ -221,7 +221,7 @@ extension JSONReader {
         var value: UInt32 = 0
         for _ in 0..<4 {
             let digit = position < bytes.count ? Hex.value(of: bytes[position]) : nil
-            guard let digit else { throw failure("'\\u' needs four hexadecimal digits") }
+            guard let digit else { throw failure("'\\u' must be followed by four hexadecimal digits") }
             value = value << 4 | UInt32(digit)
             position += 1
         }

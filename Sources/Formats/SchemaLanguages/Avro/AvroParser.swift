@@ -26,7 +26,7 @@ struct AvroParser {
             guard !budget.isExceeded else { throw error }
             let name = text.javaTrimmed
             guard AvroPrimitive(rawValue: name) != nil || definitions[name] != nil else {
-                throw DataError("an Avro schema is JSON: \(error)")
+                throw DataError("the Avro schema cannot be parsed: \(error)")
             }
             json = .string(name)
         }
@@ -46,14 +46,14 @@ struct AvroParser {
             return try union(branches, in: namespace, at: place, depth: depth)
         case .object(let object):
             guard let type = object["type"] else {
-                throw error(place, "a type needs the member \"type\"")
+                throw error(place, "a type object must have a \"type\" attribute")
             }
             guard let name = type.string else {
                 // A type nested in `type` is equivalent to the nested type itself.
                 return try self.type(type, in: namespace, at: place + "/type", depth: depth + 1)
             }
             return try self.type(name, object, in: namespace, at: place, depth: depth)
-        default: throw error(place, "\(json.kind) is no type")
+        default: throw error(place, "expected a type name, a type object or a union, got \(json.kind)")
         }
     }
 
@@ -65,13 +65,13 @@ struct AvroParser {
             return try define(name, object, in: namespace, at: place, depth: depth)
         case "array":
             guard let items = object["items"] else {
-                throw error(place, "an array needs the member \"items\"")
+                throw error(place, "an array type must have an \"items\" attribute")
             }
             let type = try self.type(items, in: namespace, at: place + "/items", depth: depth + 1)
             return .array(type, rest(of: object, without: Self.ofSchemas))
         case "map":
             guard let values = object["values"] else {
-                throw error(place, "a map needs the member \"values\"")
+                throw error(place, "a map type must have a \"values\" attribute")
             }
             let type = try self.type(values, in: namespace, at: place + "/values", depth: depth + 1)
             return .map(type, rest(of: object, without: Self.ofSchemas))
@@ -90,8 +90,7 @@ struct AvroParser {
         where definitions[candidate] != nil { return .named(candidate) }
         throw error(
             place,
-            "\"\(name)\" is no type: neither one of Avro's, nor defined before this place, nor in a "
-                + "referenced schema")
+            "unknown type \"\(name)\": it is not a primitive type, and is defined neither earlier " + "in this schema nor in a referenced schema")
     }
 
     private mutating func union(
@@ -102,9 +101,9 @@ struct AvroParser {
         for (index, branch) in branches.enumerated() {
             let place = "\(place)/\(index)"
             let type = try self.type(branch, in: namespace, at: place, depth: depth + 1)
-            if case .union = type { throw error(place, "a union cannot hold another union") }
+            if case .union = type { throw error(place, "a union cannot directly contain another union") }
             guard names.insert(type.name).inserted else {
-                throw error(place, "the union has \(type.name) twice")
+                throw error(place, "the union contains \(type.name) twice")
             }
             types.append(type)
         }
@@ -117,7 +116,7 @@ struct AvroParser {
         _ kind: String, _ object: JSONObject, in namespace: String, at place: String, depth: Int
     ) throws(DataError) -> AvroType {
         guard let given = object["name"]?.string, !given.isEmpty else {
-            throw error(place, "\(kind == "enum" ? "an" : "a") \(kind) needs the member \"name\"")
+            throw error(place, "\(kind == "enum" ? "an" : "a") \(kind) type must have a \"name\" attribute")
         }
         let name = AvroName(given, in: object["namespace"]?.string ?? namespace)
         try allocate(name.name, in: name.namespace)
@@ -129,7 +128,7 @@ struct AvroParser {
         let aliases = try texts(object["aliases"], "aliases", at: place)
         for alias in aliases { try allocate(alias, in: name.namespace) }
         guard definitions[name.full] == nil, AvroPrimitive(rawValue: name.full) == nil else {
-            throw error(place, "\(name.full) is defined twice")
+            throw error(place, "the type \(name.full) is defined twice")
         }
         var definition = AvroDefinition(
             name: name, kind: .record([], isError: kind == "error"), doc: object["doc"]?.string,
@@ -145,7 +144,7 @@ struct AvroParser {
             definition.indexes = UTF8Dictionary(zip(symbols, symbols.indices))
         case "fixed":
             guard let size = object["size"]?.integer, size >= 0 else {
-                throw error(place, "a fixed needs \"size\", the number of its bytes")
+                throw error(place, "a fixed type must have a \"size\" attribute with its number of bytes")
             }
             definition.kind = .fixed(size: size)
         default:
@@ -162,19 +161,19 @@ struct AvroParser {
         _ object: JSONObject, at place: String
     ) throws(DataError) -> (symbols: [String], defaultSymbol: String?) {
         guard object["symbols"] != nil else {
-            throw error(place, "an enum needs the member \"symbols\"")
+            throw error(place, "an enum type must have a \"symbols\" attribute")
         }
         let symbols = try texts(object["symbols"], "symbols", at: place)
         for symbol in symbols { try check(symbol, at: place + "/symbols") }
         guard UTF8Set(symbols).count == symbols.count else {
-            throw error(place + "/symbols", "a symbol stands there twice")
+            throw error(place + "/symbols", "the enum has a duplicate symbol")
         }
         let defaultSymbol = object["default"]?.string
         // Earlier releases stored schemas whose default is only Unicode-equivalent to a symbol.
         if let defaultSymbol, !symbols.containsBytes(of: defaultSymbol),
             checks == .all || !symbols.contains(defaultSymbol)
         {
-            throw error(place, "the default \"\(defaultSymbol)\" is none of the symbols")
+            throw error(place, "the default \"\(defaultSymbol)\" is not one of the enum's symbols")
         }
         return (symbols, defaultSymbol)
     }
@@ -183,23 +182,23 @@ struct AvroParser {
         _ object: JSONObject, in namespace: String, at place: String, depth: Int
     ) throws(DataError) -> [AvroField] {
         guard let list = object["fields"]?.array else {
-            throw error(place, "a record needs \"fields\", an array")
+            throw error(place, "a record type must have a \"fields\" array")
         }
         var fields: [AvroField] = []
         var names = UTF8Set()
         for (index, json) in list.enumerated() {
             let place = "\(place)/fields/\(index)"
             guard let member = json.object, let name = member["name"]?.string else {
-                throw error(place, "a field is an object with a \"name\"")
+                throw error(place, "a field must be an object with a \"name\" attribute")
             }
             guard let type = member["type"] else { throw error(place, "field \(name) has no type") }
             try check(name, at: place)
             guard names.insert(name).inserted else {
-                throw error(place, "the record has the field \(name) twice")
+                throw error(place, "the record has two fields named \(name)")
             }
             let order = member["order"]?.string?.lowercased()
             guard ["ascending", "descending", "ignore", nil].contains(order) else {
-                throw error(place, "the order of a field is ascending, descending or ignore")
+                throw error(place, "a field's \"order\" must be ascending, descending or ignore")
             }
             fields.append(
                 AvroField(
@@ -227,7 +226,7 @@ struct AvroParser {
     ) throws(DataError) -> [String] {
         guard let json else { return [] }
         guard let elements = json.array, elements.allSatisfy({ $0.string != nil }) else {
-            throw error(place, "\"\(name)\" is an array of strings")
+            throw error(place, "\"\(name)\" must be an array of strings")
         }
         return elements.compactMap(\.string)
     }
@@ -254,7 +253,7 @@ struct AvroParser {
         guard isValid, !name.isEmpty else {
             throw error(
                 place,
-                "\"\(name)\" is no name: names have letters, digits and _, and begin with no digit")
+                "\"\(name)\" is not a valid Avro name: use only letters, digits and _, and do not " + "start with a digit")
         }
     }
 
@@ -269,11 +268,11 @@ struct AvroParser {
             }
             throw error(
                 "\(place)/fields/\(index)",
-                "the default \(value) of field \(field.name) is no \(field.type.name)")
+                "the default \(value) of field \(field.name) is not a valid \(field.type.name)")
         }
     }
 
     private func error(_ place: String, _ reason: String) -> DataError {
-        DataError("at \(place.isEmpty ? "the top" : place): \(reason)")
+        DataError("at \(place.isEmpty ? "the top level" : place): \(reason)")
     }
 }

@@ -74,8 +74,7 @@ private struct AvroComparison {
             return [
                 try budget.difference(
                     "TYPE_MISMATCH", place,
-                    "\(read.name) in the \(roles.reader) schema cannot read \(written.name) of the "
-                        + "\(roles.writer) one")
+                    "type \(read.name) in the \(roles.reader) schema cannot read type " + "\(written.name) of the \(roles.writer) schema")
             ]
         }
     }
@@ -90,8 +89,7 @@ private struct AvroComparison {
         return [
             try budget.difference(
                 "MISSING_UNION_BRANCH", place,
-                "the union in the \(roles.reader) schema has no branch that reads \(written.name) "
-                    + "of the \(roles.writer) one")
+                "the union in the \(roles.reader) schema has no branch that can read type " + "\(written.name) of the \(roles.writer) schema")
         ]
     }
 
@@ -134,9 +132,7 @@ private struct AvroComparison {
             found.append(
                 try budget.difference(
                     "NAME_MISMATCH", Self.join(place, "name"),
-                    "\(written.name.full) of the \(roles.writer) schema is called "
-                        + "\(read.name.full) in the \(roles.reader) one; give that the alias "
-                        + "\(written.name.full)"))
+                    "\(written.name.full) of the \(roles.writer) schema is named " + "\(read.name.full) in the \(roles.reader) schema; add the alias " + "\(written.name.full) to it"))
         }
         found += try compare(read, written, at: place)
         found = Array(found.prefix(SchemaLimits.differences))
@@ -157,24 +153,20 @@ private struct AvroComparison {
             return [
                 try budget.difference(
                     "MISSING_ENUM_SYMBOLS", Self.join(place, "symbols"),
-                    "enum \(read.name.full) of the \(roles.reader) schema lacks "
-                        + "\(missing.joined(separator: ", ")) of the \(roles.writer) one, and no "
-                        + "default symbol")
+                    "enum \(read.name.full) of the \(roles.reader) schema lacks the symbols " + "\(missing.joined(separator: ", ")) of the \(roles.writer) schema, and " + "has no default symbol")
             ]
         case (.fixed(let readSize), .fixed(let size)):
             guard readSize != size else { return [] }
             return [
                 try budget.difference(
                     "FIXED_SIZE_MISMATCH", Self.join(place, "size"),
-                    "fixed \(read.name.full) has \(readSize) bytes in the \(roles.reader) schema, "
-                        + "\(size) in the \(roles.writer) one")
+                    "fixed \(read.name.full) has \(readSize) bytes in the \(roles.reader) schema " + "but \(size) in the \(roles.writer) schema")
             ]
         default:
             return [
                 try budget.difference(
                     "TYPE_MISMATCH", place,
-                    "\(read.name.full) is \(read.kind.name) in the \(roles.reader) schema, "
-                        + "\(written.kind.name) in the \(roles.writer) one")
+                    "\(read.name.full) is of type \(read.kind.name) in the \(roles.reader) schema " + "but \(written.kind.name) in the \(roles.writer) schema")
             ]
         }
     }
@@ -194,8 +186,7 @@ private struct AvroComparison {
                 found.append(
                     try budget.difference(
                         "READER_FIELD_MISSING_DEFAULT_VALUE", place,
-                        "field \(field.name) of \(record.name.full) is in the \(roles.reader) "
-                            + "schema and not in the \(roles.writer) one, and has no default"))
+                        "field \(field.name) of \(record.name.full) is in the \(roles.reader) " + "schema but not in the \(roles.writer) schema, and has no default"))
             }
         }
         return found

@@ -90,7 +90,7 @@ private struct AvroEncoder {
         for (index, branch) in branches.enumerated() where try matcher.accepts(value, as: branch) {
             return (index, value)
         }
-        throw DataError("\(value) is none of \(branches.map(\.name).joined(separator: ", "))")
+        throw DataError("\(value) matches no branch of the union: " + "\(branches.map(\.name).joined(separator: ", "))")
     }
 
     private func write(
@@ -100,28 +100,27 @@ private struct AvroEncoder {
         case .enumeration(let symbols, _):
             try budget.spend(on: value)
             guard let index = value.string.flatMap({ definition.indexes[$0] }) else {
-                throw DataError("\(value) is none of \(symbols.joined(separator: ", "))")
+                throw DataError("\(value) is not one of the enum's symbols: \(symbols.joined(separator: ", "))")
             }
             bytes.append(zigZag: Int64(index))
         case .fixed(let size):
             try budget.allocate(value.size)
             guard let data = value.latin1, data.count == size else {
-                throw DataError("\(definition.name.full) is a string for \(size) bytes")
+                throw DataError("fixed \(definition.name.full) requires a string of \(size) characters, one " + "for each byte")
             }
             bytes += data
         case .record(let fields, _):
             guard let object = value.object else {
-                throw DataError("\(definition.name.full) is an object, not \(value.kind)")
+                throw DataError("record \(definition.name.full) requires an object, got \(value.kind)")
             }
             if let member = object.members.first(where: { definition.indexes[$0.name] == nil }) {
-                throw DataError("\(definition.name.full) has no field \(member.name)")
+                throw DataError("record \(definition.name.full) has no field \(member.name)")
             }
             for field in fields {
                 try budget.spend(field.name.utf8.count / 32)
                 guard let value = object[field.name] ?? field.defaultValue else {
                     throw DataError(
-                        "field \(field.name) of \(definition.name.full) is missing, and has no "
-                            + "default")
+                        "field \(field.name) of \(definition.name.full) is missing and has no " + "default")
                 }
                 do throws(DataError) { try write(value, field.type, to: &bytes) } catch {
                     throw budget.locating(error, at: "field \(field.name.abbreviated)")
@@ -131,7 +130,7 @@ private struct AvroEncoder {
     }
 
     private static func misfit(_ value: JSONValue, _ type: AvroType) -> DataError {
-        DataError("\(value) is no \(type.name)")
+        DataError("\(value) is not a valid \(type.name)")
     }
 
     private static func write(
@@ -159,7 +158,7 @@ private struct AvroEncoder {
             if let number = value.anyDouble { return bytes.append(bits: number.bitPattern) }
         default: break
         }
-        throw DataError("\(value) is no \(type.rawValue)")
+        throw DataError("\(value) is not a valid \(type.rawValue)")
     }
 
 }

@@ -19,7 +19,7 @@ struct AvroDecoder {
     mutating func decode() throws(DataError) -> JSONValue {
         let value = try read(schema.root)
         let left = reader.bytes.count - reader.position
-        guard left == 0 else { throw reader.error("\(left) bytes are left") }
+        guard left == 0 else { throw reader.error("\(left) unexpected bytes follow the value") }
         return value
     }
 
@@ -46,7 +46,7 @@ struct AvroDecoder {
         case .union(let branches):
             let index = try reader.number()
             guard branches.indices.contains(index) else {
-                throw reader.error("a union has no branch \(index)")
+                throw reader.error("the union has no branch with index \(index)")
             }
             let value = try read(branches[index])
             if case .null = value { return value }
@@ -72,7 +72,7 @@ struct AvroDecoder {
         case .enumeration(let symbols, _)?:
             let index = try reader.number()
             guard symbols.indices.contains(index) else {
-                throw reader.error("an enum has no symbol \(index)")
+                throw reader.error("the enum has no symbol with index \(index)")
             }
             try budget.allocate(symbols[index].utf8.count)
             return .string(symbols[index])
@@ -91,7 +91,7 @@ struct AvroDecoder {
             count = count == .min ? .max : -count
         }
         guard count <= SchemaLimits.elements - elements else {
-            throw reader.error("more than \(SchemaLimits.elements) elements")
+            throw reader.error("the value has more than the limit of \(SchemaLimits.elements) elements")
         }
         elements += count
         // An element may take no bytes of data at all.
@@ -120,23 +120,23 @@ struct AvroDecoder {
 
 extension ZigZagReader {
     fileprivate func error(_ reason: String) -> DataError {
-        DataError("Avro, byte \(position): \(reason)")
+        DataError("invalid Avro data at byte \(position): \(reason)")
     }
 
     fileprivate mutating func number() throws(DataError) -> Int {
-        guard let number = next() else { throw error("a number does not end") }
+        guard let number = next() else { throw error("a varint is truncated or too long") }
         return number
     }
 
     fileprivate mutating func data(_ count: Int) throws(DataError) -> ArraySlice<UInt8> {
-        guard let data = take(count) else { throw error("\(count) bytes are not there") }
+        guard let data = take(count) else { throw error("cannot read \(count) bytes from the remaining data") }
         return data
     }
 
     fileprivate mutating func text() throws(DataError) -> String {
         let data = try data(try number())
         guard let text = String(validating: data, as: UTF8.self) else {
-            throw error("a string is not UTF-8")
+            throw error("a string is not valid UTF-8")
         }
         return text
     }

@@ -41,7 +41,7 @@ private struct JSONSchemaChecker {
     {
         try budget.enter()
         defer { budget.leave() }
-        if schema.boolean == false { throw wrong("nothing is allowed here") }
+        if schema.boolean == false { throw wrong("the schema allows no value here") }
         guard let rules = schema.object else { return }
         try budget.spend()
         if let reference = rules["$ref"]?.string {
@@ -93,7 +93,7 @@ private struct JSONSchemaChecker {
                 let schema = try documents[place.document].part(at: place.fragment, budget: budget)
             else {
                 isInvalid = true
-                throw wrong("\"$ref\" leads nowhere: \(reference)")
+                throw wrong("cannot resolve \"$ref\": \(reference)")
             }
             target = (schema, place.document)
         }
@@ -136,15 +136,15 @@ private struct JSONSchemaChecker {
                 types.containsBytes(of: value.typeName)
                     || isInteger && types.containsBytes(of: "integer")
             else {
-                throw wrong("\(value.kind) is no \(types.joined(separator: " or "))")
+                throw wrong("expected \(types.joined(separator: " or ")), got \(value.kind)")
             }
         }
         if let allowed = rules["enum"]?.array, try !contains(value, allowed) {
             throw wrong(
-                "\(value) is none of \(allowed.map(\.description).joined(separator: ", "))")
+                "\(value) is not one of the allowed values: " + "\(allowed.map(\.description).joined(separator: ", "))")
         }
         if let only = rules["const"], try !contains(value, [only]) {
-            throw wrong("\(value) is not \(only)")
+            throw wrong("expected the constant \(only), got \(value)")
         }
     }
 
@@ -172,11 +172,11 @@ private struct JSONSchemaChecker {
                 if keyword == "anyOf" { break }
             }
             guard count == 1 else {
-                throw wrong("\(keyword): the value fits \(count) of \(schemas.count) schemas")
+                throw wrong("\(keyword): the value matches \(count) of \(schemas.count) subschemas")
             }
         }
         if let schema = rules["not"], try fits(value, schema, in: document) {
-            throw wrong("the value is what \"not\" excludes")
+            throw wrong("the value must not match the \"not\" subschema")
         }
         if let condition = rules["if"] {
             let isMet = try fits(value, condition, in: document)
@@ -193,13 +193,13 @@ private struct JSONSchemaChecker {
         if hasLimit { try budget.spend(text.utf8.count / 64) }
         let count = hasLimit ? text.unicodeScalars.count : 0
         if let most = try double(rules["maxLength"]), Double(count) > most {
-            throw wrong("\(count) characters are more than \(most)")
+            throw wrong("the string has \(count) characters, but maxLength is \(most)")
         }
         if let least = try double(rules["minLength"]), Double(count) < least {
-            throw wrong("\(count) characters are fewer than \(least)")
+            throw wrong("the string has \(count) characters, but minLength is \(least)")
         }
         if let pattern = rules["pattern"]?.string, try !matches(text, pattern) {
-            throw wrong("the text does not match \(pattern)")
+            throw wrong("the string does not match the pattern \(pattern)")
         }
     }
 
@@ -215,23 +215,23 @@ private struct JSONSchemaChecker {
         if let most = try double(rules["maximum"]),
             number > most || excludes.maximum && number == most
         {
-            throw wrong("\(text) is more than \(most)")
+            throw wrong("\(text) is greater than the maximum of \(most)")
         }
         if let least = try double(rules["minimum"]),
             number < least || excludes.minimum && number == least
         {
-            throw wrong("\(text) is less than \(least)")
+            throw wrong("\(text) is less than the minimum of \(least)")
         }
         if let limit = try double(rules["exclusiveMaximum"]), number >= limit {
-            throw wrong("\(text) is not below \(limit)")
+            throw wrong("\(text) is not less than the exclusive maximum of \(limit)")
         }
         if let limit = try double(rules["exclusiveMinimum"]), number <= limit {
-            throw wrong("\(text) is not above \(limit)")
+            throw wrong("\(text) is not greater than the exclusive minimum of \(limit)")
         }
         guard case .number(let divisor)? = rules["multipleOf"] else { return }
         try budget.spend(DecimalNumber.cost(text, divisor))
         if !DecimalNumber(text).isMultiple(of: DecimalNumber(divisor)) {
-            throw wrong("\(text) is no multiple of \(divisor)")
+            throw wrong("\(text) is not a multiple of \(divisor)")
         }
     }
 
@@ -239,10 +239,10 @@ private struct JSONSchemaChecker {
         _ count: Int, _ rules: JSONObject, _ least: String, _ most: String
     ) throws(DataError) {
         if let limit = try double(rules[most]), Double(count) > limit {
-            throw wrong("\(most): \(count) are more than \(limit)")
+            throw wrong("found \(count) entries, but \(most) is \(limit)")
         }
         if let limit = try double(rules[least]), Double(count) < limit {
-            throw wrong("\(least): \(count) are fewer than \(limit)")
+            throw wrong("found \(count) entries, but \(least) is \(limit)")
         }
     }
 
@@ -254,7 +254,7 @@ private struct JSONSchemaChecker {
         try checkCount(elements.count, rules, "minItems", "maxItems")
         if rules["uniqueItems"]?.boolean == true {
             for element in elements { try budget.spend(on: element) }
-            if Set(elements).count < elements.count { throw wrong("an element stands there twice") }
+            if Set(elements).count < elements.count { throw wrong("the array has duplicate items, but uniqueItems is true") }
         }
         let prefix = rules["prefixItems"]?.array ?? rules["items"]?.array ?? []
         let isOld = rules["items"]?.array != nil
@@ -269,7 +269,7 @@ private struct JSONSchemaChecker {
             count += 1
         }
         if rules["minContains"] == nil, count == 0 {
-            throw wrong("no element is what \"contains\" asks for")
+            throw wrong("no item of the array matches the \"contains\" subschema")
         }
         try checkCount(count, rules, "minContains", "maxContains")
     }
@@ -310,7 +310,7 @@ private struct JSONSchemaChecker {
                     continue
                 }
                 for name in names where object[name] == nil {
-                    throw wrong("with \(member.name), the property \(name) is required")
+                    throw wrong("the property \(name) is required when \(member.name) is present")
                 }
             }
         }

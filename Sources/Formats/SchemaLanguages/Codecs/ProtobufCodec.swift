@@ -74,14 +74,14 @@ package struct ProtobufCodec: Sendable {
         of value: JSONValue, as message: String, _ budget: SchemaBudget
     ) throws(DataError) -> ProtobufWriter {
         guard let object = value.object else {
-            throw DataError("\(message) is an object, not \(value.kind)")
+            throw DataError("message \(message) requires an object, got \(value.kind)")
         }
         let layout = try layout(message)
         var writer = ProtobufWriter()
         for member in object.members {
             try budget.spend(on: member.name)
             guard let field = layout.field(member.name) else {
-                throw DataError("\(message) has no field \(member.name)")
+                throw DataError("message \(message) has no field \(member.name)")
             }
             if member.value == .null, !Self.takesNull(field) { continue }
             do throws(DataError) { try write(member.value, field, to: &writer, budget) } catch {
@@ -102,7 +102,7 @@ package struct ProtobufCodec: Sendable {
     ) throws(DataError) {
         if case .map(let key, let kind) = field.kind {
             guard let object = isPlain ? Self.map(value) : value.object else {
-                throw DataError("a map is an object, not \(value.kind)")
+                throw DataError("a map field requires an object, got \(value.kind)")
             }
             for member in object.members {
                 var entry = ProtobufWriter()
@@ -116,7 +116,7 @@ package struct ProtobufCodec: Sendable {
             return try write(value, field.kind, field.number, to: &writer, budget)
         }
         guard let elements = value.array ?? (isPlain ? [value] : nil) else {
-            throw DataError("an array, not \(value.kind)")
+            throw DataError("a repeated field requires an array, got \(value.kind)")
         }
         guard field.isPacked else {
             for element in elements {
@@ -149,7 +149,7 @@ package struct ProtobufCodec: Sendable {
             try budget.spend(inner.bytes.count / 1024)
             writer.message(field, inner)
         case .scalar(.string):
-            guard let text = value.string else { throw DataError("a string, not \(value.kind)") }
+            guard let text = value.string else { throw DataError("expected a string, got \(value.kind)") }
             writer.string(field, text)
         case .scalar(.bytes): writer.data(field, try ProtobufNumber.data(value))
         default: try number(value, kind).write(field, to: &writer)
@@ -167,10 +167,10 @@ package struct ProtobufCodec: Sendable {
             }
             guard let number = value.integer.flatMap({ Int32(exactly: $0) }) else {
                 throw DataError(
-                    "\(value) is none of \(numbers.keys.sortedByBytes().joined(separator: ", "))")
+                    "\(value) is not one of the enum's values: " + "\(numbers.keys.sortedByBytes().joined(separator: ", "))")
             }
             return .varint(UInt64(bitPattern: Int64(number)))
-        default: throw DataError("\(value) is no number")
+        default: throw DataError("\(value) is not a number")
         }
     }
 
@@ -220,7 +220,7 @@ package struct ProtobufCodec: Sendable {
         _ bytes: [UInt8], into object: inout JSONObject, _ budget: SchemaBudget
     ) throws(DataError) {
         if case .map(let key, let kind) = field.kind {
-            guard case .range(let range) = value else { throw DataError("a map's entry has bytes") }
+            guard case .range(let range) = value else { throw DataError("a map entry must be length-delimited") }
             var reader = ProtobufReader(bytes, range)
             var entry: (key: JSONValue, value: JSONValue?) = (Self.defaultValue(of: key), nil)
             while let (number, part) = try reader.next() {
@@ -263,14 +263,14 @@ package struct ProtobufCodec: Sendable {
             return try read(ProtobufReader(bytes, range), as: name, budget)
         case (.range(let range), .scalar(.string)):
             guard let text = String(validating: bytes[range], as: UTF8.self) else {
-                throw DataError("a string is not UTF-8")
+                throw DataError("a string is not valid UTF-8")
             }
             return .string(text)
         case (.range(let range), .scalar(.bytes)):
             return ProtobufNumber.json(data: Array(bytes[range]))
         default:
             guard let number = ProtobufNumber(value), number.fits(kind) else {
-                throw DataError("the bytes are not those of its type")
+                throw DataError("the wire type does not match the field's type")
             }
             return try json(number, kind, budget)
         }

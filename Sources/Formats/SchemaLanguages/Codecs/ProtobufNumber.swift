@@ -74,7 +74,7 @@ package enum ProtobufNumber {
         case .bool:
             // Map keys are given as strings.
             guard let flag = value.boolean ?? value.string.flatMap(Bool.init) else {
-                throw DataError("\(value) is no boolean")
+                throw DataError("\(value) is not a boolean")
             }
             self = .varint(flag ? 1 : 0)
         case .double: self = .fixed64(try Self.double(value).bitPattern)
@@ -97,7 +97,7 @@ package enum ProtobufNumber {
         case .fixed32: self = .fixed32(try Self.integer(value, scalar))
         case .uint64: self = .varint(try Self.integer(value, scalar))
         case .fixed64: self = .fixed64(try Self.integer(value, scalar))
-        case .string, .bytes: throw DataError("\(value) is no number")
+        case .string, .bytes: throw DataError("\(value) is not a number")
         }
     }
 
@@ -112,7 +112,7 @@ package enum ProtobufNumber {
         if let number = text.flatMap({ Value($0) }) { return number }
         // 1.0 and 1e3 are integers too.
         if let number = text.flatMap(Double.init).flatMap({ Value(exactly: $0) }) { return number }
-        throw DataError("\(value) is no \(scalar)")
+        throw DataError("\(value) is not a valid \(scalar)")
     }
 
     private static func double(_ value: JSONValue) throws(DataError) -> Double {
@@ -124,7 +124,7 @@ package enum ProtobufNumber {
             if let number = Double(text), number.isFinite { return number }
         default: break
         }
-        throw DataError("\(value) is no number")
+        throw DataError("\(value) is not a number")
     }
 
     func json(_ scalar: ProtobufScalar) -> JSONValue {
@@ -154,9 +154,9 @@ package enum ProtobufNumber {
 
     /// Decodes base64 in either the standard or the URL-safe alphabet.
     static func data(_ value: JSONValue) throws(DataError) -> [UInt8] {
-        guard let text = value.string else { throw DataError("a string, not \(value.kind)") }
+        guard let text = value.string else { throw DataError("expected a base64 string, got \(value.kind)") }
         guard let data = Base64.decodeAnyVariant(text) else {
-            throw DataError("a string is not base64")
+            throw DataError("the string is not valid base64")
         }
         return data
     }

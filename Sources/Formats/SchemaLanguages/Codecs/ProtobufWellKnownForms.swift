@@ -77,7 +77,7 @@ extension ProtobufCodec {
         _ value: JSONValue, _ budget: SchemaBudget
     ) throws(DataError) -> KeyValuePairs<String, JSONValue?> {
         guard var object = value.object, let type = object["@type"]?.string else {
-            throw DataError("an Any is an object with the name of its type in \"@type\"")
+            throw DataError("an Any must be an object whose \"@type\" names its type")
         }
         try budget.spend(object.members.count)
         object["@type"] = nil

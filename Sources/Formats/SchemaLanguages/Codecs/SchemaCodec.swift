@@ -41,7 +41,7 @@ package struct SchemaCodec: Sendable {
             return MessagePrefix(schemaID: id).bytes + json
         case .protobuf(let codec, let schema):
             guard let message = schema.message(at: [0]) else {
-                throw DataError("the schema has no message")
+                throw DataError("the schema defines no message")
             }
             return MessagePrefix(schemaID: id, messageIndexes: [0]).bytes
                 + (try codec.encode(value, as: message, budget: budget))
@@ -55,7 +55,7 @@ package struct SchemaCodec: Sendable {
         budget.addRecord()
         let isProtobuf = language == .protobuf
         guard let (prefix, count) = MessagePrefix.read(bytes, hasIndexes: isProtobuf) else {
-            throw DataError("the data names no schema")
+            throw DataError("the data does not start with the magic byte and a schema ID")
         }
         let data = Array(bytes[count...])
         switch form {
@@ -63,7 +63,7 @@ package struct SchemaCodec: Sendable {
         case .json: return data
         case .protobuf(let codec, let schema):
             guard let message = schema.message(at: prefix.messageIndexes) else {
-                throw DataError("the schema has no message \(prefix.messageIndexes)")
+                throw DataError("the schema has no message at the indexes \(prefix.messageIndexes)")
             }
             return try codec.decode(data, as: message, budget: budget).bytes
         }

@@ -22,10 +22,10 @@ package struct JSONSchema: Sendable {
         size = text.utf8.count + imports.size
         budget.addInput(bytes: size)
         do throws(DataError) { json = try budget.parseJSON(text) } catch {
-            throw budget.locating(error, at: "a JSON Schema is JSON")
+            throw budget.locating(error, at: "the JSON Schema cannot be parsed")
         }
         guard json.object != nil || json.boolean != nil else {
-            throw DataError("a JSON Schema is an object or a boolean, not \(json.kind)")
+            throw DataError("a JSON Schema must be an object or a boolean, got \(json.kind)")
         }
         var loader = JSONSchemaLoader(json, checks: checks, budget: budget)
         for other in imports {

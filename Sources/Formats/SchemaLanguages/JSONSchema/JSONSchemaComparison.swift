@@ -122,7 +122,7 @@ struct JSONSchemaComparison {
             return try compare(oldIndex, newIndex, at: place)
         case (nil, _?):
             return try broken(
-                "SCHEMA_ADDED", place, "only the \(roles.reader) schema says what is allowed here")
+                "SCHEMA_ADDED", place, "the \(roles.reader) schema adds a subschema that restricts this value")
         default: return []
         }
     }
@@ -146,7 +146,7 @@ struct JSONSchemaComparison {
         case (.constant(let old), .constant(let new)):
             try budget.spend(on: old)
             guard old != new else { return [] }
-            return try broken("ENUM_ARRAY_CHANGED", "const", "\(old) has become \(new)")
+            return try broken("ENUM_ARRAY_CHANGED", "const", "the constant changed from \(old) to \(new)")
         case (.enumeration(let old), .enumeration(let new)):
             for value in old + new { try budget.spend(on: value) }
             let allowed = Set(new)
@@ -156,20 +156,19 @@ struct JSONSchemaComparison {
             let values = missing.map(\.description).joined(separator: ", ")
             return try broken(
                 rule, "enum",
-                "the \(roles.reader) schema does not allow \(values) of the \(roles.writer) one")
+                "the \(roles.reader) schema does not allow the enum values \(values) of the " + "\(roles.writer) schema")
         case (.negation(let old), .negation(let new)):
             // The new schema may only exclude values that the old one excluded.
             guard try !isExcluded(new, by: old) else { return [] }
             return try broken(
-                "NOT_TYPE_EXTENDED", "not", "the \(roles.reader) schema excludes more")
+                "NOT_TYPE_EXTENDED", "not", "\"not\" excludes more values in the \(roles.reader) schema")
         case (.combined(let criterion, let parts), .combined(let newCriterion, let newParts)):
             return try compare(criterion, parts, newCriterion, newParts)
         default:
             if old.isConnectBytes, new.isConnectBytes { return [] }
             return try broken(
                 "TYPE_CHANGED", "",
-                "\(old.shape.name) of the \(roles.writer) schema is \(new.shape.name) in the "
-                    + "\(roles.reader) one")
+                "the type is \(old.shape.name) in the \(roles.writer) schema but " + "\(new.shape.name) in the \(roles.reader) schema")
         }
     }
 

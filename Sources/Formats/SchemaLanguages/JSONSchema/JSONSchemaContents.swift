@@ -16,7 +16,7 @@ extension JSONSchemaComparison {
             else { continue }
             found += try broken(
                 "REQUIRED_ATTRIBUTE_ADDED", "required/\(name)",
-                "\(name) is required by the \(roles.reader) schema only, and has no default")
+                "property \(name) is required only by the \(roles.reader) schema, and has no " + "default")
         }
         for (name, node) in old.properties {
             if let other = new.property(name) {
@@ -49,12 +49,12 @@ extension JSONSchemaComparison {
         guard let old else {
             return try broken(
                 "\(rule)_ADDED", keyword,
-                "\(keyword) \(new) is in the \(roles.reader) schema only")
+                "the \(roles.reader) schema adds \(keyword) \(new)")
         }
         guard isUpper ? new < old : new > old else { return [] }
         return try broken(
             "\(rule)_\(isUpper ? "DECREASED" : "INCREASED")", keyword,
-            "\(keyword) is \(new) in the \(roles.reader) schema, \(old) in the \(roles.writer) one")
+            "\(keyword) is \(new) in the \(roles.reader) schema but \(old) in the \(roles.writer) " + "schema")
     }
 
     // MARK: Properties in only one schema
@@ -70,14 +70,13 @@ extension JSONSchemaComparison {
             guard try !compare(node, cover).isEmpty else { return [] }
             return try broken(
                 "PROPERTY_REMOVED_NOT_COVERED_BY_PARTIALLY_OPEN_CONTENT_MODEL", place,
-                "property \(name) is not in the \(roles.reader) schema, which allows others, but "
-                    + "not with these values")
+                "property \(name) is not in the \(roles.reader) schema, whose rules for " + "additional properties reject its values")
         }
         if isLenient { return [] }
         if case .nothing = oldNode(node).shape { return [] }
         return try broken(
             "PROPERTY_REMOVED_FROM_CLOSED_CONTENT_MODEL", place,
-            "property \(name) is not in the \(roles.reader) schema, which allows no others")
+            "property \(name) is not in the \(roles.reader) schema, which allows no additional " + "properties")
     }
 
     /// Checks a property that only the new schema declares. Old data may have any value for it that
@@ -98,9 +97,7 @@ extension JSONSchemaComparison {
                 : isMissing ? "REQUIRED_PROPERTY_ADDED" : "REQUIRED_PROPERTY_WITH_DEFAULT_ADDED"
             return try broken(
                 "\(rule)_TO_OPEN_CONTENT_MODEL", place,
-                "property \(name) is in the \(roles.reader) schema only; the \(roles.writer) one "
-                    + "is open, so its data may have any value there. Schemas with "
-                    + "\"additionalProperties\": false can grow")
+                "property \(name) is only in the \(roles.reader) schema; the \(roles.writer) " + "schema has an open content model, so its data may have any value for it. " + "To be able to add properties, set \"additionalProperties\": false")
         }
         var found: [SchemaDifference] = []
         if !isLenient, let cover = try cover(of: name, old, oldNode),
@@ -108,14 +105,12 @@ extension JSONSchemaComparison {
         {
             found += try broken(
                 "PROPERTY_ADDED_NOT_COVERED_BY_PARTIALLY_OPEN_CONTENT_MODEL", place,
-                "property \(name) is in the \(roles.reader) schema only, and refuses values that "
-                    + "the \(roles.writer) one allows there")
+                "property \(name) is only in the \(roles.reader) schema, and rejects values that " + "the \(roles.writer) schema allows for it")
         }
         if isMissing {
             found += try broken(
                 "REQUIRED_PROPERTY_ADDED_TO_UNOPEN_CONTENT_MODEL", place,
-                "property \(name) is in the \(roles.reader) schema only, is required, and has no "
-                    + "default")
+                "property \(name) is only in the \(roles.reader) schema, is required, and has no " + "default")
         }
         return found
     }
@@ -166,7 +161,7 @@ extension JSONSchemaComparison {
                 before.map { $0.allSatisfy(names.contains) ? "EXTENDED" : "CHANGED" } ?? "ADDED"
             found += try broken(
                 "DEPENDENCY_ARRAY_\(rule)", "dependencies/\(name)",
-                "with \(name), the \(roles.reader) schema requires more properties")
+                "the \(roles.reader) schema requires more properties when \(name) is present")
         }
         for (name, _) in old.schemasWith + new.schemasWith { try budget.spend(on: name) }
         // A name can have a schema under each of the dependency keywords.
@@ -181,7 +176,7 @@ extension JSONSchemaComparison {
             } else {
                 found += try broken(
                     "DEPENDENCY_SCHEMA_ADDED", "dependencies/\(name)",
-                    "only the \(roles.reader) schema asks for more where there is \(name)")
+                    "the \(roles.reader) schema adds a subschema that applies when \(name) is " + "present")
             }
         }
         return found
@@ -196,14 +191,14 @@ extension JSONSchemaComparison {
         if old.isAllowed != new.isAllowed {
             guard old.isAllowed, !isLenient else { return [] }
             return try broken(
-                "\(rule)_REMOVED", keyword, "\(keyword) is false in the \(roles.reader) schema only"
+                "\(rule)_REMOVED", keyword, "\(keyword) is false only in the \(roles.reader) schema"
             )
         }
         if old.node == nil, new.node != nil {
             guard !isLenient else { return [] }
             return try broken(
                 "\(rule)_NARROWED", keyword,
-                "only the \(roles.reader) schema says what \(keyword) may be")
+                "only the \(roles.reader) schema restricts \(keyword)")
         }
         return try compare(optional: old.node, new.node, at: keyword)
     }
@@ -216,7 +211,7 @@ extension JSONSchemaComparison {
         if case .nothing = newNode(new).shape {
             guard !isLenient else { return [] }
             return try broken(
-                "\(rule)_REMOVED", keyword, "\(keyword) is false in the \(roles.reader) schema only"
+                "\(rule)_REMOVED", keyword, "\(keyword) is false only in the \(roles.reader) schema"
             )
         }
         if isAnything(new, newNode), old != nil { return [] }
@@ -224,7 +219,7 @@ extension JSONSchemaComparison {
         guard !isLenient else { return [] }
         return try broken(
             "\(rule)_NARROWED", keyword,
-            "only the \(roles.reader) schema says what \(keyword) may be")
+            "only the \(roles.reader) schema restricts \(keyword)")
     }
 
     // MARK: Arrays
@@ -258,7 +253,7 @@ extension JSONSchemaComparison {
         if new.isUnique, !old.isUnique {
             found += try broken(
                 "UNIQUE_ITEMS_ADDED", "uniqueItems",
-                "uniqueItems is in the \(roles.reader) schema only")
+                "the \(roles.reader) schema adds uniqueItems")
         }
         return found
     }
@@ -280,13 +275,12 @@ extension JSONSchemaComparison {
             return try found
                 + broken(
                     "ITEM_REMOVED_NOT_COVERED_BY_PARTIALLY_OPEN_CONTENT_MODEL", place,
-                    "this element is not in the \(roles.reader) schema, which does not take its "
-                        + "values")
+                    "this array item is not in the \(roles.reader) schema, whose rules for " + "additional items reject its values")
         }
         if case .nothing = oldNode(node).shape { return [] }
         return try broken(
             "ITEM_REMOVED_FROM_CLOSED_CONTENT_MODEL", place,
-            "this element is not in the \(roles.reader) schema, which allows no others")
+            "this array item is not in the \(roles.reader) schema, which allows no additional " + "items")
     }
 
     private mutating func addedItem(
@@ -296,8 +290,7 @@ extension JSONSchemaComparison {
             if case .anything = newNode(node).shape { return [] }
             return try broken(
                 "ITEM_ADDED_TO_OPEN_CONTENT_MODEL", place,
-                "this element is in the \(roles.reader) schema only; data of the \(roles.writer) "
-                    + "one may have anything there")
+                "this array item is only in the \(roles.reader) schema; data of the " + "\(roles.writer) schema may have any value at its position")
         }
         guard let cover = cover(old.additional, old.unevaluated, oldNode) else { return [] }
         let found = try compare(cover, node, at: place)
@@ -305,7 +298,6 @@ extension JSONSchemaComparison {
         return try found
             + broken(
                 "ITEM_ADDED_NOT_COVERED_BY_PARTIALLY_OPEN_CONTENT_MODEL", place,
-                "this element is in the \(roles.reader) schema only, and refuses values that the "
-                    + "\(roles.writer) one allows there")
+                "this array item is only in the \(roles.reader) schema, and rejects values that " + "the \(roles.writer) schema allows at its position")
     }
 }

@@ -13,7 +13,7 @@ struct JSONSchemaKeywords {
     }
 
     private func error(_ key: String, _ expected: String, _ found: JSONValue) -> DataError {
-        DataError("at \(place): \"\(key)\" is \(expected), not \(found)")
+        DataError("at \(place): \"\(key)\" must be \(expected), got \(found)")
     }
 
     /// Reads a non-negative integer.
@@ -21,7 +21,7 @@ struct JSONSchemaKeywords {
         guard let value = object[key] else { return nil }
         try budget.allocate(4 * value.size)
         guard let number = value.double, let count = Int(exactly: number), count >= 0 else {
-            throw error(key, "a whole number, 0 or more", value)
+            throw error(key, "a non-negative integer", value)
         }
         return count
     }
@@ -81,7 +81,7 @@ struct JSONSchemaKeywords {
         if let value = object["multipleOf"] {
             try budget.spend(on: value)
             guard case .number(let text) = value, let number = value.double, number > 0 else {
-                throw error("multipleOf", "a number above 0", value)
+                throw error("multipleOf", "a positive number", value)
             }
             rules.multipleOf = text
         }

@@ -39,7 +39,7 @@ struct JSONSchemaLoader {
         while let place = waiting.popLast(), let index = places[place] {
             guard let json = try documents[place.document].part(at: place.fragment, budget: budget)
             else {
-                throw DataError("\"#\(place.fragment)\" is not in the schema that it refers to")
+                throw DataError("the reference \"#\(place.fragment)\" does not exist in the referenced schema")
             }
             let loaded = try load(
                 json, Position(place: "#\(place.fragment.abbreviated)", place.document, 0))
@@ -92,7 +92,7 @@ struct JSONSchemaLoader {
         try budget.allocate(Self.nodeSize)
         if let boolean = json.boolean { return add(boolean ? .anything : .nothing, json) }
         guard let object = json.object else {
-            throw position.error("a schema is an object or a boolean, not \(json.kind)")
+            throw position.error("a schema must be an object or a boolean, got \(json.kind)")
         }
         var parts: [Int] = []
         if let reference = object["$ref"] {
@@ -115,7 +115,7 @@ struct JSONSchemaLoader {
         _ reference: JSONValue, _ json: JSONValue, _ position: Position
     ) throws(DataError) -> Int {
         guard let text = reference.string else {
-            throw position.error("\"$ref\" is a string, not \(reference.kind)")
+            throw position.error("\"$ref\" must be a string, got \(reference.kind)")
         }
         try budget.spend(text.utf8.count / 8)
         // Meta-schemas, which no registry contains, accept anything.
@@ -123,11 +123,10 @@ struct JSONSchemaLoader {
         guard let place = try documents.place(of: text, in: position.document, budget: budget)
         else {
             throw position.error(
-                "\"\(text)\" is in none of the schema's references; register that schema, and name "
-                    + "it in \"references\"")
+                "\"\(text)\" is not among the schema's references; register that schema and list " + "it in \"references\"")
         }
         guard try documents[place.document].part(at: place.fragment, budget: budget) != nil else {
-            throw position.error("\"$ref\" leads nowhere: \(text)")
+            throw position.error("cannot resolve \"$ref\": \(text)")
         }
         return add(.reference(node(at: place)), json)
     }
@@ -139,14 +138,14 @@ struct JSONSchemaLoader {
         var parts: [Int] = []
         if let values = object["enum"] {
             guard let values = values.array, !values.isEmpty else {
-                throw position.error("\"enum\" is an array of at least one value")
+                throw position.error("\"enum\" must be a non-empty array")
             }
             parts.append(add(.enumeration(values), json))
         }
         for criterion in [JSONSchemaNode.Criterion.all, .any, .one] {
             guard let list = object[criterion.rawValue] else { continue }
             guard let list = list.array, !list.isEmpty else {
-                throw position.error("\"\(criterion.rawValue)\" is an array of schemas")
+                throw position.error("\"\(criterion.rawValue)\" must be an array of schemas")
             }
             var members: [Int] = []
             for (index, element) in list.enumerated() {
@@ -170,11 +169,11 @@ struct JSONSchemaLoader {
         switch object["type"] {
         case .string(let name)?: return [try load(type: name, object, json, position)]
         case .array(let names)?:
-            guard !names.isEmpty else { throw position.error("\"type\" names no type") }
+            guard !names.isEmpty else { throw position.error("\"type\" must not be an empty array") }
             var types: [Int] = []
             for name in names {
                 guard let name = name.string else {
-                    throw position.error("\"type\" is a string or an array of strings")
+                    throw position.error("\"type\" must be a string or an array of strings")
                 }
                 types.append(try load(type: name, object, json, position))
             }
@@ -187,7 +186,7 @@ struct JSONSchemaLoader {
                 types.append(try load(type: type, object, json, position))
             }
             return types
-        default: throw position.error("\"type\" is a string or an array of strings")
+        default: throw position.error("\"type\" must be a string or an array of strings")
         }
     }
 
@@ -234,8 +233,7 @@ struct JSONSchemaLoader {
         case "array": return add(.array(try arrayRules(object, keywords, position)), json)
         default:
             throw position.error(
-                "\"\(type)\" is no type; there are string, number, integer, boolean, null, object "
-                    + "and array")
+                "unknown type \"\(type)\"; use string, number, integer, boolean, null, object or " + "array")
         }
     }
 

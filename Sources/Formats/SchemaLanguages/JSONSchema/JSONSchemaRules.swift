@@ -10,12 +10,12 @@ extension JSONSchemaComparison {
         guard let old else {
             return try broken(
                 "\(rule)_ADDED", keyword,
-                "\(keyword) \(new) is in the \(roles.reader) schema only")
+                "the \(roles.reader) schema adds \(keyword) \(new)")
         }
         guard isUpper ? new < old : new > old else { return [] }
         return try broken(
             "\(rule)_\(isUpper ? "DECREASED" : "INCREASED")", keyword,
-            "\(keyword) is \(new) in the \(roles.reader) schema, \(old) in the \(roles.writer) one")
+            "\(keyword) is \(new) in the \(roles.reader) schema but \(old) in the \(roles.writer) " + "schema")
     }
 
     func compare(
@@ -28,7 +28,7 @@ extension JSONSchemaComparison {
         if let pattern = new.pattern, old.pattern?.hasSameBytes(as: pattern) != true {
             found += try broken(
                 old.pattern == nil ? "PATTERN_ADDED" : "PATTERN_CHANGED", "pattern",
-                "the pattern of the \(roles.reader) schema is not that of the \(roles.writer) one")
+                "the pattern of the \(roles.reader) schema differs from that of the " + "\(roles.writer) schema")
         }
         return found
     }
@@ -50,7 +50,7 @@ extension JSONSchemaComparison {
         if new.isInteger, !old.isInteger {
             found += try broken(
                 "TYPE_NARROWED", "",
-                "number of the \(roles.writer) schema is integer in the \(roles.reader) one")
+                "the type is number in the \(roles.writer) schema but integer in the " + "\(roles.reader) schema")
         }
         return found
     }
@@ -61,7 +61,7 @@ extension JSONSchemaComparison {
         guard let old else {
             return try broken(
                 "MULTIPLE_OF_ADDED", "multipleOf",
-                "multipleOf \(new) is in the \(roles.reader) schema only")
+                "the \(roles.reader) schema adds multipleOf \(new)")
         }
         try budget.spend(2 * DecimalNumber.cost(old, new))
         let (before, after) = (DecimalNumber(old), DecimalNumber(new))
@@ -69,7 +69,7 @@ extension JSONSchemaComparison {
         return try broken(
             after.isMultiple(of: before) ? "MULTIPLE_OF_EXPANDED" : "MULTIPLE_OF_CHANGED",
             "multipleOf",
-            "multiples of \(old) of the \(roles.writer) schema are not all multiples of \(new)")
+            "multipleOf \(old) in the \(roles.writer) schema allows values that are not multiples " + "of \(new)")
     }
 
     // MARK: allOf, anyOf, oneOf
@@ -86,8 +86,7 @@ extension JSONSchemaComparison {
         guard isExtended else {
             return try broken(
                 "COMBINED_TYPE_CHANGED", "",
-                "\(oldCriterion.rawValue) of the \(roles.writer) schema is "
-                    + "\(newCriterion.rawValue) in the \(roles.reader) one")
+                "\(oldCriterion.rawValue) in the \(roles.writer) schema is " + "\(newCriterion.rawValue) in the \(roles.reader) schema")
         }
         let old = try distinct(oldParts, in: old)
         let new = try distinct(newParts, in: new)
@@ -95,19 +94,16 @@ extension JSONSchemaComparison {
         if old.count < new.count, newCriterion == .all {
             found += try broken(
                 "PRODUCT_TYPE_EXTENDED", "",
-                "allOf asks for \(new.count) schemas in the \(roles.reader) schema, for "
-                    + "\(old.count) in the \(roles.writer) one")
+                "allOf has \(new.count) subschemas in the \(roles.reader) schema but \(old.count) " + "in the \(roles.writer) schema")
         } else if old.count > new.count, oldCriterion != .all {
             found += try broken(
                 "SUM_TYPE_NARROWED", "",
-                "\(oldCriterion.rawValue) has \(old.count) alternatives in the \(roles.writer) "
-                    + "schema, \(new.count) in the \(roles.reader) one")
+                "\(oldCriterion.rawValue) has \(old.count) subschemas in the \(roles.writer) " + "schema but \(new.count) in the \(roles.reader) schema")
         }
         if try matches(old, new) < min(old.count, new.count) {
             found += try broken(
                 "COMBINED_TYPE_SUBSCHEMAS_CHANGED", oldCriterion.rawValue,
-                "not all alternatives of the \(roles.writer) schema have one in the "
-                    + "\(roles.reader) schema that takes their values")
+                "a subschema of the \(roles.writer) schema has no compatible subschema in the " + "\(roles.reader) schema")
         }
         return found
     }

@@ -67,26 +67,25 @@ struct ProtobufChecks {
             !(19_000...19_999).contains(field.number)
         else {
             throw DataError(
-                "field \(field.name) of \(name) has the number \(field.number); numbers go from 1 "
-                    + "to \(ProtobufParser.maxNumber), without 19000 to 19999")
+                "field \(field.name) of \(name) has the invalid number \(field.number); use 1 to " + "\(ProtobufParser.maxNumber), except 19000 to 19999")
         }
         for reservation in message.reserved {
             guard !reservation.holds(field.number), !reservation.holds(field.name)
             else {
                 throw DataError(
-                    "field \(field.name) = \(field.number) of \(name) is reserved there")
+                    "field \(field.name) = \(field.number) of \(name) uses a reserved name or " + "number")
             }
         }
         if file.isProto3, field.label == .required {
             throw DataError(
-                "field \(field.name) of \(name) is required, which proto3 does not have")
+                "field \(field.name) of \(name) is required, which proto3 does not allow")
         }
     }
 
     private func check(_ type: ProtobufEnum, _ file: ProtobufFile) throws(DataError) {
         try checkNames(type.constants.map(\.name), in: type.name)
         guard let first = type.constants.first else {
-            throw DataError("enum \(type.name) has no value")
+            throw DataError("enum \(type.name) must have at least one value")
         }
         if file.isProto3, first.number != 0 {
             throw DataError("the first value of enum \(type.name) must be 0 in proto3")

@@ -44,8 +44,7 @@ private struct ProtobufComparison {
         if package.old != package.new {
             found += try broken(
                 "PACKAGE_CHANGED", "",
-                "the package is '\(package.new)' in the \(roles.reader) schema, '\(package.old)' in "
-                    + "the \(roles.writer) one")
+                "the package is '\(package.new)' in the \(roles.reader) schema but " + "'\(package.old)' in the \(roles.writer) schema")
         }
         found += try compare(
             old.file.messages, new.file.messages, scopes: (package.old, package.new), at: "")
@@ -145,8 +144,7 @@ private struct ProtobufComparison {
     ) throws(DataError) -> [SchemaDifference] {
         let kinds = try (kind(old, in: scopes.old, self.old), kind(new, in: scopes.new, self.new))
         let change =
-            "field \(new.name) = \(new.number) of \(message.name) is \(new.type) in the "
-            + "\(roles.reader) schema, \(old.type) in the \(roles.writer) one"
+            "field \(new.name) = \(new.number) of \(message.name) is \(new.type) in the " + "\(roles.reader) schema but \(old.type) in the \(roles.writer) schema"
         try budget.spend(on: change)
         if case .scalar(let kind) = kinds.0, kinds.0 == kinds.1 {
             guard let before = old.label, let after = new.label, before != after,
@@ -154,8 +152,7 @@ private struct ProtobufComparison {
             else { return [] }
             return try broken(
                 "FIELD_NUMERIC_LABEL_CHANGED", place,
-                "field \(new.name) = \(new.number) of \(message.name) is \(after.rawValue) in the "
-                    + "\(roles.reader) schema, \(before.rawValue) in the \(roles.writer) one")
+                "field \(new.name) = \(new.number) of \(message.name) is \(after.rawValue) in the " + "\(roles.reader) schema but \(before.rawValue) in the \(roles.writer) " + "schema")
         }
         return try compare(kinds.0, kinds.1, scopes, change, at: place)
     }

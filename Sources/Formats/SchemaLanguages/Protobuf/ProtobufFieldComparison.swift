@@ -64,8 +64,7 @@ struct ProtobufFieldComparison {
                 moved.count > 1
                     ? "MULTIPLE_FIELDS_MOVED_TO_ONEOF" : "FIELD_MOVED_TO_EXISTING_ONEOF",
                 "\(place)/\(oneof.name)",
-                "oneof \(oneof.name) of \(new.name) has fields in the \(roles.reader) schema that "
-                    + "can be set together in the \(roles.writer) one: "
+                "oneof \(oneof.name) of \(new.name) in the \(roles.reader) schema has fields that " + "the \(roles.writer) schema allows to be set together: "
                     + oneof.fields.map(\.name).joined(separator: ", "))
         }
         return found
@@ -96,8 +95,7 @@ struct ProtobufFieldComparison {
         where field.label == .required && !oldNumbers.contains(field.number) {
             found += try broken(
                 "REQUIRED_FIELD_ADDED", "\(place)/\(field.number)",
-                "field \(field.name) = \(field.number) of \(new.name) is required, and not in the "
-                    + "\(roles.writer) schema")
+                "field \(field.name) = \(field.number) of \(new.name) is required, but is not in " + "the \(roles.writer) schema")
         }
         return found
     }

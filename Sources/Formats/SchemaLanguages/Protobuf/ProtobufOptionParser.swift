@@ -23,7 +23,7 @@ extension ProtobufParser {
                 name += "(\(try tokens.word("the name of an option")))"
                 try tokens.expect(")")
             } else {
-                name += try tokens.word("the name of an option")
+                name += try tokens.word("an option name")
             }
             // Dots are part of a word, but a dot after a closing parenthesis starts a new one.
             guard case .word(let more) = tokens.next, more.hasPrefix("."), name.hasSuffix(")")
@@ -80,7 +80,7 @@ extension ProtobufParser {
                 name = "[\(try tokens.word("the name of an extension"))]"
                 try tokens.expect("]")
             } else {
-                name = try tokens.word("the name of a field")
+                name = try tokens.word("a field name")
             }
             _ = try tokens.take(":")
             let value = try value(depth: depth + 1)

@@ -24,7 +24,7 @@ struct ProtobufParser {
                 try tokens.expect("=")
                 let syntax = try tokens.string()
                 guard ["proto2", "proto3"].contains(syntax) else {
-                    throw tokens.error("the syntax is proto2 or proto3, not \(syntax)")
+                    throw tokens.error("the syntax must be proto2 or proto3, got \(syntax)")
                 }
                 file.syntax = syntax
                 try tokens.expect(";")
@@ -33,7 +33,7 @@ struct ProtobufParser {
                 file.edition = try tokens.string()
                 try tokens.expect(";")
             case "package":
-                file.package = try tokens.word("the name of a package")
+                file.package = try tokens.word("a package name")
                 try tokens.expect(";")
             case "import": try readImport(into: &file)
             case "option": file.options.append(try optionStatement())
@@ -65,11 +65,11 @@ struct ProtobufParser {
         guard depth < SchemaLimits.depth else {
             throw tokens.error("messages are nested deeper than \(SchemaLimits.depth) levels")
         }
-        var message = ProtobufMessage(name: try tokens.word("the name of a message"))
+        var message = ProtobufMessage(name: try tokens.word("a message name"))
         try tokens.expect("{")
         while try !tokens.take("}") {
             if try tokens.take(";") { continue }
-            let word = try tokens.word("a field, or '}'")
+            let word = try tokens.word("a field or '}'")
             switch word {
             case "message": message.messages.append(try self.message(depth: depth + 1))
             case "enum": message.enums.append(try enumeration())
@@ -80,7 +80,7 @@ struct ProtobufParser {
             case "extensions": message.extensionRanges.append(try reservation())
             default:
                 let label = ProtobufField.Label(rawValue: word)
-                let type = label == nil ? word : try tokens.word("the type of a field")
+                let type = label == nil ? word : try tokens.word("a field type")
                 if type == "group" {
                     message.groups.append(try group(label))
                 } else {
@@ -96,13 +96,13 @@ struct ProtobufParser {
     ) throws(DataError) -> ProtobufField {
         var type = type
         if type == "map", try tokens.take("<") {
-            let key = try tokens.word("the type of a map's keys")
+            let key = try tokens.word("a map key type")
             try tokens.expect(",")
-            let value = try tokens.word("the type of a map's values")
+            let value = try tokens.word("a map value type")
             try tokens.expect(">")
             type = "map<\(key), \(value)>"
         }
-        let name = try tokens.word("the name of a field")
+        let name = try tokens.word("a field name")
         try tokens.expect("=")
         let number = try tokens.integer("the number of field \(name)")
         let options = try bracketedOptions()
@@ -114,27 +114,27 @@ struct ProtobufParser {
     private mutating func group(
         _ label: ProtobufField.Label?
     ) throws(DataError) -> ProtobufGroup {
-        let name = try tokens.word("the name of a group")
+        let name = try tokens.word("a group name")
         try tokens.expect("=")
         var group = ProtobufGroup(
             label: label, name: name, number: try tokens.integer("the number of group \(name)"))
         try tokens.expect("{")
         while try !tokens.take("}") {
             if try tokens.take(";") { continue }
-            let word = try tokens.word("a field, or '}'")
+            let word = try tokens.word("a field or '}'")
             let label = ProtobufField.Label(rawValue: word)
-            let type = label == nil ? word : try tokens.word("the type of a field")
+            let type = label == nil ? word : try tokens.word("a field type")
             group.fields.append(try field(label, type))
         }
         return group
     }
 
     private mutating func oneof() throws(DataError) -> ProtobufOneof {
-        var oneof = ProtobufOneof(name: try tokens.word("the name of a oneof"))
+        var oneof = ProtobufOneof(name: try tokens.word("a oneof name"))
         try tokens.expect("{")
         while try !tokens.take("}") {
             if try tokens.take(";") { continue }
-            let type = try tokens.word("a field, or '}'")
+            let type = try tokens.word("a field or '}'")
             if type == "option" {
                 oneof.options.append(try optionStatement())
             } else {
@@ -145,13 +145,13 @@ struct ProtobufParser {
     }
 
     private mutating func extend() throws(DataError) -> ProtobufExtension {
-        var extend = ProtobufExtension(message: try tokens.word("the name of a message"))
+        var extend = ProtobufExtension(message: try tokens.word("a message name"))
         try tokens.expect("{")
         while try !tokens.take("}") {
             if try tokens.take(";") { continue }
-            let word = try tokens.word("a field, or '}'")
+            let word = try tokens.word("a field or '}'")
             let label = ProtobufField.Label(rawValue: word)
-            let type = label == nil ? word : try tokens.word("the type of a field")
+            let type = label == nil ? word : try tokens.word("a field type")
             extend.fields.append(try field(label, type))
         }
         return extend
@@ -175,7 +175,7 @@ struct ProtobufParser {
                     try tokens.take(word: "max")
                     ? Self.maxNumber : try tokens.integer("the end of a range")
                 guard first <= last else {
-                    throw tokens.error("the range \(first) to \(last) ends before it begins")
+                    throw tokens.error("the range \(first) to \(last) ends before it starts")
                 }
                 reservation.items.append(.range(first...last))
             }
@@ -188,11 +188,11 @@ struct ProtobufParser {
     // MARK: Enums and services
 
     private mutating func enumeration() throws(DataError) -> ProtobufEnum {
-        var type = ProtobufEnum(name: try tokens.word("the name of an enum"))
+        var type = ProtobufEnum(name: try tokens.word("an enum name"))
         try tokens.expect("{")
         while try !tokens.take("}") {
             if try tokens.take(";") { continue }
-            let name = try tokens.word("a value, or '}'")
+            let name = try tokens.word("an enum value or '}'")
             if name == "option", tokens.next != .symbol(UInt8(ascii: "=")) {
                 type.options.append(try optionStatement())
             } else if name == "reserved", tokens.next != .symbol(UInt8(ascii: "=")) {
@@ -209,7 +209,7 @@ struct ProtobufParser {
     }
 
     private mutating func service() throws(DataError) -> ProtobufService {
-        var service = ProtobufService(name: try tokens.word("the name of a service"))
+        var service = ProtobufService(name: try tokens.word("a service name"))
         try tokens.expect("{")
         while try !tokens.take("}") {
             if try tokens.take(";") { continue }
@@ -223,7 +223,7 @@ struct ProtobufParser {
     }
 
     private mutating func method() throws(DataError) -> ProtobufService.Method {
-        let name = try tokens.word("the name of a method")
+        let name = try tokens.word("a method name")
         let request = try messageType()
         guard try tokens.take(word: "returns") else { throw tokens.expected("returns") }
         let response = try messageType()
@@ -247,9 +247,9 @@ struct ProtobufParser {
 
     private mutating func messageType() throws(DataError) -> (type: String, isStream: Bool) {
         try tokens.expect("(")
-        var type = try tokens.word("the type of a message")
+        var type = try tokens.word("a message type")
         let isStream = type == "stream" && tokens.next != .symbol(UInt8(ascii: ")"))
-        if isStream { type = try tokens.word("the type of a message") }
+        if isStream { type = try tokens.word("a message type") }
         try tokens.expect(")")
         return (type, isStream)
     }

@@ -103,7 +103,7 @@ package struct ProtobufSchema: Sendable {
     static let descriptor: ProtobufSchema = {
         do throws(DataError) {
             return try ProtobufSchema(WellKnownProtobuf.meta, checks: .structure)
-        } catch { preconditionFailure("the types of descriptors: \(error)") }
+        } catch { preconditionFailure("the built-in descriptor schema must be valid: \(error)") }
     }()
 
     /// Returns this schema with the types of `other` that it lacks.
@@ -168,8 +168,7 @@ private struct ProtobufSymbols {
             guard let text else {
                 guard checks == .all else { continue }
                 throw DataError(
-                    "import \"\(name)\" is in none of the schema's references; register that file, "
-                        + "and name it in \"references\"")
+                    "import \"\(name)\" is not among the schema's references; register that file " + "and list it in \"references\"")
             }
             do throws(DataError) {
                 let other = try ProtobufSchema.parse(text, budget: budget)

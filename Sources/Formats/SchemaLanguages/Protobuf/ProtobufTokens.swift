@@ -15,7 +15,7 @@ struct ProtobufTokens {
             case .word(let text), .number(let text): "'\(text)'"
             case .string(let text): "\"\(text)\""
             case .symbol(let byte): "'\(Unicode.Scalar(byte))'"
-            case .end: "the end"
+            case .end: "the end of the file"
             }
         }
     }
@@ -164,7 +164,7 @@ struct ProtobufTokens {
                 while position + 1 < bytes.count,
                     bytes[position] != UInt8(ascii: "*") || bytes[position + 1] != byte
                 { position += 1 }
-                guard position + 1 < bytes.count else { throw error("a comment does not end") }
+                guard position + 1 < bytes.count else { throw error("a comment is not closed") }
                 position += 2
             } else {
                 return
@@ -185,7 +185,7 @@ struct ProtobufTokens {
             }
         }
         guard position < bytes.count, bytes[position] == quote else {
-            throw error("a string does not end")
+            throw error("a string has no closing quote")
         }
         position += 1
         return String(decoding: content, as: UTF8.self)

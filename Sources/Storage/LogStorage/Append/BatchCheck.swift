@@ -27,14 +27,13 @@ enum BatchCheck {
         guard header.magic == 2 else {
             throw .kafka(
                 .invalidRecord,
-                "batches of message format \(header.magic) are not taken any more, only of 2")
+                "message format v\(header.magic) is not supported; the producer must use format v2")
         }
         // A coordinator writes each decision as one batch, so the size limit does not apply to it.
         guard origin != .client || header.sizeInBytes <= config.maxMessageBytes else {
             throw .kafka(
                 .messageTooLarge,
-                "a batch of \(header.sizeInBytes) bytes is larger than max.message.bytes, "
-                    + "\(config.maxMessageBytes)")
+                "the record batch of \(header.sizeInBytes) bytes is larger than max.message.bytes " + "(\(config.maxMessageBytes))")
         }
         do throws(BatchError) {
             try RecordBatchHeader.verifyCRC(bytes, at: position, header: header)
@@ -46,8 +45,7 @@ enum BatchCheck {
         else {
             throw .kafka(
                 .invalidRecord,
-                "a batch of \(header.recordCount) records has the last offset delta "
-                    + "\(header.lastOffsetDelta)")
+                "the record count \(header.recordCount) does not match the batch's last offset " + "delta \(header.lastOffsetDelta)")
         }
         if origin == .client { try checkClient(header, config) }
     }
@@ -57,7 +55,7 @@ enum BatchCheck {
     ) throws(AppendError) {
         guard header.baseOffset == .zero else {
             throw .kafka(
-                .invalidRecord, "the batch has the base offset \(header.baseOffset), not 0")
+                .invalidRecord, "the base offset of a produced batch must be 0, got \(header.baseOffset)")
         }
         guard !header.isControl else {
             throw .kafka(.invalidRecord, "clients may not write control batches")
@@ -65,10 +63,10 @@ enum BatchCheck {
         guard !header.hasProducerID || header.baseSequence >= 0 else {
             throw .kafka(
                 .invalidRecord,
-                "producer \(header.producerID) sent the sequence \(header.baseSequence)")
+                "producer \(header.producerID) sent a batch with the invalid sequence number " + "\(header.baseSequence)")
         }
         guard config.timestampType == .createTime || header.timestampType == .createTime else {
-            throw .kafka(.invalidTimestamp, "a producer may not set the log-append time")
+            throw .kafka(.invalidTimestamp, "a producer may not set the timestamp type to LogAppendTime")
         }
     }
 

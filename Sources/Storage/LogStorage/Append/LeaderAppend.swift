@@ -88,7 +88,7 @@ extension PartitionLog {
         guard rules.origin != .client || batches.byteCount <= config.segmentBytes else {
             throw .kafka(
                 .recordListTooLarge,
-                "\(batches.byteCount) bytes are more than segment.bytes, \(config.segmentBytes)")
+                "the record batches of \(batches.byteCount) bytes are larger than segment.bytes " + "(\(config.segmentBytes))")
         }
         var info = AppendInfo(
             baseOffset: baseOffset, lastOffset: staged.nextOffset + -1,
@@ -124,7 +124,7 @@ extension PartitionLog {
                 guard position == 0 else {
                     throw .kafka(
                         .duplicateSequenceNumber,
-                        "producer \(header.producerID) repeats a batch along with new ones")
+                        "producer \(header.producerID) sent a duplicate batch together with new " + "batches")
                 }
                 sometimes(.duplicateBatch)
                 staged.duplicate = duplicate
@@ -152,7 +152,7 @@ extension PartitionLog {
         do throws(WireError) {
             marker = try TransactionEnd(bytes, at: position, header)
         } catch {
-            throw .kafka(.corruptMessage, "a control batch whose marker cannot be read: \(error)")
+            throw .kafka(.corruptMessage, "cannot read the transaction marker of a control batch: \(error)")
         }
         guard let marker else { return }
         try staged.producers.add(
@@ -204,8 +204,7 @@ extension PartitionLog {
             guard header.baseOffset >= staged.nextOffset, header.lastOffsetDelta >= 0 else {
                 throw .kafka(
                     .unknownServerError,
-                    "a batch at offset \(header.baseOffset) of \(topicPartition) where "
-                        + "\(staged.nextOffset) is next")
+                    "cannot append a batch at offset \(header.baseOffset) to \(topicPartition): " + "the next offset is \(staged.nextOffset)")
             }
             if first == nil {
                 first = header.baseOffset
@@ -225,7 +224,7 @@ extension PartitionLog {
             staged.maxTimestamp = max(staged.maxTimestamp, header.latestKnownTimestamp)
             position += header.sizeInBytes
         }
-        guard let first else { throw .kafka(.corruptMessage, "no whole batch to append") }
+        guard let first else { throw .kafka(.corruptMessage, "the records contain no complete batch") }
         let whole = batches.extracting(0..<position)
         let rolled = try write(whole, from: first, staged, max(now, staged.maxTimestamp))
         for entry in newEpochs where epochs.assign(entry.epoch, at: entry.startOffset) {
@@ -248,7 +247,7 @@ extension PartitionLog {
         guard nextOffset + -1 - segmentBase <= LogSegment.maxOffsetSpan else {
             throw .kafka(
                 .recordListTooLarge,
-                "offsets \(first) to \(nextOffset + -1) are more than a segment can have")
+                "offsets \(first) to \(nextOffset + -1) span more than one segment can hold")
         }
         var isIntact = true
         do throws(FileError) {

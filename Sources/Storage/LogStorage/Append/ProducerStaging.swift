@@ -54,7 +54,7 @@ struct ProducerStaging {
             if state.currentTxnFirstOffset != nil, !header.isTransactional {
                 throw .kafka(
                     .invalidTxnState,
-                    "producer \(header.producerID) has an open transaction and wrote outside of it")
+                    "producer \(header.producerID) sent a non-transactional batch while it has an " + "open transaction")
             }
         }
         state.add(
@@ -143,8 +143,7 @@ struct ProducerStaging {
             sometimes(.producerFenced)
             throw .kafka(
                 .invalidProducerEpoch,
-                "producer \(id) wrote with epoch \(epoch), "
-                    + "the last seen is \(state.producerEpoch)")
+                "producer \(id) sent epoch \(epoch), which is older than its current epoch " + "\(state.producerEpoch)")
         }
     }
 
@@ -161,8 +160,7 @@ struct ProducerStaging {
         guard let shown, shown == current else {
             throw .kafka(
                 .invalidTxnState,
-                "producer \(header.producerID) wrote outside of a transaction that includes "
-                    + "this partition")
+                "producer \(header.producerID) has no open transaction that includes this " + "partition")
         }
     }
 
@@ -175,8 +173,7 @@ struct ProducerStaging {
             guard !mustBegin, header.baseSequence <= verification.lowestSequence else {
                 throw .kafka(
                     .outOfOrderSequenceNumber,
-                    "producer \(header.producerID) sent sequence \(header.baseSequence) "
-                        + "first, expected is \(mustBegin ? 0 : verification.lowestSequence)")
+                    "out-of-order sequence number for producer \(header.producerID): its first " + "batch has \(header.baseSequence), expected " + "\(mustBegin ? 0 : verification.lowestSequence)")
             }
         }
         // Any sequence is accepted from an unknown producer (new, expired, or with its records
@@ -193,8 +190,7 @@ struct ProducerStaging {
             sometimes(.sequenceGap)
             throw .kafka(
                 .outOfOrderSequenceNumber,
-                "producer \(header.producerID) with epoch \(header.producerEpoch) sent sequence "
-                    + "\(header.baseSequence), expected is \(expected)")
+                "out-of-order sequence number for producer \(header.producerID) with epoch " + "\(header.producerEpoch): got \(header.baseSequence), expected \(expected)")
         }
     }
 
@@ -215,14 +211,12 @@ struct ProducerStaging {
         guard isValid else {
             throw .kafka(
                 .invalidProducerEpoch,
-                "the marker for producer \(header.producerID) has epoch \(epoch), the last seen "
-                    + "is \(state.producerEpoch)")
+                "the transaction marker for producer \(header.producerID) has the stale epoch " + "\(epoch); the current epoch is \(state.producerEpoch)")
         }
         guard marker.coordinatorEpoch >= state.coordinatorEpoch else {
             throw .kafka(
                 .transactionCoordinatorFenced,
-                "the marker for producer \(header.producerID) is of coordinator epoch "
-                    + "\(marker.coordinatorEpoch), the last seen is \(state.coordinatorEpoch)")
+                "the transaction marker for producer \(header.producerID) has the stale " + "coordinator epoch \(marker.coordinatorEpoch); the current one is " + "\(state.coordinatorEpoch)")
         }
     }
 }

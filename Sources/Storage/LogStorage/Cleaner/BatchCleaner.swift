@@ -127,7 +127,7 @@ struct BatchCleaner {
         var previous = Offset(-1)
         for record in try BatchReader.records(bytes, limit: rules.decompressionLimit) {
             guard record.offset > previous, record.offset <= header.lastOffset else {
-                throw .invalid("the record at \(record.offset) is out of order in its batch")
+                throw .invalid("the record at offset \(record.offset) is out of order in its batch")
             }
             previous = record.offset
             if header.isControl || retains(record, header, map) {

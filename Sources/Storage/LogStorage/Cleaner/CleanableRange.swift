@@ -59,7 +59,7 @@ public struct CleanableRange: Sendable, Equatable {
     ///   - checkpoint: the log's entry in `cleaner-offset-checkpoint`.
     ///   - now: milliseconds since the epoch.
     public init(_ log: CleanableLog, checkpoint: Offset?, config: LogConfig, now: Int64) {
-        precondition(!log.segments.isEmpty, "a log has an active segment")
+        precondition(!log.segments.isEmpty, "a log must have an active segment")
         let start = checkpoint ?? log.logStartOffset
         checkpointIsInvalid = start < log.logStartOffset || start > log.logEndOffset
         let firstDirty = checkpointIsInvalid ? log.logStartOffset : start

@@ -97,7 +97,7 @@ public final class CleanerWork {
         case .cleaning(let group, let index, let walk): return try cleanSome(group, index, walk)
         case .sealing(let group): return try seal(group)
         case .waiting: return .needsLock
-        case .swapping: preconditionFailure("a swap that failed is for recovery to finish")
+        case .swapping: preconditionFailure("only log recovery can finish a failed segment swap")
         case .swapped(let group): return try finishSwap(group)
         case .done: return .done(result)
         }
@@ -124,7 +124,7 @@ public final class CleanerWork {
     /// Records that the swap is about to rename files.
     func willSwap() {
         guard case .waiting(let group) = state else {
-            preconditionFailure("nothing waits to be swapped")
+            preconditionFailure("no cleaned segment is ready to be swapped in")
         }
         state = .swapping(group: group)
     }
@@ -132,7 +132,7 @@ public final class CleanerWork {
     /// Records that the log has adopted the group's segment.
     func didSwap() {
         guard case .swapping(let group) = state else {
-            preconditionFailure("nothing is being swapped")
+            preconditionFailure("no segment swap is in progress")
         }
         sometimes(.segmentSwapped)
         state = .swapped(group: group)
@@ -141,7 +141,7 @@ public final class CleanerWork {
     /// The cleaned segment that is ready to be swapped in, and the segments that it replaces.
     var readySegment: (writer: CleanedSegmentWriter, replaced: ArraySlice<CleanerSegment>) {
         guard case .waiting(let group) = state, let writer else {
-            preconditionFailure("nothing waits to be swapped")
+            preconditionFailure("no cleaned segment is ready to be swapped in")
         }
         return (writer, input.segments[groups[group]])
     }
@@ -353,7 +353,7 @@ public final class CleanerWork {
     // MARK: Swapping
 
     private func seal(_ group: Int) throws(CleanerError) -> Step {
-        guard let writer else { preconditionFailure("a group is sealed that was not begun") }
+        guard let writer else { preconditionFailure("cannot seal a segment group that has no writer") }
         if !isChanged, groups[group].count == 1 {
             // Nothing was removed, so keep the original segment.
             try Self.io { () throws(FileError) in try writer.discard() }

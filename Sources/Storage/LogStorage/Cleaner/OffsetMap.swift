@@ -26,7 +26,7 @@ struct OffsetMap {
     ///   - loadFactor: the fraction of slots that may be used, above 0 and below 1.
     ///   - keys: the maximum number of keys expected; fewer keys make a smaller map.
     init(memoryLimit: Int, loadFactor: Double, keys: Int, secret: KeyHash.Secret) {
-        precondition(loadFactor > 0 && loadFactor < 1, "a load factor lies between 0 and 1")
+        precondition(loadFactor > 0 && loadFactor < 1, "the load factor must be between 0 and 1")
         let most = max(2, memoryLimit / Self.bytesPerEntry)
         // At least one slot stays free, because probing stops at a free slot.
         let wanted = Double(max(1, keys)) / loadFactor + 2
@@ -44,7 +44,7 @@ struct OffsetMap {
     /// Sets the key's offset. Returns false, changing nothing, if the key is new and the map is
     /// full.
     mutating func put(_ key: [UInt8], _ offset: Offset) -> Bool {
-        precondition(offset >= .zero, "records have no negative offsets")
+        precondition(offset >= .zero, "a record's offset must not be negative")
         let hash = KeyHash(key, secret)
         let slot = find(hash)
         if words[slot + 2] == 0 {

@@ -42,7 +42,7 @@ struct SegmentWalk {
         if let first, first > bytes.count { bytes = try read(first) }
         let consumed = try walk(bytes, body)
         guard consumed > 0 else {
-            throw .corrupt(path: path, reason: "no whole batch at position \(position)")
+            throw .corrupt(path: path, reason: "incomplete record batch at position \(position)")
         }
         position += consumed
         return bytes.count

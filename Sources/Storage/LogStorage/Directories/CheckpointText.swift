@@ -20,22 +20,22 @@ enum CheckpointText {
         while lines.count > 1, lines.last?.utf8.allSatisfy(isBlank) == true { lines.removeLast() }
         func damage(_ index: Int, _ reason: String) -> LogDirectoryError {
             let line = lines[index].prefix(80)
-            return .corrupt(path: path, reason: "line \(index + 1), '\(line)', \(reason)")
+            return .corrupt(path: path, reason: "line \(index + 1) ('\(line)') \(reason)")
         }
         guard !lines.isEmpty else { return [] }
         guard Int(field(lines[0])) == version else {
-            throw damage(0, "is not the version \(version)")
+            throw damage(0, "is not the supported version, \(version)")
         }
         guard lines.count > 1 else { return [] }
         let count = lines.count - 2
         guard Int(field(lines[1])) == count else {
-            throw damage(1, "is not the number of the lines that follow, \(count)")
+            throw damage(1, "does not match the number of entries, \(count)")
         }
         var entries: [Entry] = []
         entries.reserveCapacity(count)
         for index in 2..<lines.count {
             guard let entry = entry(fields(lines[index])) else {
-                throw damage(index, "is not '\(form)'")
+                throw damage(index, "does not have the format '\(form)'")
             }
             entries.append(entry)
         }

@@ -20,14 +20,14 @@ public struct LogDirectories: Sendable {
         do throws(LogDirectoryError) {
             for path in paths.map(normalized) {
                 guard !directories.all.contains(where: { $0.path == path }) else {
-                    throw .inconsistent("the log directory \(path) is given twice in log.dirs")
+                    throw .inconsistent("the log directory \(path) is listed twice in log.dirs")
                 }
                 directories.all.append(try open(path, fileSystem))
             }
             guard !directories.online.isEmpty else {
                 let reasons = directories.offline.map { "\($0.directory): \($0.reason)" }
                 throw .inconsistent(
-                    "none of the log directories can be used: "
+                    "all log directories are offline: "
                         + reasons.joined(separator: "; "))
             }
         } catch {
@@ -119,7 +119,7 @@ public struct LogDirectories: Sendable {
     public mutating func countPartitions(_ change: Int, in path: String) {
         guard let index = all.firstIndex(where: { $0.path == path }) else { return }
         all[index].partitionCount += change
-        precondition(all[index].partitionCount >= 0, "\(path) holds a negative number of replicas")
+        precondition(all[index].partitionCount >= 0, "the replica count of \(path) must not be negative")
     }
 
     /// Returns the candidate directories for a new replica, best first: the requested one if it is

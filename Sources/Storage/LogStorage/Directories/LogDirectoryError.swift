@@ -19,10 +19,9 @@ extension LogDirectoryError: CustomStringConvertible {
         case .io(let error):
             return "\(error.operation) failed on \(error.path): \(error.message)"
         case .corrupt(let path, let reason):
-            return "\(path) is damaged: \(reason)"
+            return "\(path) is corrupt: \(reason)"
         case .locked(let directory):
-            return "the log directory \(directory) is in use by another node; stop that node, "
-                + "or give this one a directory of its own (log.dirs)"
+            return "the log directory \(directory) is in use by another node; stop that node, or set " + "log.dirs to a different directory"
         case .inconsistent(let reason):
             return reason
         }

@@ -44,13 +44,13 @@ public struct MetaProperties: Equatable, Sendable {
         let nodeKey = version == .v0 ? "broker.id" : "node.id"
         if let text = values[nodeKey] {
             guard let number = Int32(text.trimmingBlanks) else {
-                throw .corrupt(path: path, reason: "\(nodeKey) is '\(text)', not a number")
+                throw .corrupt(path: path, reason: "\(nodeKey) must be a number, got '\(text)'")
             }
             nodeID = BrokerID(number)
         }
         if let text = values["directory.id"] {
             guard let id = KafkaUUID(String(text.trimmingBlanks)) else {
-                throw .corrupt(path: path, reason: "directory.id is '\(text)', not an id")
+                throw .corrupt(path: path, reason: "directory.id must be a base64 UUID, got '\(text)'")
             }
             directoryID = id
         }
@@ -66,7 +66,7 @@ public struct MetaProperties: Equatable, Sendable {
         _ text: String, _ path: String
     ) throws(LogDirectoryError) -> Version {
         guard let number = Int(text.trimmingBlanks), let version = Version(rawValue: number) else {
-            throw .corrupt(path: path, reason: "version is '\(text)'; 0 and 1 are known")
+            throw .corrupt(path: path, reason: "version must be 0 or 1, got '\(text)'")
         }
         return version
     }

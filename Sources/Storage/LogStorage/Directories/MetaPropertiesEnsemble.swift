@@ -113,15 +113,14 @@ public struct MetaPropertiesEnsemble: Sendable {
     ) throws(LogDirectoryError) {
         if let found = properties.clusterID {
             if let cluster, cluster != found {
-                throw .inconsistent("\(path): cluster.id is \(found) where \(cluster) is expected")
+                throw .inconsistent("\(path): cluster.id is \(found), but \(cluster) is expected")
             }
             cluster = found
         }
         if let found = properties.nodeID {
             if let node, node != found {
                 throw .inconsistent(
-                    "\(path): node.id is \(found) where \(node) is expected; set node.id=\(found) "
-                        + "to use this data, or choose an empty directory for a new node")
+                    "\(path): node.id is \(found), but \(node) is expected; set node.id=\(found) " + "to use this data, or choose an empty directory for a new node")
             }
             node = found
         }

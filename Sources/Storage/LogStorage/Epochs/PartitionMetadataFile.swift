@@ -19,7 +19,7 @@ public enum PartitionMetadataFile {
             let text = line.filter { $0 != " " && $0 != "\t" }
             guard !text.isEmpty else { continue }
             guard let colon = text.firstIndex(of: ":") else {
-                throw .corrupt("\(path), line \(index + 1): '\(line)' is not 'key: value'")
+                throw .corrupt("\(path), line \(index + 1): expected 'key: value', got '\(line)'")
             }
             values[text[..<colon]] = (String(text[text.index(after: colon)...]), index + 1)
         }
@@ -29,7 +29,7 @@ public enum PartitionMetadataFile {
             }
             guard let value = parse(found.text) else {
                 throw .corrupt(
-                    "\(path), line \(found.line): \(key) cannot be '\(found.text)'")
+                    "\(path), line \(found.line): '\(found.text)' is not a valid \(key)")
             }
             return value
         }

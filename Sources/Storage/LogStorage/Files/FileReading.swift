@@ -43,7 +43,7 @@ extension FileSystem {
         guard size <= limit else {
             throw FileError(
                 operation: "read", path: path, code: 27,
-                message: "\(size) bytes are more than the \(limit) that such a file may have")
+                message: "the file has \(size) bytes, but the limit is \(limit)")
         }
         return try file.readBytes(at: 0, count: size)
     }

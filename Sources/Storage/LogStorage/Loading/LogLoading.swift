@@ -46,7 +46,7 @@ extension PartitionLog {
         found = try PartitionMetadataFile.read(directory, fileSystem)
         if let topicID, let found, topicID != found {
             throw .corrupt(
-                "\(directory) belongs to the topic with the id \(found), not \(topicID)")
+                "\(directory) belongs to topic ID \(found), but \(topicID) is expected")
         }
         let loader = LogLoader(
             directory: directory, config: config, fileSystem: fileSystem,

@@ -116,7 +116,7 @@ struct ProducerReplay {
                 try staging.add(header, baseOffset: header.baseOffset, origin: nil, table)
             }
         } catch {
-            preconditionFailure("batches of the log are not checked again")
+            preconditionFailure("replaying a stored batch must not fail validation")
         }
         return staging.commit(to: &table)
     }

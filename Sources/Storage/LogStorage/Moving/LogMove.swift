@@ -69,7 +69,7 @@ public final class LogMove {
     /// Starts or resumes a move of `source`. Records in the copy that the original lacks will be
     /// truncated. Neither log may be written to during this call.
     public init(of source: PartitionLog, to copy: PartitionLog) {
-        precondition(source.moving == nil, "a log is moved twice at once")
+        precondition(source.moving == nil, "the log is already being moved")
         source.moving = MovingState()
         self.copy = copy
         logStartOffset = source.logStartOffset
@@ -114,7 +114,7 @@ public final class LogMove {
 
     /// Returns the next action. Valid in the `copying` and `placed` stages.
     public func next(_ source: PartitionLog) throws(LogMoveError) -> Action {
-        precondition(stage == .copying || stage == .placed, "there is nothing to copy")
+        precondition(stage == .copying || stage == .placed, "the move is not in its copying stage")
         copy.config = source.config
         noteTruncation(source)
         if let cut { return .truncate(to: cut) }
@@ -177,14 +177,14 @@ public final class LogMove {
     /// Renames the settled copy to the partition's name. The rename is durable once its log
     /// directory is synced.
     public func place(as directory: String) throws(LogMoveError) {
-        precondition(stage == .settled, "only a settled copy is placed")
+        precondition(stage == .settled, "only a settled copy can be renamed into place")
         try writing { () throws(LogError) in try copy.rename(to: directory) }
         stage = .placed
     }
 
     /// Turns the placed copy back into a future replica. Flushes of the original take effect again.
     public func retreat(to directory: String, from source: PartitionLog) throws(LogMoveError) {
-        precondition(stage == .placed || stage == .closed, "the copy has no other name")
+        precondition(stage == .placed || stage == .closed, "only a copy that was renamed into place can be renamed back")
         let truncatedTo = source.moving?.truncatedTo
         source.endMoving()
         source.moving = MovingState(truncatedTo: truncatedTo)
@@ -206,7 +206,7 @@ public final class LogMove {
             stage = .placed
             return .again
         }
-        precondition(copy.flushedOffset >= source.flushedOffset, "the copy is not on disk")
+        precondition(copy.flushedOffset >= source.flushedOffset, "the copy is not synced to disk")
         try writing { () throws(LogError) in
             try copy.take(source.handover, rolls: false, now: now)
         }
@@ -266,10 +266,10 @@ public final class LogMove {
 
     private func finish(_ slice: FileSlice?, rolls: Bool, _ now: Int64) throws(LogMoveError) {
         if let slice { try append(slice) }
-        guard let handover else { preconditionFailure("nothing was handed over") }
+        guard let handover else { preconditionFailure("the handover has not started") }
         self.handover = nil
         guard copy.logEndOffset <= handover.end else {
-            throw .damaged("the log was cut while it was read")
+            throw .damaged("the source log was truncated while it was being copied")
         }
         try writing { () throws(LogError) in try copy.take(handover, rolls: rolls, now: now) }
         try raiseStart()
@@ -290,7 +290,7 @@ public final class LogMove {
             switch error {
             case .io(let cause): throw .copy(.io(cause))
             case .kafka(_, let reason): throw .damaged(reason)
-            case .invalidRecords: preconditionFailure("records of a copy are not looked at")
+            case .invalidRecords: preconditionFailure("copied batches must not be validated record by record")
             }
         }
     }

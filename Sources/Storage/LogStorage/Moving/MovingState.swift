@@ -74,7 +74,7 @@ extension PartitionLog {
     /// - Parameter rolls: whether to roll a segment at the end, so that recovery finds the
     ///   producers in a snapshot. Some may have no records left to rebuild their state from.
     func take(_ handover: Handover, rolls: Bool, now: Int64) throws(LogError) {
-        precondition(handover.end >= logEndOffset, "the copy is longer than the original")
+        precondition(handover.end >= logEndOffset, "the copy is longer than the source log")
         try failingLog { () throws(FileError) in
             let isShort = handover.end > logEndOffset
             producers = handover.producers

@@ -68,7 +68,7 @@ package enum ProducerSnapshot {
         guard found == version else { throw .unsupportedVersion(found) }
         let crc = try reader.readUInt32()
         guard CRC32C.checksum(span.extracting(reader.offset..<span.byteCount)) == crc else {
-            throw .badValue("the snapshot's checksum does not match")
+            throw .badValue("the producer snapshot's checksum does not match")
         }
         let count = Int(try reader.readInt32())
         guard count >= 0, count <= reader.remaining / entryBytes else { throw .badLength(count) }

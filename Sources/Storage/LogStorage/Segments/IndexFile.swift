@@ -54,7 +54,7 @@ final class IndexFile {
 
     func append(_ entry: (inout [UInt8]) -> Void) {
         entry(&tail)
-        assert(tail.count.isMultiple(of: entrySize), "an index entry of the wrong size")
+        assert(tail.count.isMultiple(of: entrySize), "an index entry has the wrong size")
     }
 
     /// Writes the buffered entries to the file, without syncing.
@@ -79,7 +79,7 @@ final class IndexFile {
     }
 
     func truncate(toCount count: Int) throws(FileError) {
-        precondition(count >= 0 && count <= self.count, "an index cannot be truncated upwards")
+        precondition(count >= 0 && count <= self.count, "an index cannot be truncated to a larger size")
         if count >= written {
             tail.removeLast((self.count - count) * entrySize)
             return
@@ -105,7 +105,7 @@ final class IndexFile {
     func integer<T: FixedWidthInteger & BitwiseCopyable>(
         _: T.Type, entry index: Int, at offset: Int
     ) throws(FileError) -> T {
-        precondition(index >= 0 && index < count, "there is no such index entry")
+        precondition(index >= 0 && index < count, "the index entry is out of range")
         func value(in bytes: [UInt8], from first: Int) -> T {
             let start = (index - first) * entrySize + offset
             return T(
@@ -136,7 +136,7 @@ final class IndexFile {
         }
         guard count == bytes.count else {
             throw FileError(
-                operation: "read", path: path, code: 5, message: "the index is shorter than it was")
+                operation: "read", path: path, code: 5, message: "the index file was truncated unexpectedly")
         }
         return bytes
     }

@@ -362,7 +362,7 @@ final class LogSegment {
         var position = 0
         while position < bytes.byteCount {
             guard let header = Self.header(bytes, at: position) else {
-                preconditionFailure("only whole, checked batches are appended")
+                preconditionFailure("only complete, validated batches can be appended")
             }
             do throws(FileError) {
                 try note(header, at: start + position)

@@ -40,7 +40,7 @@ final class ReadAccess {
     func miss(_ slice: FileSlice, of path: String) -> FileError {
         missed = slice
         // EAGAIN
-        return FileError(operation: "read", path: path, code: 11, message: "not in memory")
+        return FileError(operation: "read", path: path, code: 11, message: "the data is not in the page cache")
     }
 }
 

@@ -7,7 +7,7 @@ extension BrokerConfigs {
             "Addresses to listen on, as NAME://host:port; an empty host means every interface."),
         define(
             "advertised.listeners", .list, nil, .list(of: [], allowsEmpty: false), .high, .readOnly,
-            "Addresses given to clients; by default the listeners."),
+            "Listener addresses that are advertised to clients. Defaults to `listeners`."),
         define(
             "listener.security.protocol.map", .string,
             "PLAINTEXT:PLAINTEXT,SSL:SSL,SASL_PLAINTEXT:SASL_PLAINTEXT,SASL_SSL:SASL_SSL", .any,
@@ -15,28 +15,28 @@ extension BrokerConfigs {
             "Security protocol of each listener name, as NAME:PROTOCOL."),
         define(
             "socket.send.buffer.bytes", .int, "102400", .any, .high, .readOnly,
-            "SO_SNDBUF in bytes; -1 leaves it to the system."),
+            "Socket send buffer (SO_SNDBUF) in bytes; -1 uses the operating system's default."),
         define(
             "socket.receive.buffer.bytes", .int, "102400", .any, .high, .readOnly,
-            "SO_RCVBUF in bytes; -1 leaves it to the system."),
+            "Socket receive buffer (SO_RCVBUF) in bytes; -1 uses the operating system's default."),
         define(
             "socket.request.max.bytes", .int, "104857600", .atLeast(1), .high, .readOnly,
-            "Largest request frame in bytes."),
+            "Maximum size of a request in bytes."),
         define(
             "socket.listen.backlog.size", .int, "50", .atLeast(1), .medium, .readOnly,
-            "Connections that may wait to be accepted."),
+            "Maximum number of connections waiting to be accepted on a listener."),
         define(
             "max.connections.per.ip", .int, "2147483647", .atLeast(0), .medium, .clusterWide,
-            "Connections that one address may hold."),
+            "Maximum number of connections from one IP address."),
         define(
             "max.connections.per.ip.overrides", .string, "", .any, .medium, .clusterWide,
-            "Limits for single hosts, as host:count."),
+            "Per-host overrides of `max.connections.per.ip`, as host:count."),
         define(
             "max.connections", .int, "2147483647", .atLeast(0), .medium, .clusterWide,
-            "Connections that the broker, or with its prefix a listener, may hold."),
+            "Maximum number of connections to the broker or, with a listener prefix, to that " + "listener."),
         define(
             "max.connection.creation.rate", .int, "2147483647", .atLeast(0), .medium, .clusterWide,
-            "New connections a second."),
+            "Maximum number of new connections per second."),
         define(
             "connections.max.idle.ms", .long, "600000", .any, .medium, .readOnly,
             "Milliseconds after which an idle connection is closed."),
@@ -45,12 +45,12 @@ extension BrokerConfigs {
             "Milliseconds before a connection that failed to authenticate is closed."),
         define(
             "queued.max.requests", .int, "500", .atLeast(1), .high, .readOnly,
-            "Requests that may wait before reading stops."),
+            "Maximum number of queued requests before the broker stops reading from connections."),
         define(
             "queued.max.request.bytes", .long, "-1", .any, .medium, .readOnly,
-            "Bytes of requests that may wait before reading stops; -1 for no limit."),
+            "Maximum bytes of queued requests before the broker stops reading from connections; " + "-1 for no limit."),
         define(
             "num.network.threads", .int, nil, .atLeast(1), .high, .clusterWide,
-            "Event loops; by default one for each core (Apache Kafka: 3)."),
+            "Number of network event loops. The default is one per core (Apache Kafka: 3)."),
     ]
 }

@@ -3,65 +3,65 @@ extension BrokerConfigs {
     static let quotas: [ConfigDefinition] = [
         define(
             "quota.window.num", .int, "11", .atLeast(1), .low, .readOnly,
-            "Samples kept to measure client quotas."),
+            "Number of samples retained for client quotas."),
         define(
             "replication.quota.window.num", .int, "11", .atLeast(1), .low, .readOnly,
-            "Samples kept to measure replication quotas."),
+            "Number of samples retained for replication quotas."),
         define(
             "alter.log.dirs.replication.quota.window.num", .int, "11", .atLeast(1), .low, .readOnly,
-            "Samples kept to measure moves between directories."),
+            "Number of samples retained for the quota on moves between log directories."),
         define(
             "controller.quota.window.num", .int, "11", .atLeast(1), .low, .readOnly,
-            "Samples kept to measure controller mutations."),
+            "Number of samples retained for controller mutation quotas."),
         define(
             "quota.window.size.seconds", .int, "1", .atLeast(1), .low, .readOnly,
-            "Seconds that one client quota sample spans."),
+            "Length in seconds of each sample for client quotas."),
         define(
             "replication.quota.window.size.seconds", .int, "1", .atLeast(1), .low, .readOnly,
-            "Seconds that one replication quota sample spans."),
+            "Length in seconds of each sample for replication quotas."),
         define(
             "alter.log.dirs.replication.quota.window.size.seconds", .int, "1", .atLeast(1), .low,
             .readOnly,
-            "Seconds that one sample of moves between directories spans."),
+            "Length in seconds of each sample for the quota on moves between log directories."),
         define(
             "controller.quota.window.size.seconds", .int, "1", .atLeast(1), .low, .readOnly,
-            "Seconds that one sample of controller mutations spans."),
+            "Length in seconds of each sample for controller mutation quotas."),
         define(
             "client.quota.callback.class", .class, nil, .any, .low, .readOnly,
-            "Plug-in that decides client quotas."),
+            "Plugin class that determines client quotas."),
         define(
             "leader.replication.throttled.rate", .long, "9223372036854775807", .atLeast(0), .medium,
             .clusterWide,
-            "Bytes a second that a leader sends to throttled replicas; dynamic only."),
+            "Maximum bytes per second that a leader sends for throttled replicas. It can only be " + "set dynamically."),
         define(
             "follower.replication.throttled.rate", .long, "9223372036854775807", .atLeast(0),
             .medium, .clusterWide,
-            "Bytes a second that a follower reads for throttled replicas; dynamic only."),
+            "Maximum bytes per second that a follower fetches for throttled replicas. It can only " + "be set dynamically."),
         define(
             "replica.alter.log.dirs.io.max.bytes.per.second", .long, "9223372036854775807",
             .atLeast(0), .medium, .clusterWide,
-            "Bytes a second used to move replicas between directories; dynamic only."),
+            "Maximum bytes per second for moving replicas between log directories. It can only be " + "set dynamically."),
         define(
             "metrics.num.samples", .int, "2", .atLeast(1), .low, .readOnly,
-            "Samples that a metric averages over."),
+            "Number of samples over which metrics are computed."),
         define(
             "metrics.sample.window.ms", .long, "30000", .atLeast(1), .low, .readOnly,
-            "Milliseconds that one metric sample spans."),
+            "Length in milliseconds of each metrics sample."),
         define(
             "metric.reporters", .list, "org.apache.kafka.common.metrics.JmxReporter",
             .list(of: [], allowsEmpty: true), .low, .clusterWide,
-            "Plug-ins that publish metrics."),
+            "Metrics reporter classes."),
         define(
             "metrics.recording.level", .string, "INFO", .any, .low, .readOnly,
-            "Level of detail: INFO, DEBUG or TRACE."),
+            "Recording level of metrics: INFO, DEBUG or TRACE."),
         define(
             "kafka.metrics.reporters", .list, "", .list(of: [], allowsEmpty: true), .low, .readOnly,
-            "Plug-ins that publish the older kind of metrics."),
+            "Reporter classes for Kafka's Yammer metrics."),
         define(
             "kafka.metrics.polling.interval.secs", .int, "10", .atLeast(1), .low, .readOnly,
-            "Seconds between two rounds of those reporters."),
+            "Seconds between polls by the reporters in `kafka.metrics.reporters`."),
         define(
             "telemetry.max.bytes", .int, "1048576", .atLeast(1), .low, .readOnly,
-            "Largest metrics push of a client, in bytes as sent (KIP-714)."),
+            "Maximum size in bytes, after compression, of the metrics that a client pushes " + "(KIP-714)."),
     ]
 }

@@ -4,35 +4,34 @@ public enum GroupConfigs {
     public static let all: [ConfigDefinition] = [
         define(
             "consumer.session.timeout.ms", .int, "45000", .atLeast(1), .medium, .resource,
-            "Milliseconds without a heartbeat after which a member is dropped."),
+            "Milliseconds without a heartbeat after which a member is removed."),
         define(
             "consumer.heartbeat.interval.ms", .int, "5000", .atLeast(1), .medium, .resource,
-            "Milliseconds between two heartbeats of a member."),
+            "Milliseconds between heartbeats of a member."),
         define(
             "consumer.assignment.interval.ms", .int, "1000", .atLeast(0), .medium, .resource,
-            "Milliseconds between two assignments at least."),
+            "Minimum milliseconds between assignment updates."),
         hidden(
             "consumer.assignor.offload.enable", .boolean, "true", .any, .medium, .resource,
             "Computes assignments on a background thread."),
         define(
             "share.session.timeout.ms", .int, "45000", .atLeast(1), .medium, .resource,
-            "Milliseconds without a heartbeat after which a member is dropped."),
+            "Milliseconds without a heartbeat after which a member is removed."),
         define(
             "share.heartbeat.interval.ms", .int, "5000", .atLeast(1), .medium, .resource,
-            "Milliseconds between two heartbeats of a member."),
+            "Milliseconds between heartbeats of a member."),
         define(
             "share.record.lock.duration.ms", .int, "30000", .atLeast(1000), .medium, .resource,
-            "Milliseconds that a member holds an acquired record."),
+            "Milliseconds that a member holds the lock on an acquired record."),
         define(
             "share.delivery.count.limit", .int, "5", .atLeast(2), .medium, .resource,
-            "Times that a record may be delivered."),
+            "Maximum number of delivery attempts for a record."),
         define(
             "share.partition.max.record.locks", .int, "2000", .atLeast(100), .medium, .resource,
-            "Records of one partition that may be acquired at once."),
+            "Maximum number of record locks per share partition."),
         define(
             "share.auto.offset.reset", .string, "latest", .shareOffsetReset, .medium, .resource,
-            "Where a share partition starts: `earliest`, `latest` or `by_duration:` and an ISO "
-                + "8601 duration."
+            "Initial offset of a share partition: `earliest`, `latest`, or `by_duration:` " + "followed by an ISO 8601 duration."
         ),
         define(
             "share.isolation.level", .string, "read_uncommitted",
@@ -40,44 +39,44 @@ public enum GroupConfigs {
             "Whether records of open and aborted transactions are delivered."),
         define(
             "share.renew.acknowledge.enable", .boolean, "true", .any, .medium, .resource,
-            "Lets members extend the lock of a record."),
+            "Allows members to renew the lock on a record."),
         define(
             "share.assignment.interval.ms", .int, "1000", .atLeast(0), .medium, .resource,
-            "Milliseconds between two assignments at least."),
+            "Minimum milliseconds between assignment updates."),
         hidden(
             "share.assignor.offload.enable", .boolean, "true", .any, .medium, .resource,
             "Computes assignments on a background thread."),
         define(
             "streams.session.timeout.ms", .int, "45000", .atLeast(1), .medium, .resource,
-            "Milliseconds without a heartbeat after which a member is dropped."),
+            "Milliseconds without a heartbeat after which a member is removed."),
         define(
             "streams.heartbeat.interval.ms", .int, "5000", .atLeast(1), .medium, .resource,
-            "Milliseconds between two heartbeats of a member."),
+            "Milliseconds between heartbeats of a member."),
         define(
             "streams.num.standby.replicas", .int, "0", .atLeast(0), .medium, .resource,
-            "Standby copies of each task."),
+            "Number of standby replicas for each task."),
         define(
             "streams.initial.rebalance.delay.ms", .int, "3000", .atLeast(0), .medium, .resource,
-            "Milliseconds a new group waits for more clients."),
+            "Milliseconds that a new group waits for more members before its first rebalance."),
         define(
             "streams.assignment.interval.ms", .int, "1000", .atLeast(0), .medium, .resource,
-            "Milliseconds between two assignments at least."),
+            "Minimum milliseconds between assignment updates."),
         hidden(
             "streams.assignor.offload.enable", .boolean, "true", .any, .medium, .resource,
             "Computes assignments on a background thread."),
         hidden(
             "streams.task.offset.interval.ms", .int, "60000", .atLeast(1), .medium, .resource,
-            "Milliseconds between two reports of a task's changelog offsets."),
+            "Milliseconds between a member's reports of its tasks' changelog offsets."),
         hidden(
             "streams.num.warmup.replicas", .int, "2", .atLeast(0), .medium, .resource,
-            "Most warm-up tasks at once."),
+            "Maximum number of concurrent warm-up tasks."),
         define(
             "streams.rack.aware.assignment.tags", .list, "", .list(of: [], allowsEmpty: true), .low,
             .resource,
-            "Client tags over which standby copies are spread."),
+            "Client tag keys used to spread standby replicas across racks."),
         hidden(
             "streams.acceptable.recovery.lag", .long, "10000", .atLeast(0), .medium, .resource,
-            "Offsets a client may lack and still count as caught up."),
+            "Maximum changelog lag, in offsets, at which a client counts as caught up on a task."),
         define(
             "streams.assignor.name", .string, nil, .any, .medium, .resource,
             "Assignor of this group, one of `group.streams.assignors`."),
@@ -87,6 +86,6 @@ public enum GroupConfigs {
         define(
             "errors.deadletterqueue.copy.record.enable", .boolean, "false", .any, .medium,
             .resource,
-            "Copies key, value and headers into the dead letter (KIP-1191)."),
+            "Copies the original key, value and headers into the dead-letter record (KIP-1191)."),
     ]
 }

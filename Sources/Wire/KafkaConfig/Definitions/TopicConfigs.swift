@@ -4,93 +4,90 @@ public enum TopicConfigs {
     public static let all: [ConfigDefinition] = [
         define(
             "segment.bytes", .int, "1073741824", .atLeast(1048576), .medium, .resource,
-            "Bytes at which the active segment is closed and a new one begun."),
+            "Size in bytes at which the active segment is rolled."),
         define(
             "segment.ms", .long, "604800000", .atLeast(1), .medium, .resource,
-            "Milliseconds after which the active segment is closed even if it is not full."),
+            "Milliseconds after which the active segment is rolled even if it is not full."),
         define(
             "segment.jitter.ms", .long, "0", .atLeast(0), .medium, .resource,
-            "Random milliseconds, at most this many, taken off `segment.ms` so that segments do "
-                + "not all roll at once."
+            "Maximum random milliseconds subtracted from `segment.ms`, so that segments do not " + "all roll at once."
         ),
         define(
             "segment.index.bytes", .int, "10485760", .atLeast(4), .medium, .resource,
-            "Upper bound in bytes of each offset and time index file."),
+            "Maximum size in bytes of each offset index and time index file."),
         define(
             "flush.messages", .long, "9223372036854775807", .atLeast(1), .medium, .resource,
-            "Records after which the log is synced to disk; at `martlet.durability=flushed` "
-                + "every acknowledged batch is synced anyway."
+            "Number of records after which the log is synced to disk. With " + "`martlet.durability=flushed`, every acknowledged batch is synced regardless."
         ),
         define(
             "flush.ms", .long, "9223372036854775807", .atLeast(0), .medium, .resource,
-            "Milliseconds a record may stay unsynced in memory."),
+            "Maximum milliseconds before a record is synced to disk."),
         define(
             "retention.bytes", .long, "-1", .any, .medium, .resource,
-            "Bytes a partition may hold before its oldest segments are deleted; -1 for no limit."),
+            "Maximum size in bytes of a partition before its oldest segments are deleted; -1 for " + "no limit."),
         define(
             "retention.ms", .long, "604800000", .atLeast(-1), .medium, .resource,
-            "Age in milliseconds at which segments are deleted; -1 keeps them for ever."),
+            "Age in milliseconds at which segments are deleted; -1 for no limit."),
         define(
             "max.message.bytes", .int, "1048588", .atLeast(0), .medium, .resource,
-            "Largest record batch accepted, in bytes as sent (compressed)."),
+            "Maximum size in bytes of a record batch, after compression."),
         define(
             "index.interval.bytes", .int, "4096", .atLeast(0), .medium, .resource,
-            "Bytes of log between two index entries."),
+            "Bytes of log data between index entries."),
         define(
             "delete.retention.ms", .long, "86400000", .atLeast(0), .medium, .resource,
-            "Milliseconds that a tombstone of a compacted topic stays readable."),
+            "Milliseconds that a compacted topic retains tombstones."),
         define(
             "min.compaction.lag.ms", .long, "0", .atLeast(0), .medium, .resource,
-            "Milliseconds that a record is left alone before compaction may touch it."),
+            "Minimum milliseconds that a record stays uncompacted."),
         define(
             "max.compaction.lag.ms", .long, "9223372036854775807", .atLeast(1), .medium, .resource,
-            "Milliseconds after which a record has to become eligible for compaction."),
+            "Maximum milliseconds before a record becomes eligible for compaction."),
         define(
             "file.delete.delay.ms", .long, "60000", .atLeast(0), .medium, .resource,
-            "Milliseconds between taking a segment out of the log and unlinking its files."),
+            "Milliseconds between removing a segment from the log and deleting its files."),
         define(
             "min.cleanable.dirty.ratio", .double, "0.5", .realBetween(0, 1), .medium, .resource,
-            "Share of a log that has to be uncompacted before compaction starts."),
+            "Minimum fraction of a log that must be uncompacted before compaction starts."),
         define(
             "cleanup.policy", .list, "delete", .list(of: ["compact", "delete"], allowsEmpty: true),
             .medium, .resource,
-            "What happens to old segments: `delete`, `compact`, both, or (empty) neither."),
+            "Cleanup policy for old segments: `delete`, `compact`, both, or empty for neither."),
         define(
             "unclean.leader.election.enable", .boolean, "false", .any, .medium, .resource,
-            "Lets a replica outside the ISR lead when no other is left, at the price of lost "
-                + "records."
+            "Allows a replica outside the ISR to become leader as a last resort, which may lose " + "records."
         ),
         define(
             "min.insync.replicas", .int, "1", .atLeast(1), .medium, .resource,
-            "In-sync replicas that an `acks=all` write needs."),
+            "Minimum number of in-sync replicas required to accept a write with `acks=all`."),
         define(
             "compression.type", .string, "producer",
             .oneOf(["uncompressed", "zstd", "lz4", "snappy", "gzip", "producer"]), .medium,
             .resource,
-            "Codec that batches are stored in; `producer` keeps what the client sent."),
+            "Compression codec of stored batches; `producer` keeps the producer's codec."),
         define(
             "compression.gzip.level", .int, "-1", .gzipLevel, .medium, .resource,
-            "Level used when the codec is gzip."),
+            "Compression level used when `compression.type` is gzip."),
         define(
             "compression.lz4.level", .int, "9", .between(1, 17), .medium, .resource,
-            "Level used when the codec is lz4."),
+            "Compression level used when `compression.type` is lz4."),
         define(
             "compression.zstd.level", .int, "3", .between(-131072, 22), .medium, .resource,
-            "Level used when the codec is zstd."),
+            "Compression level used when `compression.type` is zstd."),
         define(
             "preallocate", .boolean, "false", .any, .medium, .resource,
-            "Reserves the disk space of a segment when it is created."),
+            "Preallocates the disk space of a new segment."),
         define(
             "message.timestamp.type", .string, "CreateTime",
             .oneOf(["CreateTime", "LogAppendTime"]), .medium, .resource,
-            "Whose clock stamps a record: the producer's or the broker's."),
+            "Whether a record's timestamp is set by the producer (`CreateTime`) or by the broker " + "(`LogAppendTime`)."),
         define(
             "message.timestamp.before.max.ms", .long, "9223372036854775807", .atLeast(0), .medium,
             .resource,
-            "Milliseconds that a record's timestamp may lie in the past."),
+            "Maximum milliseconds that a record's timestamp may be earlier than the broker's " + "clock."),
         define(
             "message.timestamp.after.max.ms", .long, "3600000", .atLeast(0), .medium, .resource,
-            "Milliseconds that a record's timestamp may lie in the future."),
+            "Maximum milliseconds that a record's timestamp may be later than the broker's clock."),
         define(
             "leader.replication.throttled.replicas", .list, "", .throttledReplicas, .medium,
             .resource,
@@ -101,27 +98,24 @@ public enum TopicConfigs {
             "Replicas throttled on the follower's side, as partition:broker pairs or `*`."),
         define(
             "remote.storage.enable", .boolean, "false", .any, .medium, .resource,
-            "Turns tiered storage on for the topic. Not supported: `true` is rejected."),
+            "Enables tiered storage for the topic. Not supported: `true` is rejected."),
         define(
             "local.retention.ms", .long, "-2", .atLeast(-2), .medium, .resource,
-            "Age in milliseconds at which uploaded segments leave local disk; -2 follows "
-                + "`retention.ms`."
+            "Age in milliseconds at which uploaded segments are deleted from local disk; -2 uses " + "`retention.ms`."
         ),
         define(
             "local.retention.bytes", .long, "-2", .atLeast(-2), .medium, .resource,
-            "Bytes of uploaded segments kept on local disk; -2 follows `retention.bytes`."),
+            "Maximum bytes kept on local disk before uploaded segments are deleted from it; -2 " + "uses `retention.bytes`."),
         define(
             "remote.log.copy.disable", .boolean, "false", .any, .medium, .resource,
-            "Stops uploads and leaves the remote data readable."),
+            "Stops uploads to remote storage and keeps the remote data readable."),
         define(
             "remote.copy.lag.ms", .long, "0", .atLeast(-1), .medium, .resource,
-            "Milliseconds since its last record after which a closed segment may be uploaded; 0 "
-                + "at once, -1 follows local retention (KIP-1241)."
+            "Milliseconds after its last record at which a rolled segment may be uploaded; 0 for " + "immediately, -1 to use the local retention (KIP-1241)."
         ),
         define(
             "remote.copy.lag.bytes", .long, "-1", .atLeast(-1), .medium, .resource,
-            "Bytes of newer log after which a closed segment may be uploaded; 0 at once, -1 "
-                + "follows local retention (KIP-1241)."
+            "Bytes of newer log data after which a rolled segment may be uploaded; 0 for " + "immediately, -1 to use the local retention (KIP-1241)."
         ),
         define(
             "remote.log.delete.on.disable", .boolean, "false", .any, .medium, .resource,
@@ -131,6 +125,6 @@ public enum TopicConfigs {
             "Allows share groups to use this topic as their dead-letter queue (KIP-1191)."),
         hidden(
             "internal.segment.bytes", .int, nil, .any, .medium, .resource,
-            "Segment size for tests, free of the usual minimum."),
+            "Segment size for tests, exempt from the minimum of `segment.bytes`."),
     ]
 }

@@ -68,7 +68,7 @@ extension PatternParser {
             set = set ?? Self.javaClasses[name]
         }
         guard let set else {
-            throw PatternSyntaxError("the class \\p{\(name)} is not supported; list its characters")
+            throw PatternSyntaxError("the character class \\p{\(name)} is not supported; list its characters instead")
         }
         return letter.properties.isUppercase ? set.inverted : set
     }

@@ -13,9 +13,9 @@ public struct BrokerHeartbeatRequest: KafkaRequest, Sendable {
     public var brokerEpoch: Int64 = -1
     /// Last metadata record the broker has applied.
     public var currentMetadataOffset: Int64 = 0
-    /// The broker asks to be fenced.
+    /// Whether the broker requests to be fenced.
     public var wantFence: Bool = false
-    /// The broker asks to hand over its leaders and stop.
+    /// Whether the broker requests a controlled shutdown.
     public var wantShutDown: Bool = false
     /// Versions 1+.
     public var offlineLogDirs: [KafkaUUID] = []

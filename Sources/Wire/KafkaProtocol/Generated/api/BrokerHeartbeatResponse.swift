@@ -10,9 +10,9 @@ public struct BrokerHeartbeatResponse: ThrottledResponse, Sendable {
 
     public var throttleTimeMs: Int32 = 0
     public var errorCode: Int16 = 0
-    /// Whether the broker has come near the end of the metadata log.
+    /// Whether the broker has caught up with the metadata log.
     public var isCaughtUp: Bool = false
-    /// Whether clients are kept away from the broker.
+    /// Whether the broker is fenced, and so hidden from clients.
     public var isFenced: Bool = true
     /// Whether the broker may stop now.
     public var shouldShutDown: Bool = false

@@ -10,9 +10,9 @@ public struct CreateTopicsRequest: KafkaRequest, Sendable {
     public typealias Response = CreateTopicsResponse
 
     public var topics: [CreatableTopic] = []
-    /// Longest wait for the topics, in ms.
+    /// Maximum wait for the topics, in ms.
     public var timeoutMs: Int32 = 60000
-    /// Only check, create nothing.
+    /// Validates the request without creating the topics.
     public var validateOnly: Bool = false
 
     public init() {}

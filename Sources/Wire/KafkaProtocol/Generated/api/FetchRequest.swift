@@ -17,18 +17,18 @@ public struct FetchRequest: KafkaRequest, Sendable {
     public var replicaID: Int32 = -1
     /// Versions 15+.
     public var replicaState: ReplicaState = ReplicaState()
-    /// Longest wait for minBytes, in ms.
+    /// Maximum wait for minBytes, in ms.
     public var maxWaitMs: Int32 = 0
-    /// Bytes to wait for; 0 answers at once.
+    /// Bytes to wait for; 0 responds immediately.
     public var minBytes: Int32 = 0
-    /// Bytes of records in the response; the first batch is sent even when it is larger.
+    /// Maximum bytes of records in the response; the first batch is sent even when it is larger.
     public var maxBytes: Int32 = 0x7fffffff
     /// 0 up to the high watermark, 1 up to the last stable offset (committed transactions only).
     public var isolationLevel: Int8 = 0
     /// Fetch session (KIP-227); 0 when there is none or a new one is wanted.
     /// Versions 7+.
     public var sessionID: Int32 = 0
-    /// -1 without a session, 0 opens one, then counts up.
+    /// -1 without a session, 0 creates one, then incremented by each request.
     /// Versions 7+.
     public var sessionEpoch: Int32 = -1
     /// In a session: only partitions that are new or have changed.
@@ -36,7 +36,7 @@ public struct FetchRequest: KafkaRequest, Sendable {
     /// Partitions to remove from the session.
     /// Versions 7+.
     public var forgottenTopicsData: [ForgottenTopic] = []
-    /// Rack of the consumer, to be sent to a near replica (KIP-392).
+    /// Rack of the consumer, used to select the closest replica (KIP-392).
     /// Versions 11+.
     public var rackID: String = ""
 
@@ -190,14 +190,14 @@ public struct FetchRequest: KafkaRequest, Sendable {
         /// Epoch of the last record fetched, to find divergence (KIP-595); -1 skips the check.
         /// Versions 12+.
         public var lastFetchedEpoch: Int32 = -1
-        /// Of a follower: where its log starts; -1 for consumers.
+        /// The follower's log start offset; -1 for consumers.
         /// Versions 5+.
         public var logStartOffset: Int64 = -1
-        /// Bytes of records of this partition; see maxBytes.
+        /// Maximum bytes of records for this partition; see maxBytes.
         public var partitionMaxBytes: Int32 = 0
         /// Versions 17+.
         public var replicaDirectoryID: KafkaUUID = .zero
-        /// High watermark that the follower has, so that a change of it alone is told at once (KIP-1166).
+        /// High watermark that the follower has, so that the leader responds as soon as it changes (KIP-1166).
         /// Versions 18+.
         public var highWatermark: Int64 = 9223372036854775807
 

@@ -8,7 +8,7 @@ public struct FetchResponse: ThrottledResponse, Sendable {
     public static var validVersions: ClosedRange<Int16> { 4...18 }
     public static var apiKey: APIKey { .fetch }
 
-    /// Ms for which the quota mutes the connection; 0 when it does not.
+    /// Throttle time in ms due to a quota violation; 0 if there is none.
     public var throttleTimeMs: Int32 = 0
     /// Versions 7+.
     public var errorCode: Int16 = 0
@@ -125,12 +125,12 @@ public struct FetchResponse: ThrottledResponse, Sendable {
         /// Set when the offset lies before the log: the snapshot to load instead (KIP-630).
         /// Versions 12+.
         public var snapshotID: SnapshotID = SnapshotID()
-        /// For readers of committed records; null otherwise.
+        /// Set for read_committed consumers; null otherwise.
         public var abortedTransactions: [AbortedTransaction]? = []
         /// Follower to fetch from instead (KIP-392); -1 for none.
         /// Versions 11+.
         public var preferredReadReplica: Int32 = -1
-        /// Batches from the one that holds the offset; may begin before it and be cut at the end.
+        /// Batches, starting with the one that contains the offset; the last may be truncated.
         public var records: RecordsField = .null
 
         public init() {}

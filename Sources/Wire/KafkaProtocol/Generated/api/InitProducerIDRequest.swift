@@ -4,7 +4,7 @@
 import KafkaWire
 
 /// Request of InitProducerID (key 22): versions 0-6, flexible from 2.
-/// Version 6 is not final.
+/// Version 6 is unstable.
 public struct InitProducerIDRequest: KafkaRequest, Sendable {
     public static var validVersions: ClosedRange<Int16> { 0...6 }
     public static var apiKey: APIKey { .initProducerID }
@@ -12,9 +12,9 @@ public struct InitProducerIDRequest: KafkaRequest, Sendable {
 
     /// Null for a producer that is only idempotent.
     public var transactionalID: String? = ""
-    /// Ms after which an idle transaction is aborted.
+    /// Milliseconds after which an idle transaction is aborted.
     public var transactionTimeoutMs: Int32 = 0
-    /// Id whose epoch shall grow; -1 for a new one.
+    /// Producer id whose epoch is to be bumped; -1 for a new id.
     /// Versions 3+.
     public var producerID: Int64 = -1
     /// Versions 3+.
@@ -22,7 +22,7 @@ public struct InitProducerIDRequest: KafkaRequest, Sendable {
     /// The client commits in two phases (KIP-939).
     /// Versions 6+.
     public var enable2Pc: Bool = false
-    /// Leave the transaction that is prepared as it is (KIP-939).
+    /// Keeps the prepared transaction instead of aborting it (KIP-939).
     /// Versions 6+.
     public var keepPreparedTxn: Bool = false
 

@@ -10,9 +10,9 @@ public struct JoinGroupRequest: KafkaRequest, Sendable {
     public typealias Response = JoinGroupResponse
 
     public var groupID: String = ""
-    /// Ms without a heartbeat after which the member is removed.
+    /// Milliseconds without a heartbeat after which the member is removed.
     public var sessionTimeoutMs: Int32 = 0
-    /// Ms that members get to join again; -1 for the session timeout.
+    /// Milliseconds that the coordinator waits for members to rejoin; -1 for the session timeout.
     /// Versions 1+.
     public var rebalanceTimeoutMs: Int32 = -1
     /// Empty on the first join.

@@ -16,7 +16,7 @@ public struct JoinGroupResponse: ThrottledResponse, Sendable {
     public var protocolType: String? = nil
     public var protocolName: String? = ""
     public var leader: String = ""
-    /// The leader must not assign, for it is static and only came back (KIP-814).
+    /// Whether the leader must skip assignment, because it is a returning static member (KIP-814).
     /// Versions 9+.
     public var skipAssignment: Bool = false
     /// Empty on the first join.

@@ -15,7 +15,7 @@ public struct ListOffsetsRequest: KafkaRequest, Sendable {
     /// Versions 2+.
     public var isolationLevel: Int8 = 0
     public var topics: [ListOffsetsTopic] = []
-    /// Longest wait for tiered storage, in ms (KIP-1075).
+    /// Maximum wait for tiered storage, in ms (KIP-1075).
     /// Versions 10+.
     public var timeoutMs: Int32 = 0
 
@@ -87,7 +87,7 @@ public struct ListOffsetsRequest: KafkaRequest, Sendable {
         /// Leader epoch the client knows; -1 skips the check.
         /// Versions 4+.
         public var currentLeaderEpoch: Int32 = -1
-        /// Ms since the epoch, or: -1 latest, -2 earliest, -3 largest timestamp,
+        /// Milliseconds since the epoch, or: -1 latest, -2 earliest, -3 largest timestamp,
         /// -4 earliest on local disk, -5 latest in tiered storage, -6 earliest not yet uploaded.
         public var timestamp: Int64 = 0
 

@@ -13,14 +13,14 @@ public struct MetadataResponse: ThrottledResponse, Sendable {
     public var brokers: [MetadataResponseBroker] = []
     /// Versions 2+.
     public var clusterID: String? = nil
-    /// -1 when unknown; brokers of KRaft name a random broker.
+    /// -1 when unknown; in KRaft mode, a random broker.
     /// Versions 1+.
     public var controllerID: Int32 = -1
     public var topics: [MetadataResponseTopic] = []
-    /// Bit n for AclOperation n; Int32.min when it was not asked for.
+    /// Bit n for AclOperation n; Int32.min when it was not requested.
     /// Versions 8-10.
     public var clusterAuthorizedOperations: Int32 = -2147483648
-    /// An error of this topic or partition alone.
+    /// The error code; 0 if there is no error.
     /// Versions 13+.
     public var errorCode: Int16 = 0
 
@@ -106,7 +106,7 @@ public struct MetadataResponse: ThrottledResponse, Sendable {
 
     /// `MetadataResponseTopic` of `MetadataResponse`.
     public struct MetadataResponseTopic: WireStruct, Sendable {
-        /// An error of this topic or partition alone.
+        /// The error code; 0 if there is no error.
         public var errorCode: Int16 = 0
         public var name: String? = ""
         /// Versions 10+.
@@ -114,7 +114,7 @@ public struct MetadataResponse: ThrottledResponse, Sendable {
         /// Versions 1+.
         public var isInternal: Bool = false
         public var partitions: [MetadataResponsePartition] = []
-        /// Bit n for AclOperation n; Int32.min when it was not asked for.
+        /// Bit n for AclOperation n; Int32.min when it was not requested.
         /// Versions 8+.
         public var topicAuthorizedOperations: Int32 = -2147483648
 
@@ -158,7 +158,7 @@ public struct MetadataResponse: ThrottledResponse, Sendable {
 
     /// `MetadataResponsePartition` of `MetadataResponse`.
     public struct MetadataResponsePartition: WireStruct, Sendable {
-        /// An error of this topic or partition alone.
+        /// The error code; 0 if there is no error.
         public var errorCode: Int16 = 0
         public var partitionIndex: Int32 = 0
         /// -1 while there is none.

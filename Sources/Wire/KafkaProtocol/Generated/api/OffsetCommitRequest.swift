@@ -16,7 +16,7 @@ public struct OffsetCommitRequest: KafkaRequest, Sendable {
     /// Set by a static member (KIP-345).
     /// Versions 7+.
     public var groupInstanceID: String? = nil
-    /// Ms to keep the offset; -1 for offsets.retention.minutes.
+    /// Milliseconds to keep the offset; -1 for offsets.retention.minutes.
     /// Versions 2-4.
     public var retentionTimeMs: Int64 = -1
     public var topics: [OffsetCommitRequestTopic] = []

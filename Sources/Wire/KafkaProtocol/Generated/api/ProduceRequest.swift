@@ -13,7 +13,7 @@ public struct ProduceRequest: KafkaRequest, Sendable {
     public var transactionalID: String? = nil
     /// Replicas that must have the records: 0 none (no response is sent), 1 the leader, -1 all in sync.
     public var acks: Int16 = 0
-    /// Longest wait for the replicas, in ms.
+    /// Maximum wait for the replicas, in ms.
     public var timeoutMs: Int32 = 0
     public var topicData: [TopicProduceData] = []
 

@@ -9,9 +9,9 @@ public struct ProduceResponse: ThrottledResponse, Sendable {
     public static var apiKey: APIKey { .produce }
 
     public var responses: [TopicProduceResponse] = []
-    /// Ms for which the quota mutes the connection; 0 when it does not.
+    /// Throttle time in ms due to a quota violation; 0 if there is none.
     public var throttleTimeMs: Int32 = 0
-    /// Where the leaders named above listen (KIP-951).
+    /// Endpoints of the leaders in this response (KIP-951).
     /// Versions 10+.
     public var nodeEndpoints: [NodeEndpoint] = []
 
@@ -103,12 +103,12 @@ public struct ProduceResponse: ThrottledResponse, Sendable {
         public var errorCode: Int16 = 0
         /// Offset of the first record; -1 on an error.
         public var baseOffset: Int64 = 0
-        /// Ms since the epoch where the topic stamps records on append, else -1.
+        /// Milliseconds since the epoch if the topic uses LogAppendTime, else -1.
         public var logAppendTimeMs: Int64 = -1
         /// First offset of the log; -1 when unknown.
         /// Versions 5+.
         public var logStartOffset: Int64 = -1
-        /// Records for which the whole batch was refused (KIP-467).
+        /// Records that caused the whole batch to be rejected (KIP-467).
         /// Versions 8+.
         public var recordErrors: [BatchIndexAndErrorMessage] = []
         /// Versions 8+.

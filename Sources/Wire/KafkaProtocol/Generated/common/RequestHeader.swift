@@ -3,7 +3,7 @@
 
 import KafkaWire
 
-/// What goes before every Request: versions 1-2, flexible from 2.
+/// The header of every Request: versions 1-2, flexible from 2.
 public struct RequestHeader: KafkaMessage, Sendable {
     public static var validVersions: ClosedRange<Int16> { 1...2 }
 

@@ -3,7 +3,7 @@
 
 import KafkaWire
 
-/// What goes before every Response: versions 0-1, flexible from 1.
+/// The header of every Response: versions 0-1, flexible from 1.
 public struct ResponseHeader: KafkaMessage, Sendable {
     public static var validVersions: ClosedRange<Int16> { 0...1 }
 

@@ -14,9 +14,9 @@ public struct OffsetCommitValue: CoordinatorRecordValue, Sendable {
     /// Versions 3+.
     public var leaderEpoch: Int32 = -1
     public var metadata: String = ""
-    /// Ms since the epoch.
+    /// Milliseconds since the epoch.
     public var commitTimestamp: Int64 = 0
-    /// Ms since the epoch; -1 for offsets.retention.minutes.
+    /// Milliseconds since the epoch; -1 for offsets.retention.minutes.
     /// Versions 1.
     public var expireTimestamp: Int64 = -1
     /// Versions 4+.

@@ -19,15 +19,15 @@ public struct PartitionRecord: KafkaRecordBody, Sendable {
     /// 0 recovered, 1 recovering after an unclean election.
     public var leaderRecoveryState: Int8 = 0
     public var leaderEpoch: Int32 = -1
-    /// Grows with each change of the partition.
+    /// Incremented by each change of the partition.
     public var partitionEpoch: Int32 = -1
-    /// Log directory of each replica, in their order (KIP-858).
+    /// Log directory of each replica, in replica order (KIP-858).
     /// Versions 1+.
     public var directories: [KafkaUUID] = []
-    /// Replicas out of the ISR that hold all committed records (KIP-966).
+    /// Replicas outside the ISR that have all committed records (KIP-966).
     /// Versions 2+.
     public var eligibleLeaderReplicas: [Int32]? = nil
-    /// The last eligible replicas, kept when none is left.
+    /// The last known eligible leader replicas, kept when none remains.
     /// Versions 2+.
     public var lastKnownElr: [Int32]? = nil
 

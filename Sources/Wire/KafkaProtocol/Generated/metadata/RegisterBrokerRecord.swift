@@ -17,9 +17,9 @@ public struct RegisterBrokerRecord: KafkaRecordBody, Sendable {
     public var endPoints: [BrokerEndpoint] = []
     public var features: [BrokerFeature] = []
     public var rack: String? = ""
-    /// Whether clients are kept away from the broker.
+    /// Whether the broker is fenced, and so hidden from clients.
     public var fenced: Bool = true
-    /// Whether the broker hands over its leaders before it stops.
+    /// Whether the broker is in controlled shutdown.
     /// Versions 1+.
     public var inControlledShutdown: Bool = false
     /// Versions 3+.
